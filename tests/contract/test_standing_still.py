@@ -47,6 +47,8 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Host]:
         host = form(made)
         with host.client() as client:
             client.apply_service(ServiceSpec(name="web", image="web:1", replicas=0), ["image"])
+            # Its address comes a moment later, which would be news to who watches.
+            next(view for view in client.watch_service("web", timeout=60.0) if view.service.vip)
         yield host
 
 

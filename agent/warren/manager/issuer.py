@@ -31,6 +31,7 @@ from warren.model.errors import DriverError, FailedPrecondition, InvalidInput, W
 from warren.model.secrets import SecretSpec
 from warren.model.services import Secret
 from warren.retrying import Retrying
+from warren.state import maps
 from warren.state.cluster import ClusterState
 from warren.state.commands import PutCertificate, PutSecret
 from warren.store.watch import Watch, wait_any_newer
@@ -81,19 +82,20 @@ class Issuer:
         async with asyncio.TaskGroup() as group:
             group.create_task(self._follow_windows())
             under_way: dict[str, asyncio.Task[None]] = {}
-            looked: tuple[object, ...] = ()
+            looked: ClusterState | None = None
             plan = Plan()
             while True:
                 seen = ((store.changes, store.changes.count), (self._ended, self._ended.count))
                 state, now = store.state, self._context.now()
-                if not _is_same(looked, _concern(state)) or _is_over(plan, now):
-                    looked, plan = _concern(state), self._plan(state, now)
+                if looked is None or _differ(looked, state) or _is_over(plan, now):
+                    plan = self._plan(state, now)
+                looked = state
                 try:
                     for command in plan.commands:
                         await store.propose(command)
                 except WarrenError as error:
                     logger.warning("could not note what certificates are needed: %s", error)
-                    looked = ()
+                    looked = None
                     await retrying.wait()
                     continue
                 retrying.succeeded()
@@ -306,14 +308,14 @@ def _labels(certificate: Certificate) -> dict[str, str]:
     return {"certificate": certificate.host}
 
 
-def _concern(state: ClusterState) -> tuple[object, ...]:
-    """All that tells what is due."""
-    return (state.cluster, state.services, state.routes, state.certificates, state.secrets)
-
-
-def _is_same(one: tuple[object, ...], other: tuple[object, ...]) -> bool:
-    """Parts of a state that did not change are the same values: no need to compare them."""
-    return len(one) == len(other) and all(a is b for a, b in zip(one, other, strict=True))
+def _differ(one: ClusterState, other: ClusterState) -> bool:
+    """In what tells which certificates are due. Services without routes do not."""
+    parts = ("cluster", "routes", "certificates", "secrets")
+    return any(getattr(one, part) is not getattr(other, part) for part in parts) or any(
+        service is not None and service.spec.routes
+        for _, *both in maps.changes(one.services, other.services)
+        for service in both
+    )
 
 
 def _is_over(plan: Plan, now: datetime) -> bool:

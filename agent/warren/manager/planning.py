@@ -9,6 +9,7 @@ the interpreter from the log's thread: eight at once kept it from its heartbeats
 """
 
 import asyncio
+import math
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from typing import TypeVar
@@ -22,8 +23,13 @@ T = TypeVar("T")
 LONG = 100
 """Tasks of a service whose plan takes tens of milliseconds."""
 GIVEN_WAY = 0.005
-"""Seconds that a loop lets answers go first. While writes follow each other without a gap, it looks
-once in this time, at all that they have changed."""
+"""Seconds that a loop lets an answer go first."""
+BURST_WRITES = 5
+BURST_GAP = 0.01
+"""A burst is so many writes, each within so many seconds of the answer before it."""
+BURST_PAUSE = 0.05
+"""Seconds that loops wait during a burst. What they decide about its writes then takes one entry of
+the log, and one message to each node."""
 
 
 class Planning:
@@ -33,23 +39,29 @@ class Planning:
         self._one = asyncio.Lock()
         self._answering = 0
         self._answered = asyncio.Event()
+        self._answered_at = -math.inf
+        self._in_a_row = 0
 
     @contextmanager
     def answering(self) -> Iterator[None]:
         """While a call is answered that changes something: its change wakes all loops before its
         answer is written, and who waits for that does not wait for them."""
+        self._in_a_row = self._in_a_row + 1 if self._has_just_answered() else 1
         self._answering += 1
         try:
             yield
         finally:
             self._answering -= 1
+            self._answered_at = asyncio.get_running_loop().time()
             if not self._answering:
                 self._answered.set()
                 self._answered = asyncio.Event()
 
     async def give_way(self) -> None:
         """Of a loop that a change has woken: let the answers that are being made go first."""
-        if self._answering:
+        if self._in_a_row >= BURST_WRITES and (self._answering or self._has_just_answered()):
+            await asyncio.sleep(BURST_PAUSE)
+        elif self._answering:
             with suppress(TimeoutError):
                 async with asyncio.timeout(GIVEN_WAY):
                     await self._answered.wait()
@@ -60,6 +72,9 @@ class Planning:
             return plan()
         async with self._one:
             return await asyncio.to_thread(plan)
+
+    def _has_just_answered(self) -> bool:
+        return asyncio.get_running_loop().time() - self._answered_at < BURST_GAP
 
 
 def aside(state: ClusterState) -> ClusterState:

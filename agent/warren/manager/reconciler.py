@@ -47,6 +47,7 @@ class Reconciler:
         """Until cancelled."""
         retrying = Retrying(AGAIN)
         while True:
+            await self._context.planning.give_way()
             changes = self._context.store.changes.count
             news = self._contacts.news.count
             state = self._context.store.state
@@ -99,7 +100,6 @@ class Reconciler:
             timeout = max(0.0, (wake_at - self._context.now()).total_seconds())
         store = self._context.store
         await wait_any_newer((store.changes, changes), (self._contacts.news, news), timeout=timeout)
-        await self._context.planning.give_way()
 
 
 def _is_same(one: ClusterState, other: ClusterState) -> bool:

@@ -16,7 +16,8 @@ class Watch(Generic[T]):
     def __init__(self, value: T) -> None:
         self._value = value
         self._count = 0
-        self._changed = asyncio.Event()
+        self._waiting: dict[asyncio.Future[None], None] = {}
+        """In the order in which they came."""
 
     @property
     def value(self) -> T:
@@ -32,21 +33,36 @@ class Watch(Generic[T]):
         """Make `value` the newest and wake everyone."""
         self._value = value
         self._count += 1
-        self._changed.set()
-        self._changed = asyncio.Event()
+        for waiter in self._waiting:
+            _wake(waiter)
 
     async def wait_newer(self, count: int) -> int:
         """Wait until more than `count` values were set; answers how many now."""
         while self._count <= count:
-            await self._changed.wait()
+            await wait_any_newer((self, self._count))
         return self._count
 
 
 async def wait_any_newer(*seen: tuple[Watch[Any], int], timeout: float | None = None) -> None:
     """Wait until one of the watches has more values than were seen of it, or for `timeout` s."""
-    waits = [asyncio.create_task(watch.wait_newer(count)) for watch, count in seen]
+    if any(watch.count > count for watch, count in seen):
+        await asyncio.sleep(0)  # a loop that is always behind lets others run, too
+        return
+    # One future, and no task for each watch: a dozen loops come here at every write.
+    loop = asyncio.get_running_loop()
+    waiter = loop.create_future()
+    timer = None if timeout is None else loop.call_later(timeout, _wake, waiter)
+    for watch, _ in seen:
+        watch._waiting[waiter] = None
     try:
-        await asyncio.wait(waits, timeout=timeout, return_when=asyncio.FIRST_COMPLETED)
+        await waiter
     finally:
-        for wait in waits:
-            wait.cancel()
+        for watch, _ in seen:
+            watch._waiting.pop(waiter, None)
+        if timer is not None:
+            timer.cancel()
+
+
+def _wake(waiter: asyncio.Future[None]) -> None:
+    if not waiter.done():
+        waiter.set_result(None)

@@ -21,7 +21,7 @@ from warren.model.routes import Route
 from warren.state.cluster import ClusterState
 from warren.state.commands import PutClusterSpec
 from warren.store.sealing import Sealer
-from warren.testing.builders import NOON
+from warren.testing.builders import NOON, a_service, a_state
 from warren.testing.fake_authority import FakeAuthority, a_chain
 
 from tests.unit.manager.manager_kit import M1, Kit, a_cluster_state, a_kit
@@ -292,3 +292,12 @@ def test_the_library_is_not_loaded_by_an_idle_manager() -> None:
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
 
     assert done.stdout == "False False\n"
+
+
+def test_only_services_with_routes_make_the_loop_look_at_all_routes() -> None:
+    empty = a_state()
+    plain = replace(empty, services={"web": a_service("web")})
+    routed = replace(empty, services={"web": a_service("web", routes=(Route(host="a.example"),))})
+    changes = ((empty, plain), (plain, routed), (routed, plain), (routed, empty))
+
+    assert [issuer._differ(*each) for each in changes] == [False, True, True, True]

@@ -2,7 +2,10 @@
 
 import asyncio
 
+import pytest
 from warren.manager.planning import Planning
+
+from tests.unit.worker.virtual_time import in_virtual_time
 
 
 async def test_loops_that_a_change_woke_let_the_answer_go_first() -> None:
@@ -27,3 +30,20 @@ async def test_a_call_that_lasts_does_not_stop_the_loops() -> None:
     with planning.answering():
         async with asyncio.timeout(10):
             await planning.give_way()
+
+
+@in_virtual_time
+@pytest.mark.parametrize(
+    ("gaps", "waited"), [([0.002] * 4, 0), ([0.002] * 5, 0.05), ([0.1] * 5 + [0], 0), ([0.002] * 5 + [0.1], 0)]
+)
+async def test_loops_pause_only_during_a_burst_of_writes(gaps: list[float], waited: float) -> None:
+    planning, clock = Planning(), asyncio.get_running_loop().time
+    for gap in gaps:
+        with planning.answering():
+            await asyncio.sleep(0.005)
+        await asyncio.sleep(gap)
+    began = clock()
+
+    await planning.give_way()
+
+    assert round(clock() - began, 3) == waited

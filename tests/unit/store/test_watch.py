@@ -2,7 +2,9 @@
 
 import asyncio
 
-from warren.store.watch import Watch
+from warren.store.watch import Watch, wait_any_newer
+
+from tests.unit.worker.virtual_time import in_virtual_time
 
 
 async def test_a_value_set_before_the_wait_is_not_missed() -> None:
@@ -35,3 +37,16 @@ async def test_everyone_who_waits_is_woken() -> None:
     watch.set("news")
 
     assert await asyncio.gather(*waiters) == [1, 1, 1]
+
+
+@in_virtual_time
+async def test_a_wait_for_several_ends_with_the_first_or_its_time_and_leaves_nothing() -> None:
+    one, other, loop = Watch(0), Watch(0), asyncio.get_running_loop()
+    began, ends = loop.time(), []
+    loop.call_later(1, other.set, 1)
+
+    for seen in (0, 0, 1):
+        await wait_any_newer((one, 0), (other, seen), timeout=5)
+        ends.append(round(loop.time() - began))
+
+    assert (ends, one._waiting, other._waiting) == ([1, 1, 6], {}, {})

@@ -273,6 +273,7 @@ class Dispatcher:
                     if told is None or not self._telling.can_wait(told, newest, node_id):
                         return count, newest
                     await changes.wait_newer(count)
+                    await self._context.planning.give_way()
         return changes.count, self._telling.newest(self._context.store.state)
 
     @staticmethod

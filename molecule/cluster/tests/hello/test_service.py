@@ -148,6 +148,7 @@ def test_restarts_end_when_the_policy_says_so(client: Client, scratch: str) -> N
 
     client.apply_service(spec, ("name", "image", "command", "restart"))
 
+    wait_until(lambda: client.get_service(scratch).tasks, seconds=20)
     wait_until(
         lambda: client.get_service(scratch).tasks[0].status.state is TaskState.FAILED, seconds=20
     )

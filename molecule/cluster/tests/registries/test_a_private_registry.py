@@ -138,7 +138,7 @@ def test_a_service_is_pulled_with_the_password_of_the_moment_wherever_it_runs(
         f"image {IMAGE} cannot be pulled: registry {SETTINGS.address} refused the credentials of "
         f"secret {name}; next start in "
     )
-    wait_until(lambda: tasks_of(client, name)[0].status.failures > 1, seconds=60)
+    wait_until(lambda: any(t.status.failures > 1 for t in tasks_of(client, name)), seconds=60)
     wait_until(lambda: tasks_of(client, name)[0].status.message.startswith(refusal), seconds=60)
     client.apply_service(on("w1", f"{name}-beside", f"{REGISTRY}/hello:1"), ("image", "placement"))
     wait_service(client, f"{name}-beside", timeout=MINUTE)
@@ -175,6 +175,7 @@ def test_a_service_is_pulled_with_the_password_of_the_moment_wherever_it_runs(
         on("w2", f"{name}-bare", IMAGE, pull=PullPolicy.ALWAYS), ("image", "placement", "pull")
     )
     wants = f"image {IMAGE} cannot be pulled: registry {SETTINGS.address} wants credentials"
+    wait_until(lambda: tasks_of(client, f"{name}-bare"), seconds=60)
     wait_until(
         lambda: tasks_of(client, f"{name}-bare")[0].status.message.startswith(wants), seconds=60
     )

@@ -9,7 +9,8 @@ from typing import Any
 import pytest
 from warren.api import certificates, warren_pb2
 from warren.client import reports
-from warren.core import views
+from warren.core import reaper, views
+from warren.core.decisions import Decision
 from warren.manager.authorization import ROOT
 from warren.manager.cluster import cluster_of
 from warren.manager.gateway import listener, logins
@@ -145,7 +146,11 @@ async def test_a_viewer_reads_and_changes_nothing() -> None:
         assert refusal(change) == (403, "PermissionDenied", message)
 
 
-async def test_a_token_that_was_revoked_or_has_ended_is_refused() -> None:
+async def test_a_token_that_was_revoked_or_has_ended_is_refused(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """Also before the leader has forgotten it."""
+    monkeypatch.setattr(reaper, "_accesses", lambda *_: Decision())
     async with a_site() as site:
         context = site.manager.context
         revoked, ended = await site.token("vera"), await site.token("ben")
