@@ -20,6 +20,7 @@ from tests.bench import hosts, rollouts
 from tests.bench.hosts import until
 
 PATIENCE = 120.0
+CONTAINERS = "run/containerd/io.containerd.runtime.v2.task/k8s.io/*"
 
 
 class Warren:
@@ -91,3 +92,6 @@ class Warren:
             self._client.delete_service(name)
         for name in names:
             wait_service_gone(self._client, name, timeout=timedelta(seconds=PATIENCE))
+        for _ in until(PATIENCE, "all containers are removed", pause=0.05):
+            if not any(any(hosts.files(each).glob(CONTAINERS)) for each in self.hosts):
+                return

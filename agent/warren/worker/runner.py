@@ -274,7 +274,7 @@ class Runner:
                 await self._start(action)
             case law.Examine():
                 path = task_logs.path_of(self._context.log_dir, self._task_id, action.attempt)
-                last_log = task_logs.last_line(path)
+                last_log = law.plain_line(task_logs.last_line(path))
                 reason = await self._context.images.explain_end(self._task, last_log)
                 self._happened(
                     law.AttemptEnded(instance=action.instance, last_log=last_log, reason=reason)
@@ -305,6 +305,8 @@ class Runner:
             self._happened(law.AttemptRefused(reason=reason))
             self._acted(self._instances)
             return
+        if self._progress.status.state.terminal:  # its status is final, and cannot tell
+            log.warning("task %s: %s", self._task_id, reason)
         self._happened(law.Interrupted(reason=reason))
         await self._retrying[type(action)].wait(self._changed.wait())
         await self._look_again()

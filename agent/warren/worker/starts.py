@@ -1,7 +1,7 @@
 """The starts of one host: how many are made at once, and who waits until they are over.
 
 A runtime takes as long to take a container away as to start one. What is left of a stopped task is
-in nobody's way, so it stays until no task waits to start, but not for ever.
+in nobody's way, so it stays until tasks have stopped starting, but not for ever.
 """
 
 import asyncio
@@ -11,6 +11,8 @@ AT_ONCE = 4
 """More make each slower and none sooner."""
 REMOVAL_PAUSE_MAX = 60.0
 """Seconds that removals wait on a host where tasks start all the time."""
+QUIET = 1.0
+"""Seconds without a start, before removals go on: a rollout brings the next one sooner."""
 LEFT_MAX = 40
 """Removals that wait. Each holds an address, of which a host has some hundred."""
 
@@ -26,11 +28,14 @@ class Starts:
         """Removals that wait for that."""
         self._none = asyncio.Event()
         self._none.set()
+        self._quiet: asyncio.TimerHandle | None = None
 
     async def begin(self) -> None:
         """Wait for a turn, which `end` gives back."""
         self._count += 1
         self._none.clear()
+        if self._quiet is not None:
+            self._quiet.cancel()
         try:
             await self._turns.acquire()
         except BaseException:
@@ -43,7 +48,7 @@ class Starts:
         self._less()
 
     async def wait_none(self) -> None:
-        """Until none is under way; not for ever, and not if too many wait."""
+        """Until none has been under way for a moment; not for ever, and not if too many wait."""
         if self._left >= LEFT_MAX:
             return
         self._left += 1
@@ -57,4 +62,4 @@ class Starts:
     def _less(self) -> None:
         self._count -= 1
         if not self._count:
-            self._none.set()
+            self._quiet = asyncio.get_running_loop().call_later(QUIET, self._none.set)

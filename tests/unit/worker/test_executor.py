@@ -264,7 +264,7 @@ async def test_a_slow_pull_holds_up_no_other_task_and_ends_when_not_wanted(
     quick = a_task(9)
     async with an_agent(tmp_path, Slow(now=now), [*slow, quick]) as agent:
         running = agent.status(quick).state
-        agent.executor.assign([stopped(task) for task in slow])
+        agent.executor.assign([stopped(task) for task in (*slow, quick)])
         await settle()
         states = set(agent.states().values())
 
@@ -350,6 +350,7 @@ async def test_a_task_is_stopped_with_its_signal_and_grace(tmp_path: Path) -> No
         agent.executor.assign([stopped(task)])
         await settle()
         status = agent.status(task)
+        await asyncio.sleep(2)
 
     assert runtime.stops == [(task.id, "SIGINT", 7 * SECOND)]
     assert (status.state, status.exit_code, status.address) == (TaskState.STOPPED, 143, "")

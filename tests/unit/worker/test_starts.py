@@ -54,7 +54,7 @@ async def test_no_more_than_four_start_at_once(tmp_path: Path) -> None:
 
 
 @in_virtual_time
-@pytest.mark.parametrize(("start_seconds", "stays"), [(2, 2), (90, 60)])
+@pytest.mark.parametrize(("start_seconds", "stays"), [(2, 3), (90, 60)])
 async def test_what_is_left_of_a_stopped_task_stays_while_others_start(
     tmp_path: Path, start_seconds: float, stays: float
 ) -> None:
@@ -82,7 +82,7 @@ async def test_what_is_left_of_a_task_that_is_done_stays_while_others_start(tmp_
         await asyncio.sleep(10)
         state = agent.status(done).state
 
-    assert (state, round(runtime.removed_at - began, 1)) == (TaskState.COMPLETE, 3)
+    assert (state, round(runtime.removed_at - began, 1)) == (TaskState.COMPLETE, 4)
 
 
 @in_virtual_time
@@ -97,3 +97,17 @@ async def test_no_more_than_forty_removals_wait_for_starts() -> None:
     await asyncio.gather(*waiting)
 
     assert gone == 2
+
+
+@in_virtual_time
+async def test_a_rollout_waits_for_no_removal(tmp_path: Path) -> None:
+    runtime, old, new = Slow(now=now), a_task(1), a_task(2)
+    async with an_agent(tmp_path, runtime, [old]) as agent:
+        began = asyncio.get_running_loop().time()
+        agent.executor.assign([stopped(old)])
+        await asyncio.sleep(0.5)
+        state = agent.status(old).state
+        agent.executor.assign([stopped(old), new])
+        await asyncio.sleep(10)
+
+    assert (state, round(runtime.removed_at - began, 1)) == (TaskState.STOPPED, 1.5)

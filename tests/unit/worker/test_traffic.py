@@ -166,8 +166,8 @@ async def test_changes_that_follow_each_other_are_applied_together() -> None:
             await asyncio.sleep(0.001)
         await asyncio.sleep(0.1)
 
-        # For each that takes 10 ms, 20 ms of rest.
-        assert (len(host.balancer.endpoints), host.balancer.endpoints[-1]) == (5, 0)
+        # For each that takes 10 ms, 20 ms of rest; the last change leads back to the fourth.
+        assert (len(host.balancer.endpoints), host.balancer.endpoints[-1]) == (4, 0)
 
 
 @in_virtual_time
@@ -328,3 +328,14 @@ async def test_the_guard_is_looked_after_and_holds_up_nobody_when_it_fails() -> 
         await asyncio.sleep(20)
 
         assert host.guard.applied >= 3
+
+
+@in_virtual_time
+async def test_what_the_managers_only_confirm_is_not_applied_again() -> None:
+    async with a_host() as host:
+        host.traffic.assign(assigned())
+        await asyncio.sleep(0.001)
+        host.traffic.assign(replace(assigned(8), services={"web": replace(WEB)}))
+        await asyncio.sleep(0.001)
+
+        assert (len(host.balancer.configs), host.carried) == (1, [7, 8])

@@ -42,9 +42,9 @@ def as_known(
 
 
 def are_same(before: Mapping[str, ServiceTraffic], after: Mapping[str, ServiceTraffic]) -> bool:
-    """Nothing is to be done for one that was not done for the other. What is equal, but another
-    object, counts as another: a look at each of many thousand services would cost more."""
-    return next(maps.changed_keys(before, after), None) is None
+    """Nothing is to be done for one that was not done for the other, as when the managers confirm
+    what a node knew of its own tasks. Only services that are other objects are compared."""
+    return all(was == traffic for _, was, traffic in maps.changes(before, after))
 
 
 def _with_news(

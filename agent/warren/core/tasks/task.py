@@ -16,7 +16,8 @@ may be interrupted anywhere: the next `step` looks at the instances that exist a
     draining     any         RUNNING        RUNNING, Wait, healthy or not: the leader ends it
     draining     any         other, none    as with no: what has ended is not started again
     no           any         RUNNING        STOPPING, Stop
-    no           any         other          Remove
+    no           any         EXITED         STOPPED (or the end it had), Remove
+    no           any         other          STOPPING, Remove
     no           any         none           STOPPED (or the end it had), Wait
     unassigned   any         none           Forget: its logs and its progress go
 
@@ -43,6 +44,7 @@ _KILLED = 128
 _SIGNALS = 64
 _NEVER_RAN = re.compile(r"exec (\S+): (exec format error|no such file or directory)")
 """What the runtime leaves in the log when the kernel does not take a program that is there."""
+_NEVER_RAN_BY_CRUN = re.compile(r'\{"msg":"exec container process [^`]*`(.+)`: ([^"]+)"')
 _WHY_NOT = {
     "exec format error": "it is for another processor, or a script without #! in its first line",
     "no such file or directory": "the image lacks its interpreter or C library; a Windows line end "
@@ -287,6 +289,12 @@ def after(
             assert_never(event)
 
 
+def plain_line(last_log: str) -> str:
+    """That a program never ran, crun says in JSON: this is the line as runc has it."""
+    found = _NEVER_RAN_BY_CRUN.match(last_log)
+    return f"exec {found[1]}: {found[2].lower()}" if found else last_log
+
+
 def explain_end(instance: Instance | None, template: TaskTemplate, last_log: str = "") -> str:
     """Why the process ended, in the user's words."""
     if instance is None or instance.exit_code is None:
@@ -373,6 +381,8 @@ def _wind_down(situation: TaskSituation, current: Instance | None) -> TaskStep:
         progress = replace(
             progress, status=replace(progress.status, exit_code=current.exit_code, address="")
         )
+        # Its removal may wait for starts of others. Its successor need not.
+        progress = _entered(progress, TaskState.STOPPED, situation.now)
     return TaskStep(progress=progress, action=_disposal(situation, current))
 
 

@@ -316,7 +316,7 @@ def test_a_stopped_process_is_removed_and_its_exit_code_noted() -> None:
 
     taken = step(progress(TaskState.STOPPING), dead, task=a_task(desired=DesiredState.STOPPED))
 
-    status = TaskStatus(state=TaskState.STOPPING, since=START, exit_code=143)
+    status = TaskStatus(state=TaskState.STOPPED, since=NOW, exit_code=143)
     assert taken == TaskStep(progress=TaskProgress(status=status), action=law.Remove(instance=dead))
 
 
