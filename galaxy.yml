@@ -20,7 +20,7 @@ documentation: https://github.com/cuemby/warren-ansible/tree/main/docs
 homepage: https://github.com/cuemby/warren-ansible
 issues: https://github.com/cuemby/warren-ansible/issues
 build_ignore:
-  # What a clone has besides the collection. tests/unit/plugins/test_collection.py knows what is left;
+  # What a clone has besides the collection. tests/unit/test_collection.py knows what is left;
   # .ansible-lint is, because Galaxy runs ansible-lint on the archive.
   - "*.egg-info"
   - "*.pyc"
@@ -97,6 +97,7 @@ build_ignore:
   - tests/dashboard
   - tests/conftest.py
   - tests/contract
+  - tests/debs.py
   - tests/documented.py
   - tests/fleet
   - tests/load

@@ -5,9 +5,11 @@
 
 from __future__ import annotations
 
+import re
 import subprocess
 from collections.abc import Iterable
 from dataclasses import dataclass
+from pathlib import Path
 
 FIELDS = ("Package", "Version", "db:Status-Abbrev", "Provides", "Conflicts", "Breaks")
 
@@ -74,6 +76,15 @@ def conflicts(names: Iterable[str], there: Iterable[Installed]) -> list[str]:
         for each in there
         if name in each.excludes
     ]
+
+
+def offers(source: Path) -> dict[str, str]:
+    """Versions in the directory. In a check run before the first copy, there may be none."""
+    try:
+        index = (source / "Packages").read_text(encoding="utf-8")
+    except OSError:
+        return {}
+    return dict(re.findall(r"^Package: (\S+)\n(?:.*\n)*?Version: (\S+)", index, re.MULTILINE))
 
 
 def _relations(field: str) -> list[str]:

@@ -65,7 +65,6 @@ versions:
 """
 
 import contextlib
-import re
 import tempfile
 import time
 from collections.abc import Iterator
@@ -88,7 +87,7 @@ def main() -> None:
     source = Path(module.params["source"]) if module.params["source"] else None
     deadline = time.monotonic() + module.params["lock_timeout"]
     try:
-        wanted = missing(names, dpkg.packages(), offers(source) if source else {})
+        wanted = missing(names, dpkg.packages(), dpkg.offers(source) if source else {})
         if wanted:
             wanted = have(wanted, source, deadline, act=not module.check_mode)
     except (apt.AptError, apt.WouldRemove) as error:
@@ -112,15 +111,6 @@ def missing(names: list[str], there: list[dpkg.Installed], offered: dict[str, st
             and found[name].older_than(offered[name])
         )
     ]
-
-
-def offers(source: Path) -> dict[str, str]:
-    """Versions in the directory. In a check run before the first copy, there may be none."""
-    try:
-        index = (source / "Packages").read_text(encoding="utf-8")
-    except OSError:
-        return {}
-    return dict(re.findall(r"^Package: (\S+)\n(?:.*\n)*?Version: (\S+)", index, re.MULTILINE))
 
 
 def have(names: list[str], source: Path | None, deadline: float, *, act: bool) -> list[str]:

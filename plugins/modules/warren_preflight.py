@@ -122,7 +122,7 @@ from pathlib import Path
 from typing import IO, Any
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.warren.core.plugins.module_utils import dpkg
+from ansible_collections.warren.core.plugins.module_utils import dpkg, installed
 
 ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
 OLDEST_CONTAINERD = "1.6"
@@ -187,12 +187,13 @@ def main() -> None:
         },
         supports_check_mode=True,
     )
-    host = describe(module.params["advertise_address"])
+    packages = dpkg.packages()
+    host = describe(module.params["advertise_address"]) | installed.describe(packages)
     problems = [
         *system_problems(host, module.params),
         *kernel_problems(host),
         *place_problems(PLACES),
-        *package_problems(module.params["packages"], dpkg.packages()),
+        *package_problems(module.params["packages"], packages),
         *port_problems("tcp", module.params["tcp_ports"]),
         *port_problems("udp", module.params["udp_ports"]),
         *port_problems("tcp", EDGE_PORTS if module.params["edge"] else [], EDGE_NEED),
@@ -225,6 +226,7 @@ def describe(advertise: str) -> dict[str, Any]:
         "python": platform.python_version(),
         "address": own_address(advertise),
         "cgroup": cgroup_version(),
+        "cgroup_mixed": cgroup_mixed(),
         "cap_sys_resource": has_capability(CAP_SYS_RESOURCE),
         "wireguard": wireguard_driver(),
         "memory_mb": memory_mb(),
@@ -480,6 +482,12 @@ def cgroup_version() -> str:
     if (root / "cgroup.controllers").exists():
         return "v2"
     return "v1" if any(root.glob("*/cgroup.procs")) else ""
+
+
+def cgroup_mixed() -> bool:
+    """Whether version 2 has controllers beside those of version 1, which crun refuses."""
+    controllers = Path("/sys/fs/cgroup/unified/cgroup.controllers")
+    return controllers.exists() and bool(controllers.read_text(encoding="ascii").strip())
 
 
 def has_capability(number: int) -> bool:

@@ -14,6 +14,7 @@ from warren.testing.fake_runtime import FakeRuntime, Program
 from xdist.remote import Producer
 from xdist.scheduler import LoadFileScheduling
 
+from tests import debs
 from tests.contract import images, namespaces, orders, private_containerd
 from tests.contract.balanced_network import Network
 from tests.contract.edge_network import Edge, Process
@@ -49,9 +50,10 @@ class WholeFiles(LoadFileScheduling):  # type: ignore[misc]  # xdist has no type
 
 
 @pytest.fixture(scope="package", autouse=True)
-def private_network() -> Iterator[None]:
+def private_network(crun: Path) -> Iterator[None]:
     """A network namespace for all that this process tests: addresses, ports and rules that tests
-    name are its own, so several runs, or workers of one, do not meet."""
+    name are its own, so several runs, or workers of one, do not meet. What has to be fetched is
+    there before."""
     namespaces.require("ip")
     with namespaces.own_network():
         yield
@@ -82,6 +84,22 @@ def containerd(
     """A running containerd without any network yet."""
     with private_containerd.running(tmp_path_factory.mktemp("containerd")) as running:
         yield running
+
+
+@pytest.fixture(scope="session")
+def crun(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """That of the release whose hosts have it."""
+    return debs.program("crun", tmp_path_factory.mktemp("crun"))
+
+
+@pytest.fixture(params=["runc", "crun"])
+def each_oci_runtime(
+    request: pytest.FixtureRequest, containerd: PrivateContainerd, crun: Path
+) -> Iterator[str]:
+    """For tests of what the program does that makes containers. Others have runc."""
+    containerd.use(crun if request.param == "crun" else "runc")
+    yield request.param
+    containerd.use("runc")
 
 
 @pytest.fixture

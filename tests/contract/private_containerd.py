@@ -5,6 +5,7 @@ configuration and cgroups are its own too, so that a containerd of the machine i
 """
 
 import os
+import shutil
 import signal
 import subprocess
 import time
@@ -47,6 +48,15 @@ class PrivateContainerd:
     def registries_dir(self) -> Path:
         return self.directory / "registries"
 
+    @property
+    def oci_runtime(self) -> Path:
+        return self.directory / "oci-runtime"
+
+    def use(self, program: str | Path) -> None:
+        """From now on, containers are made by runc or by crun. There must be none."""
+        self.oci_runtime.unlink(missing_ok=True)
+        self.oci_runtime.symlink_to(str(shutil.which(program)))
+
 
 @contextmanager
 def running(directory: Path) -> Iterator[PrivateContainerd]:
@@ -55,12 +65,15 @@ def running(directory: Path) -> Iterator[PrivateContainerd]:
     ours = PrivateContainerd(directory=directory, cgroup_parent=f"/warren-test-{os.getpid()}")
     for path in (ours.cni_config_dir, ours.registries_dir):
         path.mkdir()
+    ours.use("runc")
     (directory / "config.toml").write_text(_config(ours))
     with (directory / "containerd.log").open("w") as log:
         process = subprocess.Popen(
             [
                 *("unshare", "--mount", "--propagation", "private", "sh", "-c"),
-                "mkdir -p /run/containerd && mount -t tmpfs tmpfs /run/containerd"
+                # crun refuses cgroup v1 where v2 has controllers beside it.
+                "umount --quiet /sys/fs/cgroup/unified;"
+                " mkdir -p /run/containerd && mount -t tmpfs tmpfs /run/containerd"
                 f" && exec containerd --config {directory}/config.toml",
             ],
             stdout=log,
@@ -99,6 +112,8 @@ disabled_plugins = [{plugins}]
     config_path = "{ours.registries_dir}"
   [plugins."io.containerd.grpc.v1.cri".containerd.runtimes.runc]
     runtime_type = "io.containerd.runc.v2"
+  [plugins."io.containerd.grpc.v1.cri".containerd.runtimes.runc.options]
+    BinaryName = "{ours.oci_runtime}"
   [plugins."io.containerd.grpc.v1.cri".containerd.runtimes.warren-ulimits]
     runtime_type = "io.containerd.runc.v2"
     container_annotations = ["warren.ulimits"]

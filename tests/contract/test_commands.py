@@ -17,6 +17,8 @@ from tests.contract.namespaces import processes_with
 from tests.contract.orders import an_order
 from tests.contract.private_containerd import PrivateContainerd
 
+pytestmark = pytest.mark.usefixtures("each_oci_runtime")
+
 
 @pytest.fixture(params=["fake", "real"])
 async def commands(request: pytest.FixtureRequest, tmp_path: Path) -> AsyncIterator[Commands]:

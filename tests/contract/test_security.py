@@ -16,6 +16,7 @@ from warren.model.services import TaskTemplate
 from tests.contract.orders import an_order
 from tests.contract.test_containerd import _SOON, output_of
 
+pytestmark = pytest.mark.usefixtures("each_oci_runtime")
 _NET_BIND_SERVICE = 10
 _USUAL = 0xA80425FB
 """The 14 of Docker, as bits."""

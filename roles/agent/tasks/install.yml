@@ -5,6 +5,7 @@
     names: "{{ __agent_packages }}"
     source: >-
       {{ warren_bundle_host_dir ~ '/debs/' ~ __agent_host.release if warren_bundle else omit }}
+  when: __agent_packages | warren.core.missing_packages(__agent_host, warren_bundle) | length > 0
 
 - name: Wheel of the agent is on the host
   ansible.builtin.include_tasks: wheel.yml

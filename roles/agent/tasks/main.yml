@@ -1,6 +1,8 @@
 ---
-- name: Host is known
+- name: Host is known, for the agent
   warren.core.warren_preflight:
+    advertise_address: "{{ warren_advertise_address | default(ansible_host) }}"
+    foreign_firewalls: ignore
   when: __preflight_answer is not defined
 
 - name: Programs are installed
@@ -21,7 +23,9 @@
 # On a host that is no member yet, the daemons have nothing to do; joining starts them.
 - name: Agent starts with the host
   warren.core.warren_units:
-    names: "{{ (['warren-manager.service'] if __agent_runs_manager else []) + ['warren-worker.service'] }}"
+    names: "{{ __agent_units }}"
     daemon_reload: "{{ __agent_written is changed }}"
     started: "{{ ansible_facts.warren_host.member | length > 0 }}"
-  when: not (ansible_check_mode and __agent_written is changed)
+  when:
+    - __agent_written is changed or __agent_units is not subset(__agent_host.running)
+    - not (ansible_check_mode and __agent_written is changed)

@@ -36,6 +36,7 @@ __agent_is_manager: >-
   {{ inventory_hostname in groups['warren_managers'] | default([]) or 'manager' in __agent_roles }}
 # A worker that is to be a manager is not one before the cluster has promoted it.
 __agent_runs_manager: "{{ __agent_is_manager and ('manager' in __agent_roles or not __agent_roles) }}"
+__agent_units: "{{ (['warren-manager.service'] if __agent_runs_manager else []) + ['warren-worker.service'] }}"
 __agent_restarts_manager: "{{ __agent_runs_manager and __agent_roles | length > 0 }}"
 __agent_leads: >-
   {{ (__agent_cluster.cluster | default({})).leader | default('')

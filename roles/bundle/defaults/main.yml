@@ -11,6 +11,7 @@ warren_bundle_packages:
   - conntrack
   - containerd
   - containernetworking-plugins
+  - crun
   - haproxy
   - iproute2
   - kmod

@@ -26,6 +26,7 @@ argument_specs:
           - conntrack
           - containerd
           - containernetworking-plugins
+          - crun
           - haproxy
           - iproute2
           - kmod

@@ -1,6 +1,6 @@
 ---
 # Nobody answers this control node: there is no cluster, or it has no context for it.
-- name: Managers say whether there is a cluster
+- name: Managers that were not asked yet say whether there is a cluster
   ansible.builtin.include_tasks: asked.yml
   when: __cluster_asked is not defined
 

@@ -20,9 +20,10 @@
     - not ansible_check_mode
     - __cluster_joins
 
+# The worker first: a manager finds the others in the mesh that it makes.
 - name: Daemons of the new node run
   warren.core.warren_units:
-    names: "{{ __cluster_units }}"
+    names: "{{ __cluster_units | reverse }}"
   when:
     - not ansible_check_mode
     - __cluster_joins

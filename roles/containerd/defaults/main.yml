@@ -7,6 +7,8 @@
 #   ca: /etc/ssl/registry-ca.pem       certificate authority, a file on the host
 #   ca_certificate: "{{ lookup('ansible.builtin.file', 'registry-ca.pem') }}"     or its text
 warren_containerd_registries: []
+# What makes containers: crun, runc, or auto: crun, which is faster, from Debian 13 on.
+warren_containerd_oci_runtime: auto
 # Image of every task's sandbox, when no bundle brings it.
 warren_containerd_sandbox_image: registry.k8s.io/pause:3.9
 # Name of the image for sandboxes in the bundle.

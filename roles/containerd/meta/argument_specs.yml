@@ -31,6 +31,11 @@ argument_specs:
           ca_certificate:
             description: Text of the certificate of the registry's authority, for hosts that do not have it as a file.
             type: str
+      warren_containerd_oci_runtime:
+        description: What makes containers. V(auto) is crun, which is faster, from Debian 13 on, else runc.
+        type: str
+        choices: [auto, crun, runc]
+        default: auto
       warren_containerd_sandbox_image:
         description: Image of every task's sandbox, when no bundle brings it.
         type: str

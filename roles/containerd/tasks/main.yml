@@ -1,6 +1,8 @@
 ---
-- name: Host is known
+- name: Host is known, for containerd
   warren.core.warren_preflight:
+    advertise_address: "{{ warren_advertise_address | default(ansible_host) }}"
+    foreign_firewalls: ignore
   when: __preflight_answer is not defined
 
 - name: Containerd is installed
@@ -9,6 +11,7 @@
     source: >-
       {{ warren_bundle_host_dir ~ '/debs/' ~ __containerd_host.release if warren_bundle else omit }}
   register: __containerd_installed
+  when: __containerd_packages | warren.core.missing_packages(__containerd_host, warren_bundle) | length > 0
 
 - name: Containerd can set ulimits
   warren.core.warren_files:
@@ -36,7 +39,9 @@
 - name: Containerd runs
   warren.core.warren_units:
     names: [containerd.service]
-  when: not (ansible_check_mode and __containerd_installed is changed)
+  when:
+    - __containerd_installed is changed or 'containerd.service' not in __containerd_host.running
+    - not (ansible_check_mode and __containerd_installed is changed)
 
 - name: Containerd runs with its configuration
   ansible.builtin.meta: flush_handlers

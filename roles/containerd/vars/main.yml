@@ -2,12 +2,18 @@
 __containerd_registries: >-
   {{ lookup('warren.core.answers', warren_containerd_registries=[]).warren_containerd_registries }}
 __containerd_host: "{{ ansible_facts.warren_host }}"
-__containerd_packages:
-  - ca-certificates
-  - containerd
-  - containernetworking-plugins
+# The crun of Debian 12 fails where systemd manages cgroups. A bundle may have been built without crun.
+__containerd_crun_fits: >-
+  {{ __containerd_host.release != 'bookworm' and not __containerd_host.cgroup_mixed
+     and (not warren_bundle or query('ansible.builtin.fileglob', __containerd_bundled_crun) | length > 0) }}
+__containerd_bundled_crun: "{{ warren_bundle | expanduser | realpath }}/debs/{{ __containerd_host.release }}/crun_*"
+__containerd_crun: >-
+  {{ __containerd_crun_fits if warren_containerd_oci_runtime == 'auto' else warren_containerd_oci_runtime == 'crun' }}
+__containerd_packages: >-
+  {{ ['ca-certificates', 'containerd', 'containernetworking-plugins'] + (['crun'] if __containerd_crun else []) }}
 # A check of a bare host has no version to go by; then this is what most hosts get.
-__containerd_version: "{{ __containerd_installed.versions.containerd | default('1.7') }}"
+__containerd_version: >-
+  {{ (__containerd_installed.versions | default(__containerd_host.packages)).containerd | default('1.7') }}
 __containerd_sandbox_image: >-
   {{ warren_containerd_bundled_sandbox_image if warren_bundle | length > 0
      else warren_containerd_sandbox_image }}

@@ -1,17 +1,10 @@
 ---
-- name: It is known how the host finds names
-  ansible.builtin.stat:
-    path: "{{ item }}"
-    follow: false
-  loop: [/run/systemd/resolve/stub-resolv.conf, /etc/resolv.conf]
-  register: __dns_host
-
 - name: Systemd-resolved asks for names of services
   warren.core.warren_files:
     files:
       /etc/systemd/resolved.conf.d/warren.conf: >-
         {{ lookup('ansible.builtin.template', 'resolved.conf.j2') }}
-  when: __dns_host.results[0].stat.exists
+  when: __dns_has_resolved
   notify: Restart systemd-resolved
 
 # Once the name server runs, it is the first in /etc/resolv.conf, whoever writes that. Those that are
@@ -33,6 +26,7 @@
     daemon_reload: "{{ __dns_first is changed }}"
   when:
     - not __dns_is_resolved
+    - __dns_first is changed or 'warren-resolver.path' not in ansible_facts.warren_host.running
     - not (ansible_check_mode and __dns_first is changed)
 
 - name: Host's name servers cannot be changed
@@ -42,5 +36,4 @@
       {{ __dns_address }} put there first
   when:
     - not __dns_is_resolved
-    - __dns_host.results[1].stat.exists
-    - not __dns_host.results[1].stat.writeable
+    - not __dns_paths['/etc/resolv.conf'].writable | default(true)

@@ -1,6 +1,8 @@
 ---
-- name: Host is known
+- name: Host is known, for the name server
   warren.core.warren_preflight:
+    advertise_address: "{{ warren_advertise_address | default(ansible_host) }}"
+    foreign_firewalls: ignore
   when: __preflight_answer is not defined
 
 - name: Names are answered

@@ -1,18 +1,10 @@
 ---
-- name: It is known whether the host has an unbound of its own
-  ansible.builtin.stat:
-    path: "{{ item }}"
-  loop: [/usr/sbin/unbound, /etc/systemd/system/unbound.service]
-  register: __dns_own
-
 # The package would start a second one, which nobody asked for. One that was there goes on.
-- name: Distribution's unit stays off
+- name: Distribution's unit of unbound stays off
   warren.core.warren_files:
     links:
       /etc/systemd/system/unbound.service: /dev/null
-  when: >-
-    not __dns_own.results[0].stat.exists
-    or __dns_own.results[1].stat.lnk_source | default('') == '/dev/null'
+  when: "'/usr/sbin/unbound' not in __dns_paths"
 
 - name: Unbound is installed
   warren.core.warren_packages:
@@ -21,6 +13,7 @@
       {{ warren_bundle_host_dir ~ '/debs/' ~ ansible_facts.warren_host.release
          if warren_bundle else omit }}
   register: __dns_installed
+  when: "['unbound'] | warren.core.missing_packages(ansible_facts.warren_host, warren_bundle) | length > 0"
 
 - name: Name server has a place for its files
   ansible.builtin.file:
@@ -29,7 +22,11 @@
     owner: unbound
     group: unbound
     mode: "0755"
-  when: not (ansible_check_mode and __dns_installed is changed)
+  when:
+    - >-
+      __dns_directory not in __dns_paths
+      or [__dns_paths[__dns_directory].owner, __dns_paths[__dns_directory].mode] != ['unbound:unbound', '0755']
+    - not (ansible_check_mode and __dns_installed is changed)
 
 - name: Name server is configured
   warren.core.warren_files:
@@ -45,4 +42,6 @@
     names: ["{{ __dns_unit }}"]
     daemon_reload: "{{ __dns_configured is changed }}"
     started: false
-  when: not (ansible_check_mode and __dns_configured is changed)
+  when:
+    - __dns_configured is changed or __dns_unit not in ansible_facts.warren_host.enabled
+    - not (ansible_check_mode and __dns_configured is changed)

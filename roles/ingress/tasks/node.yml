@@ -19,6 +19,7 @@
     names: [warren-edge.service]
   when:
     - __ingress_wanted
+    - "'warren-edge.service' not in ansible_facts.warren_host.running"
     - not ansible_check_mode or ansible_facts.warren_host.edge
 
 - name: Host no longer serves them

@@ -1,9 +1,10 @@
 ---
 # The package would start a unit of its own, which nobody asked for. One that was there goes on.
-- name: Distribution's unit stays off
+- name: Distribution's unit of HAProxy stays off
   ansible.builtin.command:
     argv: [ln, --symbolic, --force, /dev/null, "{{ __ingress_package_unit }}"]
     creates: /usr/sbin/haproxy
+  when: "'/usr/sbin/haproxy' not in ansible_facts.warren_host.paths"
 
 - name: HAProxy is installed
   warren.core.warren_packages:
@@ -11,6 +12,7 @@
     source: >-
       {{ warren_bundle_host_dir ~ '/debs/' ~ ansible_facts.warren_host.release
          if warren_bundle else omit }}
+  when: "['haproxy'] | warren.core.missing_packages(ansible_facts.warren_host, warren_bundle) | length > 0"
   notify: Reload the ingress
 
 # The worker writes all later ones beside this one. `current` leads to the one in use.
@@ -26,6 +28,7 @@
       ln --symbolic --no-dereference set-0 current
     stdin: "{{ lookup('ansible.builtin.template', 'haproxy.cfg.j2') }}"
     creates: "{{ __ingress_directory }}/current"
+  when: __ingress_directory ~ '/current' not in ansible_facts.warren_host.paths
 
 - name: Ingress has a unit
   warren.core.warren_files:

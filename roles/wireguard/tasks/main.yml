@@ -1,6 +1,8 @@
 ---
-- name: Host is known
+- name: Host is known, for WireGuard
   warren.core.warren_preflight:
+    advertise_address: "{{ warren_advertise_address | default(ansible_host) }}"
+    foreign_firewalls: ignore
   when: __preflight_answer is not defined
 
 - name: WireGuard is installed
@@ -9,6 +11,7 @@
     source: >-
       {{ warren_bundle_host_dir ~ '/debs/' ~ ansible_facts.warren_host.release
          if warren_bundle else omit }}
+  when: __wireguard_packages | warren.core.missing_packages(ansible_facts.warren_host, warren_bundle) | length > 0
 
 # The key is made where it is used. It is never read, registered or sent.
 - name: Host has a WireGuard key of its own
@@ -20,6 +23,7 @@
       wg genkey > /var/lib/warren/.mesh.key.new
       mv /var/lib/warren/.mesh.key.new /var/lib/warren/mesh.key
     creates: /var/lib/warren/mesh.key
+  when: ansible_facts.warren_host.mesh_key | length == 0
 
 - name: WireGuard in user space is configured
   warren.core.warren_files:
@@ -36,4 +40,5 @@
     daemon_reload: "{{ __wireguard_unit is changed }}"
   when:
     - __wireguard_driver == 'userspace'
+    - __wireguard_unit is changed or 'warren-wireguard.service' not in ansible_facts.warren_host.running
     - not ansible_check_mode or ansible_facts.warren_host.member | length > 0

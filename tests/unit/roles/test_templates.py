@@ -46,6 +46,7 @@ def test_containerds_configuration_takes_any_text(version: str, plugin: str, key
         "containerd/templates/config.toml.j2",
         __containerd_host={"cgroup": "v2", "cap_sys_resource": True, "containerd": {"root": ODD}},
         __containerd_version=version,
+        __containerd_crun=True,
         __containerd_sandbox_image=ODD,
         __containerd_cni_dir="/etc/cni/warren",
         __containerd_ulimits="/opt/warren/runc-with-ulimits",

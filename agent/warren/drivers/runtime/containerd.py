@@ -346,11 +346,8 @@ class Containerd:
         return await self._reader.is_shared(instance.sandbox_id, instance.container_id)
 
     async def _remove(self, sandbox_id: str, container_id: str) -> None:
-        runtime = self._runtime()
         if sandbox_id:
-            stop = cri.StopPodSandboxRequest(pod_sandbox_id=sandbox_id)
-            await _absent_is_fine(runtime.StopPodSandbox(stop, timeout=_CHANGE))
-            await self._remove_sandbox(cri.RemovePodSandboxRequest(pod_sandbox_id=sandbox_id))
+            await self._remove_sandbox(sandbox_id)
         if container_id:
             # Gone with its sandbox, unless the sandbox was lost before it.
             await self._remove_container(container_id)
@@ -361,19 +358,22 @@ class Containerd:
         await _absent_is_fine(self._runtime().RemoveContainer(request, timeout=_CHANGE))
         self._reader.forget("", container_id)
 
-    async def _remove_sandbox(self, request: cri.RemovePodSandboxRequest) -> None:
-        """Wait for the runtime while it gives up a start that its caller dropped."""
+    async def _remove_sandbox(self, sandbox_id: str) -> None:
+        """Wait for the runtime while it gives up a start that its caller dropped, or notes the end
+        of a container."""
+        runtime = self._runtime()
+        stop = cri.StopPodSandboxRequest(pod_sandbox_id=sandbox_id)
+        remove = cri.RemovePodSandboxRequest(pod_sandbox_id=sandbox_id)
         retrying = Retrying(_STARTING_AGAIN)
         for _ in range(_TRIES):
             try:
-                return await _absent_is_fine(
-                    self._runtime().RemovePodSandbox(request, timeout=_CHANGE)
-                )
+                await _absent_is_fine(runtime.StopPodSandbox(stop, timeout=_CHANGE))
+                return await _absent_is_fine(runtime.RemovePodSandbox(remove, timeout=_CHANGE))
             except grpc.aio.AioRpcError as error:
-                if not cri_errors.is_still_starting(error):
+                if not (cri_errors.is_still_starting(error) or cri_errors.is_shim_gone(error)):
                     raise
                 await retrying.wait()
-        raise RuntimeUnavailable("the container runtime is still starting what is to be removed")
+        raise RuntimeUnavailable("the container runtime is still busy with what is to be removed")
 
     async def _information(self) -> Mapping[str, str]:
         """What the runtime says of itself."""

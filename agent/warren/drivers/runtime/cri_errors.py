@@ -87,6 +87,18 @@ _REFUSALS: tuple[tuple[str, str], ...] = (
     ),
 )
 """What a start or a command was refused for, as containerd and runc say it and as we do."""
+_CRUN_AS_RUNC = (
+    (r"cannot find `` in", 'exec: "": '),
+    (r"executable file `(.+)` not found in \$PATH", r'exec: "\1": executable file not found'),
+    (r"executable file `(.+)` not found", r'exec: "\1": stat \1: no such file'),
+    (r"the path `(.+)` (is not a regular|exists but)", r'exec: "\1": permission denied'),
+    (r"chdir to `(.+)`: Not a directory", r"init: mkdir \1: not a directory"),
+    (r"mount `.+` to `/?(.+)`: Not a directory", r'to rootfs at "/\1": mount: not a directory'),
+    (r"open `(/proc/sys/.+)`: No such file", r"open \1: no such file"),
+    (r"write to `(/proc/sys/.+)`: ", r"write \1: "),
+    (r"memory limit could be too low|memory limit lower than", "memory limit too low"),
+)
+"""The same refusals in the words of crun."""
 _BARE = TaskTemplate(image="")
 _INNERMOST = (
     "unable to start container process: ",
@@ -156,6 +168,11 @@ def is_still_starting(error: grpc.aio.AioRpcError) -> bool:
     return "is in starting state" in (error.details() or "")
 
 
+def is_shim_gone(error: grpc.aio.AioRpcError) -> bool:
+    """A container ended while it was being killed, and its shim hung up."""
+    return "ttrpc: closed" in (error.details() or "")
+
+
 def is_no_build(error: grpc.aio.AioRpcError) -> bool:
     """The image exists, but not for this host's platform."""
     return "no match for platform in manifest" in (error.details() or "")
@@ -173,7 +190,7 @@ def is_network_missing(error: grpc.aio.AioRpcError) -> bool:
 
 def refusal(details: str, template: TaskTemplate = _BARE) -> str:
     """Why something cannot run, from the runtime's error text."""
-    text = _innermost(details)
+    text = _as_runc(_innermost(details))
     for pattern, sentence in _REFUSALS:
         found = re.search(pattern, text)
         if found:
@@ -181,6 +198,13 @@ def refusal(details: str, template: TaskTemplate = _BARE) -> str:
             if "sysctl" in named:
                 named["sysctl"] = named["sysctl"].replace("/", ".")
             return sentence.format(**_facts(template), **named)
+    return text
+
+
+def _as_runc(text: str) -> str:
+    for pattern, words in _CRUN_AS_RUNC:
+        if found := re.search(pattern, text):
+            return found.expand(words)
     return text
 
 

@@ -1,0 +1,65 @@
+# Copyright (c) The Warren authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What a host has already of all that the roles install, for `warren_preflight`.
+
+Each module that Ansible sends costs the host a quarter of a second. With these facts, roles send
+none for packages and units that are as they should be. What is not named here is always asked.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import subprocess
+from pathlib import Path
+from typing import Any
+
+from ansible_collections.warren.core.plugins.module_utils import dpkg
+
+PACKAGES = (
+    *("ca-certificates", "conntrack", "containerd", "containernetworking-plugins", "crun"),
+    *("haproxy", "iproute2", "nftables", "python3-venv", "unbound"),
+    *("wireguard-go", "wireguard-tools"),
+)
+UNITS = (
+    *("containerd.service", "warren-dns.service", "warren-edge.service", "warren-manager.service"),
+    *("warren-resolver.path", "warren-wireguard.service", "warren-worker.service"),
+)
+PATHS = (
+    *("/etc/resolv.conf", "/run/systemd/resolve/stub-resolv.conf", "/usr/sbin/haproxy"),
+    *("/usr/sbin/unbound", "/var/lib/unbound/warren", "/var/lib/warren/edge/current"),
+)
+
+
+def describe(there: list[dpkg.Installed]) -> dict[str, Any]:
+    """Versions of packages, units that are enabled, those that also run, and files."""
+    enabled = _units("UnitFileState", "enabled")
+    return {
+        "packages": {name: each.version for name, each in dpkg.find(PACKAGES, there).items()},
+        "enabled": sorted(enabled),
+        "running": sorted(enabled & _units("ActiveState", "active")),
+        "paths": {name: _path(Path(name)) for name in PATHS if os.access(name, os.F_OK)},
+    }
+
+
+def _units(key: str, value: str) -> set[str]:
+    """Those of which systemd says so. It answers with one paragraph for each, in their order."""
+    with contextlib.suppress(OSError):
+        argv = ["systemctl", "show", f"--property=Id,{key}", *UNITS]
+        said = subprocess.run(argv, capture_output=True, text=True, check=False).stdout
+        answers = zip(UNITS, said.split("\n\n"), strict=False)
+        return {name for name, lines in answers if f"{key}={value}" in lines.split()}
+    return set()
+
+
+def _path(path: Path) -> dict[str, Any]:
+    owner = ""
+    with contextlib.suppress(KeyError):  # a number that has no name
+        owner = f"{path.owner()}:{path.group()}"
+    return {
+        "target": str(path.resolve()),
+        "owner": owner,
+        "mode": f"{path.stat().st_mode & 0o7777:04o}",
+        "writable": os.access(path, os.W_OK),
+    }

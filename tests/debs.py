@@ -1,0 +1,40 @@
+"""Packages of Debian 13, whichever release this machine has: its apt fetches them."""
+
+import tempfile
+from pathlib import Path
+
+from ansible_collections.warren.core.plugins.module_utils.bundle_debs import PrivateApt
+
+from tests.fleet import base, commands, locks
+
+RELEASE = "trixie"
+
+
+def fetched(package: str) -> Path:
+    """A directory with the package and what a minimal host lacks for it, filled the first time."""
+    place = base.cache() / f"{package}-{RELEASE}"
+    with locks.held(f"debs-{package}"):
+        if not place.is_dir():
+            place.parent.mkdir(parents=True, exist_ok=True)
+            with tempfile.TemporaryDirectory(dir=place.parent) as work:
+                architecture = commands.run(["dpkg", "--print-architecture"]).strip()
+                apt = PrivateApt(Path(work) / "apt", RELEASE, architecture)
+                apt.prepare()
+                part = Path(work) / "debs"
+                part.mkdir()
+                apt.download(apt.closure([package]), part)
+                part.rename(place)
+    return place
+
+
+def program(package: str, directory: Path) -> Path:
+    """A command in the directory that runs the package's program with its release's libraries."""
+    for deb in fetched(package).glob("*.deb"):
+        commands.run(["dpkg-deb", "--extract", str(deb), str(directory)])
+    own, system = (next(root.glob("usr/lib/*-gnu")) for root in (directory, base.ready(RELEASE)))
+    (loader,) = system.glob("ld-linux*")
+    command = directory / package
+    words = f"{loader} --library-path {own}:{system} {directory}/usr/bin/{package}"
+    command.write_text(f'#!/bin/sh\nexec {words} "$@"\n')
+    command.chmod(0o755)
+    return command
