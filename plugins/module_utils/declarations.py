@@ -21,6 +21,11 @@ try:
 except ImportError as error:
     imports.failed(error)
 
+try:
+    from ansible.module_utils.secrets import register_secrets
+except ImportError:  # before ansible-core 2.22, `no_log_values` says what is masked
+    register_secrets = None
+
 if TYPE_CHECKING:
     from warren.client import Client
     from warren.client.answers import DeclarationApplied
@@ -226,3 +231,5 @@ def hide_secrets(module: WarrenModule, found: Mapping[str, Sequence[Any]]) -> No
             auth = manifest.get("registry_auth") if section == "services" else manifest
             values = [auth.get(key) for key in _SECRET_KEYS] if isinstance(auth, dict) else []
             module.no_log_values.update(str(value) for value in values if value)
+    if register_secrets is not None:
+        register_secrets(module.no_log_values)

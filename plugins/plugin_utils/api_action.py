@@ -17,10 +17,14 @@ from typing import Any
 
 from ansible import constants, context
 from ansible.plugins.action.normal import ActionModule as NormalAction
-from ansible.vars.clean import remove_internal_keys
+from ansible.release import __version__ as ansible_version
+from ansible.vars import clean
 from ansible_collections.warren.core.plugins.module_utils import imports
 from ansible_collections.warren.core.plugins.plugin_utils import forked
 from ansible_collections.warren.core.plugins.plugin_utils.typed import as_typed
+
+NEWEST_TRIED = (2, 22)
+"""A fork needs inner parts of ansible-core. With a newer one, modules are sent as usual."""
 
 
 class ApiAction(NormalAction):
@@ -48,7 +52,10 @@ class ApiAction(NormalAction):
         texts = {"WARREN_PLAYBOOK": _playbook(), **texts}
         printed = forked.call(type(self).main, arguments, texts)
         result = self._parse_returned_data(printed, forked.PROFILE)
-        remove_internal_keys(result)
+        if not isinstance(result, dict):  # from ansible-core 2.21 on
+            result.remove_internal_keys()
+            return result.as_result_dict(for_round_trip=True)
+        clean.remove_internal_keys(result)
         for stream in {"stdout", "stderr"} & result.keys():
             result.setdefault(f"{stream}_lines", (result[stream] or "").splitlines())
         return result
@@ -56,6 +63,8 @@ class ApiAction(NormalAction):
     def _is_here(self, variables: dict[str, Any]) -> bool:
         """Whether the module would run on this machine, as this user, and in no other Python that
         somebody chose."""
+        if tuple(map(int, ansible_version.split(".")[:2])) > NEWEST_TRIED:
+            return False
         if imports.problem() or self._connection.transport != "local" or self._connection.become:
             return False
         if self._task.delegate_to:

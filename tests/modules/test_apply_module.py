@@ -207,3 +207,12 @@ def test_drift_is_told_with_who_and_which_job(
         changed_by="alice",
         origin="job 42 of https://awx.example",
     )
+
+
+def test_ansible_masks_a_secret_wherever_a_result_shows_it(play: Play) -> None:
+    twice = {"secrets": SHOP["secrets"], "configs": {"app": {"content": f"key {PASSWORD}\n"}}}
+
+    played = play(task("warren_apply", twice, diff=True), flags=("-vvv",))
+
+    assert "+key " in played.output
+    assert PASSWORD not in played.output
