@@ -4,11 +4,13 @@
 version: 3
 images:
   base_image:
-    name: quay.io/rockylinux/rockylinux:9
+    name: docker.io/library/debian:trixie-slim
+options:
+  package_manager_path: /usr/bin/apt-get
+  skip_pip_install: true  # Debian's Python has it from a package
 dependencies:
   python_interpreter:
-    package_system: python3.12 python3.12-pip
-    python_path: /usr/bin/python3.12
+    python_path: /usr/bin/python3
   ansible_core:
     package_pip: ansible-core>=2.19.14
   ansible_runner:
@@ -23,3 +25,9 @@ dependencies:
 additional_build_files:
   - src: warren-core.tar.gz
     dest: collections
+additional_build_steps:
+  prepend_base:
+    # lsb-release: by it ansible-builder chooses among the packages that collections want.
+    - RUN apt-get update -q && apt-get install -yq --no-install-recommends ca-certificates lsb-release python3-pip
+  append_final:
+    - RUN rm -rf /var/lib/apt/lists/*

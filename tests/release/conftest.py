@@ -1,5 +1,6 @@
 """What `make release` builds, once for all tests."""
 
+import os
 import subprocess
 import sys
 from pathlib import Path
@@ -13,3 +14,19 @@ ROOT = Path(__file__).resolve().parents[2]
 def release() -> Path:
     subprocess.run([sys.executable, ROOT / "tools/release.py"], cwd=ROOT, check=True)
     return ROOT / "dist/release"
+
+
+def said(*command: str | Path, directory: Path = ROOT, **environment: str) -> str:
+    """What the command prints; it has to succeed."""
+    done = subprocess.run(
+        command,
+        cwd=directory,
+        env={**os.environ, **environment},
+        check=False,
+        stdin=subprocess.DEVNULL,  # buildah leaves it non-blocking, which Ansible refuses
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+    )
+    assert done.returncode == 0, done.stdout
+    return done.stdout

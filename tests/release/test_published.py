@@ -5,23 +5,8 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from tests.release.conftest import ROOT
+from tests.release.conftest import ROOT, said
 from tests.release.pages import dead_links
-
-
-def said(*command: str | Path, directory: Path = ROOT, **environment: str) -> str:
-    """What the command prints; it has to succeed."""
-    done = subprocess.run(
-        command,
-        cwd=directory,
-        env={**os.environ, **environment},
-        check=False,
-        stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT,
-        text=True,
-    )
-    assert done.returncode == 0, done.stdout
-    return done.stdout
 
 
 def test_galaxy_takes_the_collection_without_a_remark(release: Path, tmp_path: Path) -> None:
@@ -47,18 +32,6 @@ def test_the_docs_site_has_no_dead_link(tmp_path: Path) -> None:
     said("mkdocs", "build", "--quiet", "--site-dir", tmp_path)
 
     assert list(dead_links(tmp_path)) == []
-
-
-def test_an_execution_environment_can_be_described(release: Path, tmp_path: Path) -> None:
-    (archive,) = release.glob("warren-core-*.tar.gz")
-    shutil.copy(archive, tmp_path / "warren-core.tar.gz")
-    shutil.copy(ROOT / "extensions/awx/execution-environment.yml", tmp_path)
-
-    said("ansible-builder", "create", "--output-filename", "Containerfile", directory=tmp_path)
-
-    built = tmp_path / "context"
-    assert (built / "_build/collections/warren-core.tar.gz").is_file()
-    assert "collection install" in (built / "Containerfile").read_text()
 
 
 def test_an_execution_environment_gets_what_the_client_needs() -> None:
