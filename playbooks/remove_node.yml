@@ -43,7 +43,7 @@
     group/warren.core.warren:
       context: "{{ warren_context | default(remove_context, true) | default(omit, true) }}"
   tasks:
-    - name: It is meant
+    - name: The removal is meant
       ansible.builtin.assert:
         that: remove_answers.warren_reset_confirm
         fail_msg: >-

@@ -65,7 +65,7 @@
           vars: *control_node
           when: leave_node.nodes[0].state == 'ready'
 
-        - name: Cluster forgets the node
+        - name: Cluster forgets the node that has no tasks
           warren.core.warren_node:
             name: "{{ leave_id }}"
             state: absent

@@ -21,7 +21,7 @@
       retries: "{{ managers_timeout }}"
       delay: 1
   rescue:
-    - name: The play ends here
+    - name: The play ends, as managers are not well
       ansible.builtin.fail:
         msg: >-
           {{ managers_answer.msg | default('') if managers_found.leader | default('') | length == 0

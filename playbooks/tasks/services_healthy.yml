@@ -18,7 +18,7 @@
       retries: "{{ services_timeout }}"
       delay: 1
   rescue:
-    - name: The play ends here
+    - name: The play ends, as services are not well
       ansible.builtin.fail:
         msg: >-
           {{ services_now.msg | default('') if services_now.services is not defined

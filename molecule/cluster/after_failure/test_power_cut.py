@@ -67,6 +67,16 @@ def test_there_is_nothing_left_to_do_on_it(
     assert set(changed_hosts(done.stdout).values()) == {0}
 
 
+def test_a_run_that_starts_in_the_middle_finds_nothing_to_do_either(
+    playbook: Callable[..., subprocess.CompletedProcess[str]],
+) -> None:
+    done = playbook("site.yml", "--limit", "m3", "--start-at-task", "Host is known, for the agent")
+
+    assert done.returncode == 0, done.stdout[-3000:]
+    assert "Containerd" not in done.stdout
+    assert changed_hosts(done.stdout) == {"m3": 0}
+
+
 @pytest.mark.parametrize("manager", ["m1", "m2", "m3"])
 def test_any_manager_alone_may_be_asked(fleet: Callable[..., str], manager: str) -> None:
     assert "hello" in fleet("ssh", manager, "warren", "service", "ls")

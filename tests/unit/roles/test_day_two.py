@@ -51,6 +51,7 @@ def test_a_playbook_asks_nobody(path: Path) -> None:
 def test_a_playbook_is_there_by_the_name_of_its_command(path: Path) -> None:
     (entry,) = yaml.safe_load((ROOT / f"{path.stem.replace('_', '-')}.yml").read_text())
 
+    assert list(entry) == ["name", "ansible.builtin.import_playbook"]
     assert entry["ansible.builtin.import_playbook"] == f"playbooks/{path.name}"
 
 
