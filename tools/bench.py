@@ -9,7 +9,6 @@ Each has three hosts; those of the other are off meanwhile.
 """
 
 import argparse
-import os
 import sys
 import time
 from collections.abc import Iterable, Iterator
@@ -34,10 +33,7 @@ BUSY = 0.2
 
 def main() -> int:
     options = _options()
-    os.chdir(ROOT)
-    os.environ["ANSIBLE_CONFIG"] = str(ROOT / "ansible.cfg")
-    os.environ["WARREN_CONTEXT"] = hosts.FLEET
-    os.environ["WARREN_CONFIG_DIR"] = str(ROOT / "inventory" / f".{hosts.FLEET}")
+    hosts.use()
     rounds = compared.QUICK if options.quick else compared.Rounds()
     keep = options.quick or options.keep
     found: list[tuple[str, Measured]] = []

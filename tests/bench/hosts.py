@@ -72,16 +72,16 @@ def _host(name: str) -> fleets.Host:
 
 def taken_by_others() -> float:
     """Share of this machine's processors that is in use while the hosts have nothing to do."""
-
-    def times() -> tuple[int, int]:
-        """In all, and idle."""
-        fields = list(map(int, Path("/proc/stat").read_text().split("\n", 1)[0].split()[1:9]))
-        return sum(fields), fields[3] + fields[4]
-
-    before = times()
+    before = busy_seconds()
     time.sleep(3.0)
-    in_all, idle = (after - earlier for after, earlier in zip(times(), before, strict=True))
-    return 1 - idle / in_all
+    return (busy_seconds() - before) / 3.0 / (os.cpu_count() or 1)
+
+
+def busy_seconds() -> float:
+    """Processor time that this machine has used since its start."""
+    fields = list(map(int, Path("/proc/stat").read_text().split("\n", 1)[0].split()[1:9]))
+    idle = fields[3] + fields[4]
+    return (sum(fields) - idle) / os.sysconf("SC_CLK_TCK")
 
 
 # ---------------------------------------------------------------- power
@@ -104,9 +104,9 @@ def cut(name: str) -> None:
     host.kill(fleets.existing(FLEET), _host(name))
 
 
-def write_inventory() -> None:
-    names = ",".join(OF_WARREN)
-    fleet("inventory", "--managers", names, "--workers", names, "--out", str(INVENTORY))
+def write_inventory(workers: Sequence[str] = OF_WARREN) -> None:
+    groups = ("--managers", ",".join(OF_WARREN), "--workers", ",".join(workers))
+    fleet("inventory", *groups, "--out", str(INVENTORY))
     values = {
         "warren_cluster_name": FLEET,
         "warren_bundle": str(ROOT / "bundle"),
@@ -117,6 +117,14 @@ def write_inventory() -> None:
 
 
 # ---------------------------------------------------------------- commands
+
+
+def use() -> None:
+    """From now on, playbooks and clients of this process mean these hosts."""
+    os.chdir(ROOT)
+    os.environ["ANSIBLE_CONFIG"] = str(ROOT / "ansible.cfg")
+    os.environ["WARREN_CONTEXT"] = FLEET
+    os.environ["WARREN_CONFIG_DIR"] = str(ROOT / "inventory" / f".{FLEET}")
 
 
 def playbook(*arguments: str) -> str:
