@@ -11,6 +11,8 @@ VENV := .venv
 BIN := $(CURDIR)/$(VENV)/bin
 export PATH := $(BIN):$(PATH)
 export ANSIBLE_CONFIG := $(CURDIR)/ansible.cfg
+# Container images set it. Each of a thousand Pythons would then compile all that it imports.
+unexport PYTHONDONTWRITEBYTECODE
 
 HOSTS ?= 3
 RELEASE ?= trixie
@@ -37,7 +39,8 @@ $(VENV)/.ready: requirements/dev.txt agent/pinned.txt agent/pyproject.toml
 	@echo "setup: virtual environment in $(VENV)"
 	@$(PYTHON) -m venv $(VENV)
 	@$(BIN)/python -m pip install --quiet --disable-pip-version-check setuptools wheel
-	@$(BIN)/python -m pip install --quiet --disable-pip-version-check -r requirements/dev.txt
+	@$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-deps --no-compile \
+	  -r requirements/dev.txt
 	@$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-deps \
 	  --no-build-isolation --require-hashes -r agent/pinned.txt
 	@$(BIN)/python -m pip uninstall -qq --yes warren  # its name in version 0.1.0
@@ -94,12 +97,12 @@ types: setup ## mypy --strict and the import contracts
 	@tools/run-tests types contracts
 
 unit: setup ## Unit, simulation and contract tests
-	@tools/run-tests unit contract+simulation alone
+	@tools/run-tests unit simulation contract alone
 
 modules: setup ## The Ansible modules against a manager in memory
 	@tools/run-tests modules
 
-sanity: setup ## ansible-test sanity on the plugins
+sanity: setup ## ansible-test sanity and units on the plugins
 	@tools/run-tests sanity
 
 molecule: setup ## The whole path on real hosts
@@ -138,16 +141,19 @@ release: setup ## Build collection, Python package and .deb files into dist/rele
 site: setup $(VENV)/release/.ready ## Build the docs site into dist/site
 	@PATH=$(BIN)/../release/bin:$$PATH mkdocs build --quiet --clean
 
-test-release: setup $(VENV)/release/.ready ## Check what is published: Galaxy's importer, docs site, packages (minutes)
+test-release: setup $(VENV)/release/.ready ## Check what is published: Galaxy's importer, docs site, packages, image (minutes)
 	@PATH=$(BIN)/../release/bin:$$PATH $(BIN)/pytest -q -p no:cacheprovider tests/release
 
-test-core: setup ## Run the modules' tests with ansible-core CORE=2.19.14 or CORE=newest
+test-core: setup ## Run the modules' tests with ansible-core CORE=2.19.14, or CORE=newest PYTHON=python3.13
+	@[[ "$(CORE)" != newest ]] || $(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 13))' || \
+	  { echo "test-core: the newest ansible-core needs Python 3.13: add PYTHON=python3.13" >&2; exit 2; }
 	@$(PYTHON) -m venv --clear $(VENV)/core
 	@sed 's/^ansible-core==.*/ansible-core$(if $(filter-out newest,$(CORE)),==$(CORE))/' requirements/dev.txt > $(VENV)/core/packages.txt
-	@$(VENV)/core/bin/python -m pip install --quiet -r $(VENV)/core/packages.txt setuptools wheel
+	@$(VENV)/core/bin/python -m pip install --quiet --no-compile -r $(VENV)/core/packages.txt setuptools wheel
 	@$(VENV)/core/bin/python -m pip install --quiet --no-deps --no-build-isolation --require-hashes -r agent/pinned.txt
 	@$(VENV)/core/bin/python -m pip install --quiet --no-deps --no-build-isolation -e agent
-	@PATH=$(CURDIR)/$(VENV)/core/bin:$$PATH pytest -q -n 2 -p no:cacheprovider tests/modules
+	@$(VENV)/core/bin/python -m pip freeze | grep ^ansible-core
+	@PATH=$(CURDIR)/$(VENV)/core/bin:$$PATH pytest -q -n 3 -p no:cacheprovider tests/modules tests/unit/plugins
 
 # Tools of a release have needs of their own, so they have an environment of their own.
 $(VENV)/release/.ready: requirements/release.txt $(VENV)/.ready

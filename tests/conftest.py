@@ -4,8 +4,10 @@
 Nor do they depend on the networks of the machine, or on who started them.
 """
 
+import gc
 import os
 import signal
+from collections.abc import Generator
 from pathlib import Path
 
 import pytest
@@ -34,3 +36,14 @@ def no_networks(tmp_path_factory: pytest.TempPathFactory) -> None:
     table = tmp_path_factory.mktemp("routes") / "route"
     table.write_text("Iface\tDestination\n")
     host_routes.TABLE = Path(table)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection() -> Generator[None, object, object]:
+    """Modules and tests stay to the end: Python need not search them for garbage each time."""
+    gc.disable()
+    try:
+        return (yield)
+    finally:
+        gc.freeze()
+        gc.enable()

@@ -73,7 +73,7 @@ class Image:
 
     @property
     def directory(self) -> Path:
-        recipe = "\n".join((self.release, *PACKAGES, CGROUP_UNIT, FINISH))
+        recipe = "\n".join(("mmdebstrap", self.release, *PACKAGES, CGROUP_UNIT, FINISH))
         return cache() / f"{self.release}-{hashlib.sha256(recipe.encode()).hexdigest()[:12]}"
 
 
@@ -101,14 +101,14 @@ def remove_all() -> None:
 
 
 def _build(image: Image) -> None:
-    print(f"building base {image.release} (about 60 s)", flush=True)
+    print(f"building base {image.release} (about 30 s)", flush=True)
     started = time.monotonic()
     cache().mkdir(parents=True, exist_ok=True)
     cgroups.kill(_group(image.release))  # a build whose parent was killed goes on by itself
     for leftover in cache().glob(f".{image.release}-*"):
         mounts.remove_tree(leftover)
     part = cache() / f".{image.directory.name}.part"
-    _debootstrap(image.release, part)
+    _bootstrap(image.release, part)
     unit = part / "etc/systemd/system/fleet-cgroups.service"
     unit.write_text(CGROUP_UNIT, encoding="utf-8")
     commands.run(["chroot", str(part), "/bin/sh", "-c", FINISH])
@@ -116,15 +116,17 @@ def _build(image: Image) -> None:
     print(f"base {image.release} built in {time.monotonic() - started:.0f} s", flush=True)
 
 
-def _debootstrap(release: str, target: Path) -> None:
+def _bootstrap(release: str, target: Path) -> None:
     if not KEYRING.exists():
         raise FleetError(f"{KEYRING} is missing: install debian-archive-keyring")
-    argv = ["debootstrap", "--variant=minbase", "--force-check-gpg", f"--keyring={KEYRING}"]
+    argv = ["mmdebstrap", "--variant=minbase", "--format=directory", f"--keyring={KEYRING}"]
     argv += [f"--include={','.join(PACKAGES)}", release, str(target), mirror()]
+    if release == "bookworm":  # /bin is a link into /usr, as on any Debian 12
+        argv.insert(1, "--hook-dir=/usr/share/mmdebstrap/hooks/merged-usr")
     try:
-        cgroups.run(_group(release), argv, _environment())
+        cgroups.run(_group(release), ["unshare", "--mount", *argv], _environment())
     except FleetError as error:
-        if "unknown key" in str(error) or "KEYEXPIRED" in str(error):
+        if any(word in str(error) for word in ("NO_PUBKEY", "Missing key", "is not signed")):
             raise FleetError(
                 f"base {release}: {KEYRING} does not know the key of {release}: "
                 f"run `apt-get install debian-archive-keyring` for a newer one"
@@ -148,7 +150,7 @@ def mirror() -> str:
 
 
 def _environment() -> dict[str, str]:
-    """The environment for debootstrap: plain messages, and apt's proxy if apt has one."""
+    """The environment for mmdebstrap: plain messages, and apt's proxy if apt has one."""
     environment = {**os.environ, "LC_ALL": "C", "DEBIAN_FRONTEND": "noninteractive"}
     proxy = commands.run(["apt-config", "shell", "PROXY", "Acquire::http::Proxy"])
     if proxy.startswith("PROXY=") and "http_proxy" not in environment:

@@ -48,7 +48,7 @@ def succeeds(argv: Sequence[str]) -> bool:
 
 
 def _reason(output: str) -> str:
-    """The line that says what went wrong: the one that apt or debootstrap marks, or the last."""
+    """The line that says what went wrong: the one that apt or mmdebstrap marks, or the last."""
     lines = [line.strip() for line in output.splitlines() if line.strip()]
     marked = [line.removeprefix("E: ") for line in lines if line.startswith("E: ")]
     return (marked or lines or [""])[-1]

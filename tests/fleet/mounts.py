@@ -1,6 +1,6 @@
 """Removing directory trees that a crash may have left mounts in.
 
-An interrupted debootstrap leaves /proc and the like mounted inside its target. To delete such a
+An interrupted mmdebstrap leaves /proc and the like mounted inside its target. To delete such a
 tree without unmounting first would delete what is mounted there.
 """
 

@@ -44,12 +44,12 @@ def connects(fleet: Fleet, host: str, address: str, port: int) -> bool:
 
 @pytest.fixture(scope="module")
 def first() -> Iterator[Fleet]:
-    yield from a_running_fleet(FIRST, "10.91.0.0/24")
+    yield from a_running_fleet(FIRST, "10.71.0.0/24")
 
 
 @pytest.fixture(scope="module")
 def second() -> Iterator[Fleet]:
-    yield from a_running_fleet(SECOND, "10.92.0.0/24")
+    yield from a_running_fleet(SECOND, "10.72.0.0/24")
 
 
 def a_running_fleet(name: str, subnet: str) -> Iterator[Fleet]:
@@ -83,7 +83,7 @@ def test_a_host_has_control_groups_of_its_own_and_may_write_them(first: Fleet, h
 @pytest.mark.parametrize("host", ["m1", "m2"])
 def test_a_host_knows_no_way_out(first: Fleet, host: str) -> None:
     assert on(first, host, "ip route").splitlines() == [
-        f"10.91.0.0/24 dev host0 proto kernel scope link src {first.host(host).address}"
+        f"10.71.0.0/24 dev host0 proto kernel scope link src {first.host(host).address}"
     ]
     assert on(first, host, "ip -6 route show default") == ""
     assert on(first, host, "cat /etc/resolv.conf") == ""
@@ -176,7 +176,7 @@ def test_a_host_can_reboot_itself(first: Fleet) -> None:
 
 def test_down_leaves_nothing_even_when_the_files_are_gone() -> None:
     name = "selftest-c"
-    fleet_command("up", "--name", name, "--subnet", "10.93.0.0/24", "--hosts", "1")
+    fleet_command("up", "--name", name, "--subnet", "10.73.0.0/24", "--hosts", "1")
     fleet_command("registry", "up", "--name", name)
     shutil.rmtree(fleets.STATE / name)
 

@@ -19,7 +19,7 @@ from tests.modules.fake_manager_fixtures import config_dir, endpoint, manager
 
 __all__ = ["config_dir", "endpoint", "manager"]
 
-SOURCE = Path(__file__).parents[3] / "extensions/eda/plugins/event_source/events.py"
+SOURCE = Path(__file__).parents[2] / "extensions/eda/plugins/event_source/events.py"
 
 
 @asynccontextmanager

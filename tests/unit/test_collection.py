@@ -9,7 +9,7 @@ import yaml
 
 from tools import links, release
 
-ROOT = Path(__file__).resolve().parents[3]
+ROOT = Path(__file__).resolve().parents[2]
 REPOSITORY = "https://example.com/blob/v1"
 
 
