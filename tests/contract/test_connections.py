@@ -1,11 +1,13 @@
 """What becomes of connections when their task drains, ends, or loses its host."""
 
+import asyncio
 import subprocess
 from collections.abc import AsyncIterator, Iterator
 from dataclasses import replace
 from pathlib import Path
 
 import pytest
+from warren.drivers.balancer.conntrack import Conntrack
 from warren.drivers.balancer.nftables import Nftables
 from warren.model.assignments import ServiceTraffic
 
@@ -55,7 +57,7 @@ for _ in sys.stdin:
 
 @pytest.fixture
 async def nftables(balanced_network: Network, no_rules: None) -> AsyncIterator[Nftables]:
-    driver = Nftables(layout="ranges", pause_s=0)
+    driver = Nftables(layout="ranges", pause_s=0, patience_s=30)
     yield driver
     await driver.close()
 
@@ -183,3 +185,25 @@ async def test_a_port_that_spoke_to_a_dead_host_reaches_another_task(
 
     client.communicate("", timeout=10)
     assert heard == ["silence", FIRST]
+
+
+@pytest.mark.usefixtures("no_rules")
+async def test_rules_change_while_a_busy_host_goes_through_its_connections(
+    network: Network,
+) -> None:
+    class Endless(Conntrack):
+        looks = 0
+
+        async def end_connections(self, *_: object) -> bool:
+            self.looks += 1
+            return await asyncio.Event().wait()
+
+    conntrack = Endless()
+    nftables = Nftables(layout="ranges", conntrack=conntrack, pause_s=0)
+    async with asyncio.timeout(10):
+        await apply(nftables, a_service(SECOND))
+        await apply(nftables, a_service(FIRST))
+    await nftables.close()
+
+    assert connected(network).communicate("go\n", timeout=10)[0] == "closed\n"
+    assert conntrack.looks == 1

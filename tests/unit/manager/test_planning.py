@@ -34,7 +34,8 @@ async def test_a_call_that_lasts_does_not_stop_the_loops() -> None:
 
 @in_virtual_time
 @pytest.mark.parametrize(
-    ("gaps", "waited"), [([0.002] * 4, 0), ([0.002] * 5, 0.05), ([0.1] * 5 + [0], 0), ([0.002] * 5 + [0.1], 0)]
+    ("gaps", "waited"),
+    [([0.002] * 4, 0), ([0.002] * 5, 0.05), ([0.1] * 5 + [0], 0), ([0.002] * 5 + [0.1], 0)],
 )
 async def test_loops_pause_only_during_a_burst_of_writes(gaps: list[float], waited: float) -> None:
     planning, clock = Planning(), asyncio.get_running_loop().time

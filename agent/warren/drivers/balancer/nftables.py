@@ -50,9 +50,11 @@ class Nftables:
         conntrack: Conntrack | None = None,
         layout: str = "",
         pause_s: float = 1.0,
+        patience_s: float = 0.1,
     ) -> None:
         """Without a `layout`, the first that passes its trial on this host is taken. `pause_s`:
-        between two looks at all connections, of which a busy host has many."""
+        between two looks at all connections, of which a busy host has many. `patience_s`: how long
+        a call waits for such a look, which may take seconds, and goes on without it."""
         self._command = tuple(command)
         self._conntrack = conntrack or Conntrack()
         self._listeners = Listeners()
@@ -76,6 +78,9 @@ class Nftables:
         self._looked_at = -pause_s
         """When they were looked for, by the loop's clock."""
         self._pause_s = pause_s
+        self._patience_s = patience_s
+        self._look: asyncio.Task[bool] | None = None
+        """The one whose answer has not been taken yet."""
         self._trouble_with_flows = ""
         self._lock = asyncio.Lock()
 
@@ -108,7 +113,11 @@ class Nftables:
             return self._report()
 
     async def close(self) -> None:
-        """Nothing is open; the rules stay."""
+        """The rules stay."""
+        if self._look is not None:
+            self._look.cancel()
+            await asyncio.gather(self._look, return_exceptions=True)
+            self._look = None
 
     async def _choose_layout(self, config: BalancerConfig) -> Layout:
         """The one that is in use, or the first that works."""
@@ -225,13 +234,23 @@ class Nftables:
     async def _end_connections(self, config: BalancerConfig, changes: Changes) -> None:
         """What is left when it is too early, the next call does, a few seconds from now at most."""
         self._may_dangle |= bool(changes.gone)
+        self._take_look()
         now = asyncio.get_running_loop().time()
-        if not config.ends_connections or not self._may_dangle:
+        if not config.ends_connections or not self._may_dangle or self._look is not None:
             return
         if now - self._looked_at < self._pause_s:
             return
-        self._looked_at = now
-        self._may_dangle = not await self._conntrack.end_connections(config, self._plan.has)
+        self._looked_at, self._may_dangle = now, False
+        self._look = asyncio.create_task(self._conntrack.end_connections(config, self._plan.has))
+        await asyncio.wait([self._look], timeout=self._patience_s)
+        self._take_look()
+
+    def _take_look(self) -> None:
+        """If it is over. Raises what it failed with."""
+        if self._look is not None and self._look.done():
+            look, self._look = self._look, None
+            self._may_dangle |= look.exception() is not None or not look.result()
+            look.result()
 
     def _report(self) -> tuple[HeldPort, ...]:
         return tuple(
