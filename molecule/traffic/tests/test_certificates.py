@@ -27,6 +27,7 @@ def test_the_ca_is_replaced(loaded: Loaded, client: Client, playbook: Playbook) 
     assert report.failures == [], report
     with connect(context="molecule") as renewed:
         assert renewed.get_cluster().ca_digest != before
+        client.go_on_with(renewed.connection)  # what it had opens no new connection
 
 
 def test_an_operator_is_sent_away(loaded: Loaded, client: Client) -> None:

@@ -1,11 +1,12 @@
 """What is lost when the power of a host is cut, and for how long."""
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 import pytest
 from conftest import wait_until
 from warren.client.client import Client
+from warren.model.clusters import ClusterSpec
 from web_under_load import Loaded, Scale, all_nodes, image, loaded, scale, web
 
 Fleet = Callable[..., str]
@@ -14,6 +15,15 @@ WITHDRAWN_WITHIN = 6.0
 BEFORE, AFTER = 2.0, 15.0
 """Seconds of load on either side of the power cut: what is counted is how long requests fail, so
 those that come long after it belong to it."""
+
+
+@pytest.fixture(autouse=True)
+def usual_patience(client: Client) -> Iterator[None]:
+    """The promise is one of the default settings. The scenario's cluster waits longer for nodes."""
+    before = client.get_cluster().spec
+    client.apply_cluster(ClusterSpec(name=before.name), ("node_down_after",))
+    yield
+    client.apply_cluster(before, ("node_down_after",))
 
 
 @pytest.mark.parametrize("victim", ["w2", "the leader"])

@@ -20,7 +20,8 @@ WEIGHTS = {"m1": 300, "m2": 250, "m3": 200, "w1": 150, "w2": 100}
 CONNECTIONS, PER_SECOND = 20_000, 500
 ROUNDS = 3
 """One round of so many connections may by chance be nearly 1 % off; the mean of three is not."""
-CHANGES, DURATION = 300, 20.0
+CHANGES, DURATION = 300, 24.0
+"""8,000 connections take 19 s, once their generator has started."""
 SHARE = re.compile(r"([\d.]+) \. tcp \. 8080 \. (\d+)-(\d+) : ([\d.]+) \. 8080")
 
 
