@@ -23,6 +23,7 @@ KEEP_TIME = (
     "master",
     "mesh",
     "plain_mesh",
+    "planning",
     "probing",
     "pruner",
     "unbound",
