@@ -5,6 +5,7 @@ is never altered. It is built beside its place and renamed into it: half an imag
 """
 
 import dataclasses
+import functools
 import hashlib
 import os
 import time
@@ -138,6 +139,7 @@ def _group(release: str) -> str:
     return f"warren_base_{release}"
 
 
+@functools.cache
 def mirror() -> str:
     """The Debian archive that this machine's own apt uses."""
     fields = "$(ORIGIN)|$(LABEL)|$(SITE)"

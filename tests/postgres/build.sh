@@ -20,8 +20,9 @@ extract() { # extract DIRECTORY PACKAGE…
   mkdir -p "$into" "$work/packages"
   chmod 0755 "$work"
   chmod 0777 "$work/packages"
+  (cd "$work/packages" && apt-get -qq download "$@") # at once: each call reads all of apt's lists
   for package; do
-    (cd "$work/packages" && apt-get -qq download "$package" && dpkg-deb --extract "$package"_*.deb "$into")
+    dpkg-deb --extract "$work/packages/$package"_*.deb "$into"
   done
 }
 
