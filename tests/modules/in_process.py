@@ -71,6 +71,7 @@ def _registered(printed: str) -> dict[str, Any]:
     decoder = get_module_decoder(basic._ANSIBLE_PROFILE or "legacy", Direction.MODULE_TO_CONTROLLER)
     result: dict[str, Any] = json.loads(printed, cls=decoder)
     result.pop("invocation", None)
+    result.pop("_ansible_new_secrets", None)  # what ansible-core 2.22 is to mask
     if result.get("failed"):
         result["exception"] = "(traceback unavailable)"
     for kind in ("warnings", "deprecations"):

@@ -22,6 +22,8 @@ def test_a_module_has_its_arguments_and_its_environment() -> None:
     answer = forked.call(main, {"name": "ä", "secret": "pssst"}, {"GREETING": "hello"})
 
     result: dict[str, Any] = json.loads(answer.pop("stdout"))
+    for secret in result.get("_ansible_new_secrets", ()):  # ansible-core 2.22 masks them itself
+        result["said"] = result["said"].replace(secret, "********")
     assert (result["said"], len(result["warnings"])) == ("hello ä, ********", 1)
     assert answer == {"rc": 0, "stderr": ""}
     assert (Path.cwd(), "GREETING" in os.environ) == (directory, False)
@@ -37,7 +39,10 @@ def test_an_exception_is_a_result() -> None:
     assert "in main" in result["exception"]
 
 
-def test_a_module_that_is_given_up_ends() -> None:
+def test_a_module_that_is_given_up_ends(monkeypatch: pytest.MonkeyPatch) -> None:
+    children, fork = [], os.fork
+    monkeypatch.setattr(os, "fork", lambda: children.append(fork()) or children[0])
+
     def give_up(*_: object) -> None:
         signal.setitimer(signal.ITIMER_REAL, 0)
         raise TimeoutError
@@ -51,4 +56,4 @@ def test_a_module_that_is_given_up_ends() -> None:
         signal.signal(signal.SIGALRM, before)
 
     with pytest.raises(ChildProcessError):
-        os.waitpid(-1, os.WNOHANG)
+        os.waitpid(children[0], os.WNOHANG)
