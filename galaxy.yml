@@ -27,6 +27,7 @@ build_ignore:
   - "*.tar.gz"
   - __pycache__
   - .ansible
+  - .bundle.*
   - .ci
   - .config
   - .git

@@ -75,12 +75,7 @@ def version_of(root: Path, tag: str = "") -> str:
 def collection(version: str, work: Path, place: Path) -> None:
     """Build from a copy of what git knows, so that nothing else of a checkout gets in."""
     copy = work / "ansible_collections/warren/core"
-    command = ["git", "ls-files", "-z", "-co", "--exclude-standard", "--", ":!collections"]
-    names = subprocess.run(command, cwd=ROOT, check=True, capture_output=True, text=True).stdout
-    for name in filter(None, names.split("\0")):
-        if (ROOT / name).exists():
-            (copy / name).parent.mkdir(parents=True, exist_ok=True)
-            shutil.copyfile(ROOT / name, copy / name)
+    copy_sources(copy)
     _write_notes(version, copy, place / "notes.md")
     repository = yaml.safe_load((copy / "galaxy.yml").read_text())["repository"]
     for page in copy.rglob("*.md"):
@@ -90,6 +85,16 @@ def collection(version: str, work: Path, place: Path) -> None:
         )
         page.write_text(text)
     _run(["ansible-galaxy", "collection", "build", "--output-path", str(place)], copy)
+
+
+def copy_sources(copy: Path) -> None:
+    """What git knows or would add, with links as files."""
+    command = ["git", "ls-files", "-z", "-co", "--exclude-standard", "--", ":!collections"]
+    names = subprocess.run(command, cwd=ROOT, check=True, capture_output=True, text=True).stdout
+    for name in filter(None, names.split("\0")):
+        if (ROOT / name).exists():
+            (copy / name).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copyfile(ROOT / name, copy / name)
 
 
 def _write_notes(version: str, copy: Path, notes: Path) -> None:

@@ -14,9 +14,16 @@ REPOSITORY = "https://example.com/blob/v1"
 
 
 def test_the_archive_has_the_collection_and_nothing_else_of_a_clone(tmp_path: Path) -> None:
-    build = ["ansible-galaxy", "collection", "build", "--output-path", str(tmp_path), str(ROOT)]
-    subprocess.run(build, check=True, capture_output=True)
-    (archive,) = tmp_path.iterdir()
+    clone = tmp_path / "clone"  # the checkout itself changes while other tests run
+    release.copy_sources(clone)
+    for pattern in (ROOT / ".gitignore").read_text().split():
+        left = clone / pattern.strip("/").replace("*", "left") / ("file" * pattern.endswith("/"))
+        left.parent.mkdir(parents=True, exist_ok=True)
+        left.touch()
+
+    subprocess.run(["ansible-galaxy", "collection", "build"], cwd=clone, check=True)
+
+    (archive,) = clone.glob("*.tar.gz")
     with tarfile.open(archive) as opened:
         files = {Path(each.name) for each in opened if each.isfile()}
 
