@@ -64,6 +64,7 @@ import re
 import shutil
 import subprocess
 import sys
+import tempfile
 from pathlib import Path
 
 from ansible.module_utils.basic import AnsibleModule
@@ -140,7 +141,9 @@ def make(environment: Path, wheels: Path | None, package: str, pinned: str) -> N
             raise InstallError(f"{wheels} has no wheel of pip")
         _run([sys.executable, "-m", "venv", "--without-pip", str(environment)])
         install = ["--no-index", f"--find-links={wheels}", package]
-        _run([python, "-m", "pip", "install", *install], PYTHONPATH=str(pip))
+        with tempfile.TemporaryDirectory(dir=environment) as unpacked:
+            shutil.unpack_archive(pip, unpacked, "zip")  # from a ZIP file, all is compiled twice
+            _run([python, "-m", "pip", "install", *install], PYTHONPATH=unpacked)
     else:
         _run([sys.executable, "-m", "venv", str(environment)])
         if pinned:
