@@ -107,4 +107,5 @@ build_ignore:
   - tests/release
   - tests/released
   - tests/simulation
+  - tests/speed
   - tests/unit

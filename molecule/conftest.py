@@ -1,6 +1,5 @@
 """Fixtures of the scenarios: the client, the fleet's verbs, and waiting for a condition."""
 
-import json
 import os
 import subprocess
 import time
@@ -16,10 +15,12 @@ from warren.model.errors import Unavailable
 from xdist.remote import Producer
 from xdist.scheduler import LoadScopeScheduling
 
-from tests.fleet import fleets
+from tests.fleet import fleets, ssh
+from tests.speed import warm_python
 
 ROOT = Path(__file__).resolve().parent.parent
 FLEET = "molecule"
+HOSTS = ("m1", "m2", "m3", "w1", "w2")
 REGISTRY = "10.78.0.1:5000"
 INVENTORY = ROOT / "inventory" / FLEET
 os.environ["WARREN_CONFIG_DIR"] = str(ROOT / "inventory" / ".molecule")
@@ -55,36 +56,52 @@ def fleet() -> Callable[..., str]:
     """`fleet("kill", "m3")`: a verb of the local fleet, on the scenario's hosts."""
 
     def call(verb: str, *arguments: str) -> str:
+        if verb == "ssh":
+            return on_host(*arguments)
         command = ["python3", "-m", "tests.fleet", verb, "--name", FLEET, *arguments]
         return run(*command).stdout
 
     return call
 
 
+@pytest.fixture(scope="session")
+def warm(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
+    """An `ansible-playbook` that starts at once. The steps of the scenario have the usual one."""
+    with warm_python.installed(tmp_path_factory.mktemp("warm"), _for_ansible()) as command:
+        yield command
+
+
 @pytest.fixture
-def playbook() -> Callable[..., subprocess.CompletedProcess[str]]:
+def playbook(warm: Path) -> Callable[..., subprocess.CompletedProcess[str]]:
     """`playbook("site.yml", "--limit", "w1")`: run one, return what it did, whatever its code."""
 
     def call(*arguments: str) -> subprocess.CompletedProcess[str]:
-        command = ["ansible-playbook", "-i", str(INVENTORY), *arguments]
-        environment = {
-            **os.environ,
-            "ANSIBLE_CONFIG": str(ROOT / "ansible.cfg"),
-            "ANSIBLE_FORCE_COLOR": "0",
-            "ANSIBLE_NOCOLOR": "1",
-            "WARREN_CONTEXT": FLEET,
-        }
-        return subprocess.run(command, cwd=ROOT, env=environment, capture_output=True, text=True)
+        command = [str(warm), "-i", str(INVENTORY), *arguments]
+        return subprocess.run(command, cwd=ROOT, env=_for_ansible(), capture_output=True, text=True)
 
     return call
+
+
+def _for_ansible() -> dict[str, str]:
+    return {
+        **os.environ,
+        "ANSIBLE_CONFIG": str(ROOT / "ansible.cfg"),
+        "ANSIBLE_FORCE_COLOR": "0",
+        "ANSIBLE_NOCOLOR": "1",
+        "WARREN_CONTEXT": FLEET,
+    }
 
 
 @pytest.fixture(scope="session")
 def addresses() -> dict[str, str]:
     """Underlay address of each host of the inventory, by name."""
-    output = run("ansible-inventory", "-i", str(INVENTORY), "--list").stdout
-    hosts = json.loads(output)["_meta"]["hostvars"]
-    return {name: facts["ansible_host"] for name, facts in hosts.items()}
+    return {name: fleets.existing(FLEET).host(name).address for name in HOSTS}
+
+
+def on_host(host: str, *command: str) -> str:
+    """What a command prints there. It must end well."""
+    fleet = fleets.existing(FLEET)
+    return run(*ssh.argv(fleet, fleet.host(host), *command)).stdout
 
 
 def run(*command: str) -> subprocess.CompletedProcess[str]:
@@ -135,8 +152,7 @@ def wait_connected(client: Client, service: str) -> None:
 def restart_worker(client: Client, service: str) -> None:
     """That of the service's first task, until it is connected again."""
     node = client.get_service(service).node_names[0]
-    restart = ("ansible.builtin.systemd_service", "-a", "name=warren-worker state=restarted")
-    run("ansible", "-i", str(INVENTORY), node, "-m", *restart)
+    on_host(node, "systemctl restart warren-worker")
     wait_connected(client, service)
 
 

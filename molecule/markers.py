@@ -1,10 +1,9 @@
 """Values that are nowhere else, and the search for them on hosts."""
 
 import uuid
+from concurrent.futures import ThreadPoolExecutor
 
-from conftest import INVENTORY, run
-
-PLACES = ("/", "journal:", "environments:", "commands:")
+from conftest import HOSTS, on_host
 
 
 class Marker:
@@ -15,12 +14,12 @@ class Marker:
         self.text = "".join(self.halves)
         self.value = self.text.encode()
 
-    def places(self, hosts: str = "all") -> list[str]:
+    def places(self) -> list[str]:
         """Where it is, on any of the hosts."""
-        return places_of(self, hosts=hosts)
+        return places_of(self)
 
 
-def places_of(*markers: Marker, hosts: str = "all") -> list[str]:
+def places_of(*markers: Marker) -> list[str]:
     """Files, journals, environments and command lines of processes that have any of the markers, on
     any of the hosts. One search for all: it reads whole disks."""
     whole = " ".join(f'-e "{one}""{other}"' for one, other in (each.halves for each in markers))
@@ -34,7 +33,6 @@ def places_of(*markers: Marker, hosts: str = "all") -> list[str]:
         '| sed "s/^/environments:/" | grep -v :0; '
         f'ps -eo args | grep -c {typed} | sed "s/^/commands:/" | grep -v :0; true'
     )
-    command = ("ansible", "-i", str(INVENTORY), hosts, "-o", "-m", "ansible.builtin.shell")
-    output = run(*command, "-a", search).stdout
-    words = output.replace("\\n", " ").replace("(stdout)", " ").split()
-    return sorted(word for word in words if word.startswith(PLACES))
+    with ThreadPoolExecutor(len(HOSTS)) as pool:
+        found = pool.map(lambda host: on_host(host, search), HOSTS)
+    return sorted("".join(found).splitlines())

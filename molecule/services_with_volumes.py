@@ -2,7 +2,7 @@
 
 from datetime import timedelta
 
-from conftest import INVENTORY, run, said, wait_until
+from conftest import said, wait_until
 from warren.client.client import Client
 from warren.client.waits import wait_service, wait_service_gone
 from warren.model.services import MountSpec, ServiceSpec
@@ -40,11 +40,6 @@ def told(client: Client, name: str) -> list[str]:
     last = "busybox tail -n 1 /data/log"
     wait_until(lambda: said(client, name, last).startswith("begin"), seconds=10)
     return said(client, name, "busybox cat /data/log").splitlines()
-
-
-def on_host(host: str, command: str) -> str:
-    words = ("ansible", "-i", str(INVENTORY), host, "-o", "-m", "ansible.builtin.shell")
-    return run(*words, "-a", command).stdout
 
 
 def node_of(client: Client, name: str) -> str:

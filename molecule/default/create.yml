@@ -16,8 +16,8 @@
     - name: Four hosts of Debian 13 and one of Debian 12
       ansible.builtin.shell: |
         set -e
-        {{ fleet }} up --name molecule --names m1,m2,m3,w1 --release trixie --subnet 10.78.0.0/24
-        {{ fleet }} up --name molecule --names w2 --release bookworm --subnet 10.78.0.0/24
+        {{ fleet }} up --name molecule --compile-once --names m1,m2,m3,w1 --release trixie --subnet 10.78.0.0/24
+        {{ fleet }} up --name molecule --compile-once --names w2 --release bookworm --subnet 10.78.0.0/24
         {{ fleet }} registry up --name molecule
         {{ fleet }} inventory --name molecule --out inventory/molecule --managers m1,m2,m3 --workers m1,m2,m3,w1,w2
       args: {chdir: "{{ project }}"}

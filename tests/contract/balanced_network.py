@@ -97,7 +97,7 @@ class Network:
         source: str = "",
     ) -> list[str]:
         """What a client in `netns` hears; on the node itself when that is empty."""
-        command = f"{sys.executable} {TALK} {verb} {address} {port} {count} {source}"
+        command = f"{sys.executable} -IS {TALK} {verb} {address} {port} {count} {source}"
         return run(command, netns=netns).splitlines()
 
     def start(self, *arguments: str, netns: str) -> subprocess.Popen[str]:

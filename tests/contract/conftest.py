@@ -18,6 +18,7 @@ from tests import debs
 from tests.contract import images, namespaces, orders, private_containerd
 from tests.contract.balanced_network import Network
 from tests.contract.edge_network import Edge, Process
+from tests.contract.manager_processes import Host
 from tests.contract.private_containerd import PrivateContainerd
 
 CLUSTER = "contract"
@@ -32,6 +33,8 @@ STARTS_MEMBERS = frozenset(
         "standing_still",
     )
 )
+
+Host.forks = True
 
 
 @pytest.hookimpl(optionalhook=True)

@@ -23,6 +23,8 @@ from warren.model.errors import WarrenError
 from warren.model.nodes import NodeRole, NodeSpec
 from warren.model.views import ClusterView
 
+from tests.contract.forked_managers import ForkedManager
+
 T = TypeVar("T")
 
 DEADLINE = 30.0
@@ -37,6 +39,9 @@ SPEC = ClusterSpec(
 
 class Host:
     """A host on which a manager may run: `number` from 1."""
+
+    forks = False
+    """Managers start at once. Not for benchmarks: forks share their memory."""
 
     def __init__(
         self,
@@ -62,7 +67,7 @@ class Host:
             listen_address=self.address,
         )
         self.node = NodeSpec(name=self.name, roles=(NodeRole.MANAGER, NodeRole.WORKER))
-        self.process: subprocess.Popen[bytes] | None = None
+        self.process: subprocess.Popen[bytes] | ForkedManager | None = None
         (self.directory / "warren.toml").write_text(
             "".join(
                 f'{key} = "{getattr(self.config, key)}"\n'
@@ -97,6 +102,11 @@ class Host:
         # The client of this process silences gRPC for itself, not for managers.
         inherited = {k: v for k, v in os.environ.items() if k != "GRPC_VERBOSITY"}
         environment = {**inherited, **variables}
+        words = ("--config", str(self.directory / "warren.toml"))
+        if self.forks and not variables:
+            (self.directory / "log").touch()
+            self.process = ForkedManager(words, environment, self.directory / "log", self.namespace)
+            return
         with (self.directory / "log").open("ab") as log:
             self.process = subprocess.Popen(
                 [
@@ -104,8 +114,7 @@ class Host:
                     sys.executable,
                     "-c",
                     "from warren.manager.main import main; main()",
-                    "--config",
-                    str(self.directory / "warren.toml"),
+                    *words,
                 ],
                 env=environment,
                 stderr=log,

@@ -11,34 +11,43 @@ connection, and at the next line that it reads, whether that connection `ended` 
 was `silence`.
 """
 
-import asyncio
 import contextlib
+import select
 import socket
 import struct
 import sys
 import threading
+import time
 from collections import Counter
 
 _AT_ONCE = 20
 """Connections of `count`."""
 
 
-async def serve(port: int) -> None:
+def serve(port: int) -> None:
+    """Without asyncio, which takes longer to import and for each connection than all the rest."""
     threading.Thread(target=_echo, args=(port,), daemon=True).start()
-    async with await asyncio.start_server(_answer_caller, "0.0.0.0", port, backlog=512) as server:
+    answered: dict[int, socket.socket] = {}
+    with socket.create_server(("", port), backlog=512) as server, select.epoll() as waiting:
+        waiting.register(server, select.EPOLLIN)
         print("listening", flush=True)
-        await server.serve_forever()
+        while True:
+            for ready, _ in waiting.poll():
+                if ready in answered:  # the caller closes first and keeps no port busy here
+                    with answered.pop(ready) as connection, contextlib.suppress(ConnectionError):
+                        connection.recv(1)
+                else:
+                    connection = _answer_caller(server)
+                    answered[connection.fileno()] = connection
+                    waiting.register(connection, select.EPOLLIN)
 
 
-async def _answer_caller(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-    connection = writer.get_extra_info("socket")
+def _answer_caller(server: socket.socket) -> socket.socket:
+    connection, (caller, _) = server.accept()
     segment = connection.getsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG)
-    caller, own = connection.getpeername()[0], connection.getsockname()[0]
     with contextlib.suppress(ConnectionError):
-        writer.write(f"{caller} {own} {segment}\n".encode())
-        await reader.read(1)  # the caller closes first and keeps no port busy here
-        writer.close()
-        await writer.wait_closed()
+        connection.sendall(f"{caller} {connection.getsockname()[0]} {segment}\n".encode())
+    return connection
 
 
 def _echo(port: int) -> None:
@@ -105,33 +114,31 @@ def hold(address: str, port: int) -> None:
             print("silence", flush=True)
 
 
-async def count(address: str, port: int, least: int) -> None:
-    enough = asyncio.Event()
-    asyncio.get_running_loop().add_reader(sys.stdin, enough.set)  # at its end, too
+def count(address: str, port: int, least: int) -> None:
+    end = time.monotonic() + 300
     heard: Counter[str] = Counter()
-
-    async def go_on() -> None:
-        while heard.total() < least or not enough.is_set():
-            heard[await _count_one(address, port)] += 1
-            await asyncio.sleep(0)  # a connection that fails at once has let nothing else run
-
-    with contextlib.suppress(TimeoutError):
-        async with asyncio.timeout(300):
-            await asyncio.gather(*(go_on() for _ in range(_AT_ONCE)))
+    while time.monotonic() < end:
+        if heard.total() >= least and select.select([sys.stdin], [], [], 0)[0]:  # at its end, too
+            break
+        begun = [_begin(address, port) for _ in range(_AT_ONCE)]
+        heard.update(map(_who_answers, begun))
     for whom, times in heard.items():
         print(whom, times, flush=True)
 
 
-async def _count_one(address: str, port: int) -> str:
+def _begin(address: str, port: int) -> socket.socket:
+    connection = socket.socket(type=socket.SOCK_STREAM | socket.SOCK_NONBLOCK)
+    # Thousands of connections that are closed in order would use up the ports.
+    connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+    connection.connect_ex((address, port))  # one that fails cannot be read
+    return connection
+
+
+def _who_answers(connection: socket.socket) -> str:
     try:
-        async with asyncio.timeout(30):
-            reader, writer = await asyncio.open_connection(address, port)
-            answer = await reader.readline()
-            # Thousands of connections that are closed in order would use up the ports.
-            connection = writer.get_extra_info("socket")
-            connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
-            writer.transport.abort()
-            return answer.split()[1].decode()
+        with connection:
+            connection.settimeout(30)
+            return connection.recv(64).split()[1].decode()
     except (OSError, IndexError) as error:  # a timeout is an OSError
         return type(error).__name__
 
@@ -139,13 +146,13 @@ async def _count_one(address: str, port: int) -> str:
 if __name__ == "__main__":
     match sys.argv[1:]:
         case ["serve", port]:
-            asyncio.run(serve(int(port)))
+            serve(int(port))
         case ["connect", address, port, times, *source]:
             connect(address, int(port), int(times), *source)
         case ["send", address, port, times]:
             send(address, int(port), int(times))
         case ["count", address, port, least]:
-            asyncio.run(count(address, int(port), int(least)))
+            count(address, int(port), int(least))
         case ["hold", address, port]:
             hold(address, int(port))
         case ["keep", address, port]:

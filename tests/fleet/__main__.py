@@ -60,7 +60,7 @@ def up(options: argparse.Namespace) -> int:
             base.ready(release)
         network.create(fleet)
         ssh.create_key(fleet)
-        _each(hosts, lambda each: host.create(fleet, each))
+        _each(hosts, lambda each: host.create(fleet, each, compile_once=options.compile_once))
         ssh.write_config(fleet)
         changed = _each(hosts, lambda each: _ensure_running(fleet, each))
     done = f"{sum(changed)} booted" if any(changed) else "nothing to do"
@@ -228,6 +228,9 @@ def _add_fleet_verbs(verbs: Verbs) -> None:
     verb.add_argument("--names", help="which, instead of how many: m1,m2,w1")
     verb.add_argument("--release", choices=fleets.RELEASES, help="Debian release (default trixie)")
     verb.add_argument("--subnet", help=f"a private /24 (default {fleets.DEFAULT_SUBNET})")
+    verb.add_argument(
+        "--compile-once", action="store_true", help="new hosts keep the bytecode of Ansible modules"
+    )
     _verb(verbs, "down", down, "remove every trace of the fleet")
     verb = _verb(verbs, "status", status, "what there is, and whether it runs")
     verb.set_defaults(name=None)

@@ -6,6 +6,7 @@ one truth about what runs, so every command works whatever state a crash left be
 """
 
 import contextlib
+import shutil
 import signal
 import time
 import uuid
@@ -17,6 +18,7 @@ from tests.fleet.fleets import Fleet, Host
 
 BOOT_TIMEOUT_S = 60
 STOP_TIMEOUT_S = 60
+COMPILE_ONCE = Path(__file__).parents[1] / "speed/compile_once.py"
 
 POWER_OFF = signal.SIGRTMIN + 4  # what systemd takes from its container manager
 
@@ -31,7 +33,7 @@ IPv6AcceptRA=no
 """
 
 
-def create(fleet: Fleet, host: Host) -> None:
+def create(fleet: Fleet, host: Host, *, compile_once: bool = False) -> None:
     """Give the host a root, unless it has one. Made beside its place, so never half there."""
     if host.root.is_dir():
         return
@@ -41,6 +43,8 @@ def create(fleet: Fleet, host: Host) -> None:
     image = base.ready(host.release)
     commands.run(["cp", "--archive", "--no-target-directory", str(image), str(part)])
     _personalise(host, part)
+    if compile_once:
+        _let_compile_once(part)
     ssh.admit(fleet, host, part)
     part.rename(host.root)
 
@@ -52,6 +56,14 @@ def _personalise(host: Host, root: Path) -> None:
     (root / "etc/hosts").write_text(hosts, encoding="ascii")
     network = root / "etc/systemd/network/10-host0.network"
     network.write_text(NETWORK.format(address=host.address), encoding="ascii")
+
+
+def _let_compile_once(root: Path) -> None:
+    """For root's own Python, which runs modules. That of a virtual environment does not read it."""
+    python = (root / "usr/bin/python3").readlink().name
+    packages = root / "root/.local/lib" / python / "site-packages"
+    packages.mkdir(parents=True)
+    shutil.copy(COMPILE_ONCE, packages / "usercustomize.py")
 
 
 def is_running(host: Host) -> bool:

@@ -3,6 +3,7 @@
 One story, in the order of the tests: two hosts, a third, wireguard-go killed, a host that leaves.
 """
 
+import os
 import re
 import subprocess
 import sys
@@ -16,6 +17,7 @@ import yaml
 
 from tests.fleet import fleets, ssh
 from tests.fleet.fleets import Fleet
+from tests.speed import warm_python
 
 pytestmark = pytest.mark.fleet
 
@@ -27,8 +29,9 @@ HOSTS = ("m1", "m2", "m3")
 class Mesh:
     """The fleet and its inventory."""
 
-    def __init__(self, fleet: Fleet, directory: Path) -> None:
+    def __init__(self, fleet: Fleet, directory: Path, command: Path) -> None:
         self.fleet = fleet
+        self.command = command
         self.inventory = directory / "hosts.yml"
 
     def play(self, *flags: str, **absent: bool) -> dict[str, int]:
@@ -47,7 +50,7 @@ class Mesh:
         }
         group = {"warren_mesh": {"hosts": hosts, "vars": variables}}
         self.inventory.write_text(yaml.safe_dump(group))
-        printed = ansible_playbook("-i", str(self.inventory), "mesh.yml", *flags)
+        printed = ansible_playbook(self.command, "-i", str(self.inventory), "mesh.yml", *flags)
         return {host: int(n) for host, n in re.findall(r"^(\w+)\s.*changed=(\d+)", printed, re.M)}
 
     def on(self, host: str, command: str) -> str:
@@ -68,8 +71,8 @@ class Mesh:
             assert time.monotonic() < end, f"{host} does not reach {address}"
 
 
-def ansible_playbook(*words: str) -> str:
-    argv = [str(Path(sys.executable).with_name("ansible-playbook")), *words]
+def ansible_playbook(command: Path, *words: str) -> str:
+    argv = [str(command), *words]
     done = subprocess.run(argv, cwd=ROOT, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout
@@ -82,14 +85,21 @@ def fleet_command(*arguments: str) -> None:
 
 
 @pytest.fixture(scope="module")
-def mesh(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Mesh]:
+def command(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
+    environment = {**os.environ, "ANSIBLE_CONFIG": str(ROOT / "ansible.cfg")}
+    with warm_python.installed(tmp_path_factory.mktemp("warm"), environment) as found:
+        yield found
+
+
+@pytest.fixture(scope="module")
+def mesh(command: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Mesh]:
     fleet_command("down", "--name", NAME)
-    at = ("--name", NAME, "--subnet", SUBNET)
+    at = ("--name", NAME, "--subnet", SUBNET, "--compile-once")
     try:
-        ansible_playbook("bundle.yml")
+        ansible_playbook(command, "bundle.yml")
         fleet_command("up", *at, "--names", "m1,m2", "--release", "trixie")
         fleet_command("up", *at, "--names", "m3", "--release", "bookworm")
-        yield Mesh(fleets.existing(NAME), tmp_path_factory.mktemp("mesh"))
+        yield Mesh(fleets.existing(NAME), tmp_path_factory.mktemp("mesh"), command)
     finally:
         fleet_command("down", "--name", NAME)
 

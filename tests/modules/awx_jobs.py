@@ -8,14 +8,13 @@ import json
 import os
 import sys
 import tempfile
-from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
 import ansible_runner
 import yaml
 
-from tests.modules import warm_python
+from tests.speed import warm_python
 
 CALLBACKS = Path(ansible_runner.__file__).parent / "display_callback" / "callback"
 COLD = '#!/bin/sh\nexec {python} -m ansible playbook "$@"\n'
@@ -38,9 +37,7 @@ def main(directory: Path, project: str) -> None:
     command.write_text(COLD.format(python=sys.executable))
     command.chmod(0o755)
     os.environ["ANSIBLE_CALLBACK_PLUGINS"] = str(CALLBACKS)  # ansible reads it when it is imported
-    with ExitStack() as stack:
-        for kind in (warm_python.PYTHON, warm_python.ANSIBLE_PLAYBOOK):
-            stack.enter_context(warm_python.install(warm / kind, kind, os.environ))
+    with warm_python.installed(warm, os.environ):
         print("ready", flush=True)
         for line in sys.stdin:
             job = json.loads(line)

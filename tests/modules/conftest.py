@@ -11,7 +11,6 @@ import subprocess
 import sys
 from base64 import b64decode
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import ExitStack
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -19,10 +18,11 @@ from typing import Any
 import pytest
 import yaml
 
-from tests.modules import in_process, warm_python
+from tests.modules import in_process
 from tests.modules.fake_manager import FakeManager
 from tests.modules.fake_manager_fixtures import manager
 from tests.modules.jobs import Job
+from tests.speed import warm_python
 
 __all__ = ["manager"]
 
@@ -87,9 +87,7 @@ def settings(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
 def warm(settings: dict[str, str], tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
     """Where the commands are that start at once."""
     directory = tmp_path_factory.mktemp("warm")
-    with ExitStack() as stack:
-        for kind in (warm_python.PYTHON, warm_python.ANSIBLE_PLAYBOOK):
-            stack.enter_context(warm_python.install(directory / kind, kind, settings))
+    with warm_python.installed(directory, settings):
         yield directory
 
 

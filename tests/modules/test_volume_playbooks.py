@@ -14,9 +14,9 @@ from warren.client import connect
 from warren.model.services import MountSpec, ServiceMode, ServiceSpec
 from warren.model.volumes import VolumeSpec
 
-from tests.modules import warm_python
 from tests.modules.conftest import Call, Play, Played, task
 from tests.modules.fake_manager import FakeManager
+from tests.speed import warm_python
 
 SECRET = "correct horse battery"
 Run = Callable[..., Played]

@@ -2,8 +2,8 @@
 
 Nine tenths of what a play costs are imports: ansible's own, and again in each task those of grpc
 and warren. `python3 warm_python.py SOCKET KIND` serves one kind of program. The command that
-`install` writes hands over its arguments, environment, directory and open files, and ends with the
-exit code of the program.
+`installed` writes hands over its arguments, environment, directory and open files, and ends with
+the exit code of the program.
 """
 
 import atexit
@@ -45,6 +45,7 @@ NEEDED = {
         "ansible.plugins.strategy.linear",
     ),
     PYTHON: (
+        "compile_once",
         "ansible.module_utils._internal._ansiballz._loader",
         "ansible.module_utils.urls",
         *CLIENT_MODULES,
@@ -63,8 +64,17 @@ with socket.socket(socket.AF_UNIX) as server:
 
 
 @contextmanager
-def install(command: Path, kind: str, environment: Mapping[str, str]) -> Iterator[None]:
-    """While it lasts, `command` starts such programs."""
+def installed(directory: Path, environment: Mapping[str, str]) -> Iterator[Path]:
+    """While it lasts, the directory has both commands; answers that of `ansible-playbook`."""
+    with (
+        _served(directory / PYTHON, PYTHON, environment),
+        _served(directory / ANSIBLE_PLAYBOOK, ANSIBLE_PLAYBOOK, environment),
+    ):
+        yield directory / ANSIBLE_PLAYBOOK
+
+
+@contextmanager
+def _served(command: Path, kind: str, environment: Mapping[str, str]) -> Iterator[None]:
     path = command.with_suffix(".sock")
     command.write_text(CLIENT.format(python=sys.executable, socket=str(path)))
     command.chmod(0o755)
@@ -88,6 +98,7 @@ def serve(path: Path, kind: str) -> list[str]:
     before = dict(os.environ)
     for name in NEEDED[kind]:
         importlib.import_module(name)
+    sys.path.pop(0)  # this directory
     if kind == ANSIBLE_PLAYBOOK:
         know_plugins()
     imported = {key: value for key, value in os.environ.items() if key not in before}
@@ -184,5 +195,4 @@ def python(words: list[str]) -> None:
 
 if __name__ == "__main__":
     run = {ANSIBLE_PLAYBOOK: ansible_playbook, PYTHON: python}[sys.argv[2]]
-    sys.path.pop(0)  # this directory
     run(serve(Path(sys.argv[1]), sys.argv[2]))

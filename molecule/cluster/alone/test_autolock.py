@@ -3,11 +3,12 @@
 import subprocess
 import uuid
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
 from pathlib import Path
 
 import pytest
-from conftest import INVENTORY, run, said, wait_connected, wait_until
+from conftest import on_host, said, wait_connected, wait_until
 from markers import Marker
 from warren.bootstrap import autolock
 from warren.client import rotations
@@ -53,9 +54,10 @@ def locked(client: Client) -> tuple[str, ...] | None:
     return None if autolock.silent(view) else autolock.locked(view)
 
 
-def restart_managers() -> None:
-    restart = ("ansible.builtin.systemd_service", "-a", "name=warren-manager state=restarted")
-    run("ansible", "-i", str(INVENTORY), "warren_managers", "-m", *restart)
+def restart_managers(names: tuple[str, ...]) -> None:
+    """All at once."""
+    with ThreadPoolExecutor(len(names)) as pool:
+        list(pool.map(lambda name: on_host(name, "systemctl restart warren-manager"), names))
 
 
 def test_restarted_managers_wait_for_a_passphrase_that_no_host_ever_has(
@@ -71,7 +73,7 @@ def test_restarted_managers_wait_for_a_passphrase_that_no_host_ever_has(
     autolock.turn_on(client, passphrase)
     rotations.wait_resealed(client, timeout=MINUTE)
 
-    restart_managers()
+    restart_managers(managers)
     wait_until(lambda: locked(client) == managers, seconds=60)
     # A task that runs goes on, and has its secret.
     wait_connected(client, name)

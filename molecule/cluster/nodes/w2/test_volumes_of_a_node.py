@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from datetime import timedelta
 
 import pytest
-from conftest import restart_worker, said, wait_until
+from conftest import on_host, restart_worker, said, wait_until
 from services_with_volumes import (
     FIELDS,
     TELLS,
@@ -13,7 +13,6 @@ from services_with_volumes import (
     deploy,
     messages,
     node_of,
-    on_host,
     remove_service,
     running,
     told,

@@ -45,7 +45,7 @@ def bare_host() -> Iterator[str]:
     """A host more, of Debian 12, that is in no cluster. Another program has a CNI network there,
     which comes before ours by name."""
     fleet = ("python3", "-m", "tests.fleet")
-    run(*fleet, "up", "--name", FLEET, "--names", HOST, "--release", "bookworm")
+    run(*fleet, "up", "--name", FLEET, "--compile-once", "--names", HOST, "--release", "bookworm")
     network = f"mkdir -p /etc/cni/net.d; echo '{{}}' > {FOREIGN_NETWORK}"
     run(*fleet, "ssh", "--name", FLEET, HOST, network)
     yield HOST

@@ -89,7 +89,7 @@ def sources(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
 def host(sources: None) -> Iterator[str]:
     """A bare host whose apt and pip are set up as an administrator would have done."""
     fleet = ("python3", "-m", "tests.fleet")
-    run(*fleet, "up", "--name", FLEET, "--names", HOST, "--release", "trixie")
+    run(*fleet, "up", "--name", FLEET, "--compile-once", "--names", HOST, "--release", "trixie")
     setup = (
         f"echo 'deb {URL}/debian trixie main' > /etc/apt/sources.list;"
         f"printf '[global]\\nno-index = true\\nfind-links = {URL}/wheels/\\n"

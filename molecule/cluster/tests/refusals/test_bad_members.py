@@ -60,7 +60,7 @@ def test_a_mistyped_token_is_found_before_any_connection(client: Client, config:
     client.delete_join_token(token.id)
     typo = token.token[:-8] + ("a" if token.token[-8] != "a" else "b") + token.token[-7:]
 
-    sentence = try_to_join(config, typo, "192.0.2.1:1", NodeRole.WORKER)
+    sentence = try_to_join(config, typo, "127.0.0.1:1", NodeRole.WORKER)
 
     assert "mistyped" in sentence
 

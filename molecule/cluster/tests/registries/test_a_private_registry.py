@@ -23,7 +23,6 @@ from tests.contract import registries
 from tests.contract.registries import Settings
 from tests.fleet.registry import program
 
-HOSTS = "m1,m2,m3,w1,w2"
 PULLING = "w1,w2"
 SETTINGS = Settings(host="10.78.0.1", port=5443, tls=True, htpasswd="nobody:x\n")
 IMAGE = f"{SETTINGS.address}/hello:{uuid.uuid4().hex[:8]}"
@@ -143,17 +142,17 @@ def test_a_service_is_pulled_with_the_password_of_the_moment_wherever_it_runs(
     client.apply_service(on("w1", f"{name}-beside", f"{REGISTRY}/hello:1"), ("image", "placement"))
     wait_service(client, f"{name}-beside", timeout=MINUTE)
     (refused,) = tasks_of(client, name)
-    assert all(place.startswith(IN_MEMORY) for place in wrong.places(HOSTS))
+    assert all(place.startswith(IN_MEMORY) for place in wrong.places())
 
     # The right one: the same task runs at its next attempt.
     client.apply_secret(SecretSpec(name=name), (), credentials(right))
     wait_until(lambda: runs_on(client, name) == "w1", seconds=150)
     (running,) = tasks_of(client, name)
     assert running.id == refused.id
-    kept = right.places(HOSTS)
+    kept = right.places()
     assert kept != []
     assert all(place.startswith(IN_MEMORY) for place in kept)
-    assert wrong.places(HOSTS) == []
+    assert wrong.places() == []
 
     # Another one: no task is touched, no job shows it, and the next pull takes it, on another node.
     registry.let_in(later)
@@ -167,8 +166,8 @@ def test_a_service_is_pulled_with_the_password_of_the_moment_wherever_it_runs(
     assert (untouched.id, untouched.status) == (running.id, running.status)
     client.apply_service(on("w2", name, IMAGE), ("placement",))
     wait_until(lambda: runs_on(client, name) == "w2", seconds=150)
-    assert all(place.startswith(IN_MEMORY) for place in later.places(HOSTS))
-    assert right.places(HOSTS) == []
+    assert all(place.startswith(IN_MEMORY) for place in later.places())
+    assert right.places() == []
 
     # An image that is asked for at each start is refused where its service has no credentials.
     client.apply_service(
@@ -183,7 +182,7 @@ def test_a_service_is_pulled_with_the_password_of_the_moment_wherever_it_runs(
     client.delete_service(name)
     wait_service_gone(client, name, timeout=MINUTE)
     assert client.delete_secret(name)
-    wait_until(lambda: not later.places(HOSTS), seconds=60)
+    wait_until(lambda: not later.places(), seconds=60)
 
 
 def to_json(password: Marker) -> str:

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from datetime import timedelta
 
 import pytest
-from conftest import said, wait_until
+from conftest import on_host, said, wait_until
 from services_with_volumes import (
     FIELDS,
     IMAGE,
@@ -14,7 +14,6 @@ from services_with_volumes import (
     deploy,
     messages,
     node_of,
-    on_host,
     remove_service,
     told,
 )
@@ -102,7 +101,7 @@ def test_only_a_removal_deletes_the_data(client: Client, name: str) -> None:
     with pytest.raises(FailedPrecondition, match=f"^volume {name} is used by service {name}$"):
         client.delete_volume(name)
     remove_service(client, name)
-    assert "rc=0" in on_host(node, f"test -e {path}/row")
+    assert "row" in on_host(node, f"ls {path}").split()
 
     assert volumes.remove(client, name, timeout=MINUTE)
     assert "gone" in on_host(node, f"test -e {path} || echo gone")

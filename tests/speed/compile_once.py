@@ -1,0 +1,35 @@
+"""Python keeps no bytecode of what it imports from a ZIP file, as which Ansible sends each module.
+
+Compiling is then two thirds of what a task costs its host. With this, code is kept by the digest of
+its source, so the same code runs. Importing it is enough: hosts have it as `usercustomize.py`.
+"""
+
+import _imp
+import contextlib
+import hashlib
+import marshal
+import os
+import sys
+import zipimport
+from pathlib import Path
+
+_CACHE = Path.home() / ".cache" / f"compiled-{sys.implementation.cache_tag}"
+_compile = zipimport._compile_source
+
+
+def _compile_once(path, source):
+    kept = _CACHE / hashlib.sha256(source).hexdigest()
+    with contextlib.suppress(OSError):
+        code = marshal.loads(kept.read_bytes())
+        _imp._fix_co_filename(code, path)
+        return code
+    code = _compile(path, source)
+    with contextlib.suppress(OSError):  # a user without a home compiles each time
+        _CACHE.mkdir(parents=True, exist_ok=True)
+        part = kept.with_suffix(f".{os.getpid()}")
+        part.write_bytes(marshal.dumps(code))
+        part.replace(kept)
+    return code
+
+
+zipimport._compile_source = _compile_once
