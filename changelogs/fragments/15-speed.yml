@@ -7,3 +7,4 @@ minor_changes:
     C(warren_containerd_oci_runtime=runc) keeps runc. Running tasks are not touched.
   - workers - a task is stopped as soon as its process has ended, and rollouts do not wait for containers to be removed.
   - managers - during a burst of writes the leader decides about several at once, so each is answered sooner.
+  - workers - on a host where nothing happens they ask containerd every 5 s instead of each second.

@@ -1,4 +1,4 @@
-"""One look per second at all instances on the host, shared by all tasks.
+"""One look per second at all instances on the host, shared by all tasks; fewer at rest.
 
 Exits are found by looking: a runtime that tells of them may leave some out, so what it says only
 brings the next look forward. A look tells a task nothing if it began before the task's own last
@@ -22,6 +22,9 @@ from warren.worker.news import News
 log = logging.getLogger(__name__)
 
 INTERVAL = timedelta(seconds=1)
+AT_REST = timedelta(seconds=5)
+"""While the runtime tells of ends, after `CALM_LOOKS` that found nothing new."""
+CALM_LOOKS = 5
 SOON = timedelta(milliseconds=50)
 """From an end that the runtime tells to the look that finds it, and the others of that moment."""
 AGAIN = Pause(first=INTERVAL, longest=timedelta(seconds=5))
@@ -50,13 +53,18 @@ class Observer:
         self._gone: dict[str, int] = {}
         """Tasks of which nothing is left, with the look that may still have seen something."""
         self._soon: asyncio.TimerHandle | None = None
+        self._is_told = True
+        """The runtime would tell of an end now."""
+        self._calm = 0
+        """Looks in a row that nobody asked for, and that found nothing new."""
         self.last = Look()
         """The last look that succeeded."""
         self.begun = 0
         """Number of the last look that was begun."""
 
     def ask(self) -> None:
-        """Look now rather than within the second."""
+        """Look now rather than when it is due."""
+        self._calm = 0
         self._asked.set()
 
     def forget(self, task_id: str) -> None:
@@ -83,16 +91,24 @@ class Observer:
             try:
                 await self._runtime.wait_end()
             except Unsupported:
+                self._note_untold()
                 return
             except WarrenError as error:
                 log.debug("%s", error)
-                await retrying.wait()
             except Exception:
                 log.exception("the container runtime cannot be asked for ends of containers")
-                await retrying.wait()
             else:
                 retrying.succeeded()
                 self._look_soon()
+                continue
+            self._note_untold()
+            await retrying.wait()
+            self._is_told, self._calm = True, 0  # unless the next question fails, too
+
+    def _note_untold(self) -> None:
+        self._is_told = False
+        if self._calm >= CALM_LOOKS:
+            self.ask()
 
     def _look_soon(self) -> None:
         if self._soon is None:
@@ -109,11 +125,12 @@ class Observer:
                 await self._retrying.wait()
                 continue
             self._retrying.succeeded()
+            rests = self._is_told and self._calm >= CALM_LOOKS
             try:
-                async with asyncio.timeout(INTERVAL.total_seconds()):
+                async with asyncio.timeout((AT_REST if rests else INTERVAL).total_seconds()):
                     await self._asked.wait()
             except TimeoutError:
-                continue
+                self._calm += 1
 
     async def _look(self) -> bool:
         """Whether the runtime answered."""
@@ -133,7 +150,9 @@ class Observer:
             log.info("the container runtime answers again")
         seen = [i for i in instances if self._gone.get(i.task_id, 0) < number]
         self._gone = {key: last for key, last in self._gone.items() if last >= number}
-        self.last = Look(number=number, instances=_by_task(seen))
+        before, self.last = self.last, Look(number=number, instances=_by_task(seen))
+        if self.last.instances != before.instances:
+            self._calm = 0
         self._news.tell()
         self._seen()
         return True
