@@ -1,6 +1,7 @@
 """A module returns the same wherever it runs: in Ansible's process, in another Python, here."""
 
 import sys
+from pathlib import Path
 from typing import Any
 
 from warren.model.services import ServiceSpec
@@ -37,3 +38,12 @@ def test_calls_and_plays_have_the_same_results(
     assert elsewhere == warm
     assert elsewhere == called
     assert elsewhere[2]["warnings"] == ["service web: there is no secret db yet"]
+
+
+def test_a_warm_play_reads_the_variables_beside_it(play: Play, tmp_path: Path) -> None:
+    (tmp_path / "group_vars").mkdir()
+    (tmp_path / "group_vars/all.yml").write_text("said: beside")
+
+    played = play({"ansible.builtin.debug": {"msg": "{{ said }}"}})
+
+    assert played.result["msg"] == "beside"

@@ -145,7 +145,7 @@ def know_plugins() -> None:
     from ansible.utils.collection_loader import AnsibleCollectionConfig
 
     loader.init_plugin_loader()
-    for kind in ("become", "cache", "connection", "inventory", "shell", "vars"):
+    for kind in ("become", "cache", "connection", "inventory", "shell"):  # not vars: none would run
         list(getattr(loader, f"{kind}_loader").all(class_only=True))
     for name in ("default", "junit", "minimal", "oneline", "tree"):
         loader.callback_loader.get(f"ansible.builtin.{name}", class_only=True)
