@@ -19,13 +19,14 @@ RELEASE ?= trixie
 FLEET ?= lab
 SUBNET ?= 10.79.0.0/24
 MINUTES ?= 5
+TIMES ?= 5
 export WITHOUT_MANAGERS ?= 40
 SEEDS ?= 500
 START ?= 1
 
 .PHONY: help setup apt generate lock lint types contracts unit simulation modules sanity molecule applications \
-        test test-quick dashboard bench bench-quick bench-edge simulate simulate-rollouts simulate-jobs chaos demo \
-        demo-down fleet fleet-down drill traffic rollouts bundle release site test-release test-core format clean
+        test test-quick test-repeat dashboard bench bench-quick bench-edge simulate simulate-rollouts simulate-jobs \
+        chaos demo demo-down fleet fleet-down drill traffic rollouts bundle release site test-release test-core format clean
 
 help: ## This list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -59,6 +60,9 @@ test: setup ## Everything: linters, types, unit, simulation, contract, modules, 
 
 test-quick: setup ## Three minutes: what to run for every change
 	@tools/run-tests style+types+contracts unit
+
+test-repeat: setup ## Each suite that chance can touch, TIMES=5 in a row; stops at the first failure
+	@tools/run-tests prepare $(foreach _,$(shell seq $(TIMES)),unit+contract modules+fleet molecule alone)
 
 bench: setup ## Measure Warren and Docker Swarm on the local fleet; writes the figures of docs/benchmark.md
 	@tools/bench.py
