@@ -88,11 +88,7 @@ def execute(options: Options) -> int:
 
 
 def _is_readable() -> bool:
-    """Standard input is there. Reading from our terminal would stop a process in the background."""
-    try:
-        os.fstat(STDIN)
-    except OSError:
-        return False
+    """Reading from our terminal would stop a process in the background."""
     try:
         return os.tcgetpgrp(STDIN) == os.getpgrp()
     except OSError:  # no terminal, or not the one that controls us

@@ -49,11 +49,20 @@ from warren.model.errors import WarrenError
 
 def main(arguments: Sequence[str] | None = None) -> int:
     """Run one command; answers the exit code."""
+    _open_closed_streams()
     words = list(sys.argv[1:] if arguments is None else arguments)
     if words[:1] == [completion.HIDDEN_COMMAND]:
         return completion.complete(build_parser(), words[1:])
     with terminal.guarded():
         return _run(words)
+
+
+def _open_closed_streams() -> None:
+    """As /dev/null. The next file or connection would get such a number, and be read or printed
+    to. In this order each gets its own, which is the lowest that is free."""
+    for name, mode in (("stdin", "r"), ("stdout", "w"), ("stderr", "w")):
+        if getattr(sys, name) is None:
+            setattr(sys, name, os.fdopen(os.open(os.devnull, os.O_RDWR), mode, closefd=False))
 
 
 def _run(words: list[str]) -> int:

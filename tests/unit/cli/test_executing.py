@@ -55,10 +55,25 @@ def test_a_loop_keeps_its_input_with_n() -> None:
     assert run("-n", "db", "psql", input=b"data").stdout == b"out\xff"
 
 
-def test_without_a_standard_input_there_is_none() -> None:
-    ran = run("db", "psql", preexec_fn=lambda: os.close(0))
+def without(closed: str, *words: str) -> tuple[int, bytes, bytes]:
+    """A shell closes the streams: this process has threads of gRPC, and must not fork."""
+    command = ["sh", "-c", f'exec "$@" {closed}', "sh", sys.executable, "-m", "warren.cli.main"]
+    ran = subprocess.run([*command, *words], capture_output=True, timeout=60)
+    return ran.returncode, ran.stdout, ran.stderr
 
-    assert (ran.returncode, ran.stdout) == (7, b"out\xff")
+
+def test_without_a_standard_input_there_is_none() -> None:
+    assert without("<&-", "exec", "db", "psql") == (7, b"out\xff", b"err")
+
+
+def test_what_is_printed_to_closed_streams_goes_nowhere() -> None:
+    assert without("<&- >&- 2>&-", "exec", "db", "psql") == (7, b"", b"")
+
+
+def test_a_closed_input_is_an_empty_one_for_other_commands_too() -> None:
+    words = ("apply", "-f", "-")
+
+    assert without("<&-", *words) == without("</dev/null", *words)
 
 
 def test_an_older_manager_is_not_given_input_that_would_be_lost(manager: FakeManager) -> None:
