@@ -57,9 +57,19 @@ def private_network(crun: Path) -> Iterator[None]:
     """A network namespace for all that this process tests: addresses, ports and rules that tests
     name are its own, so several runs, or workers of one, do not meet. What has to be fetched is
     there before."""
-    namespaces.require("ip")
+    namespaces.require("ip", "nft")
     with namespaces.own_network():
         yield
+
+
+@pytest.fixture(scope="module", autouse=True)
+def nothing_left(private_network: None) -> Iterator[None]:
+    """Which files share that network is chance. An address that one left on `lo` would keep the
+    next from reaching a container that gets the same."""
+    yield
+    namespaces.run("ip address flush dev lo scope global")
+    namespaces.run("ip route flush table main")
+    namespaces.run("nft flush ruleset")
 
 
 @pytest.fixture(scope="module")
