@@ -1,8 +1,8 @@
 """What changes, for browsers that are told of it: worked out once, sent to all of them.
 
-Each look at the state makes one step: its events, and the names of what is another now. The last
-steps are kept, so whoever was away for a moment is told what it missed, by this manager or another:
-a step is known by the index of the log. Who has missed more is told to read everything anew.
+Each look at the state makes one transition: its events, and the names of what is another now. The
+last ones are kept, so whoever was away for a moment is told what it missed, by this manager or
+another: each is known by the index of the log. Who has missed more is told to read everything anew.
 """
 
 import asyncio
@@ -24,13 +24,13 @@ KEPT = 1000
 HEARTBEAT = 15.0
 """Seconds of silence after which a stream says that it lives."""
 NAMED_MAX = 200
-"""Names that a step has of a kind; of more it says that it is all of them."""
+"""Names that a transition has of a kind; of more it says that it is all of them."""
 
 _KINDS = ("services", "secrets", "configs", "volumes", "routes", "leases")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Step:
+class Transition:
     """From one state to the next that was looked at."""
 
     since: int
@@ -46,18 +46,18 @@ class Feed:
 
     def __init__(self, context: ManagerContext) -> None:
         self._context = context
-        self._steps: deque[Step] = deque(maxlen=KEPT)
+        self._transitions: deque[Transition] = deque(maxlen=KEPT)
         self._newest = Watch(0)
-        """Number of the last step."""
+        """Number of the last transition."""
 
     def keep(self, before: ClusterState, after: ClusterState, found: Iterable[Event]) -> None:
-        """One more step."""
+        """One more transition."""
         events = tuple((event.service, streams.event("event", _event(event))) for event in found)
         changed = _changed(before, after)
         if not events and not changed:
             return
-        self._steps.append(
-            Step(since=before.index, index=after.index, events=events, changed=changed)
+        self._transitions.append(
+            Transition(since=before.index, index=after.index, events=events, changed=changed)
         )
         self._newest.set(self._newest.value + 1)
 
@@ -72,7 +72,7 @@ class Feed:
                 "hello", {"index": index, "manager": self._context.membership.name}, index
             )
         elif self._knows(after):
-            number -= sum(step.index > after for step in self._steps)
+            number -= sum(transition.index > after for transition in self._transitions)
         else:
             yield streams.event("reset", {"index": index}, index)
         while True:
@@ -80,14 +80,14 @@ class Feed:
                 require()
             except WarrenError:  # when it asks again, it is told why
                 return
-            newest, kept = self._newest.value, tuple(self._steps)
+            newest, kept = self._newest.value, tuple(self._transitions)
             missed = newest - number
             if missed > len(kept):
                 index = self._context.store.state.index
                 yield streams.event("reset", {"index": index}, index)
             else:
-                for step in kept[len(kept) - missed :]:
-                    yield _told(step, service)
+                for transition in kept[len(kept) - missed :]:
+                    yield _told(transition, service)
             number = newest
             try:
                 async with asyncio.timeout(HEARTBEAT):
@@ -98,15 +98,17 @@ class Feed:
     def _knows(self, index: int) -> bool:
         """Nothing that came after it was forgotten."""
         newest = self._context.store.state.index
-        if not self._steps:
+        if not self._transitions:
             return index == newest
-        return self._steps[0].since <= index <= newest
+        return self._transitions[0].since <= index <= newest
 
 
-def _told(step: Step, service: str) -> bytes:
-    """All of a step at once. Only its end has the id: who loses the middle gets all of it again."""
-    events = (frame for of, frame in step.events if not service or of == service)
-    end = streams.event("change", {"index": step.index, **step.changed}, step.index)
+def _told(transition: Transition, service: str) -> bytes:
+    """All of it at once. Only its end has the id: who loses the middle gets all of it again."""
+    events = (frame for of, frame in transition.events if not service or of == service)
+    end = streams.event(
+        "change", {"index": transition.index, **transition.changed}, transition.index
+    )
     return b"".join((*events, end))
 
 
