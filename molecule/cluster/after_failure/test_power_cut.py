@@ -55,7 +55,8 @@ def test_the_host_comes_back_and_drops_what_was_replaced(
     wait_until(lambda: node_states(client)["m3"] is NodeState.READY, seconds=60)
     wait_until(lambda: all(view.reachable for view in client.get_cluster().managers), seconds=30)
     wait_until(lambda: not fleet("ssh", "m3", "ctr -n k8s.io tasks ls -q").strip(), seconds=30)
-    assert client.get_service("hello").status.converged
+    # A node is ready before its rules are as it was told.
+    wait_until(lambda: client.get_service("hello").status.converged, seconds=30)
 
 
 def test_there_is_nothing_left_to_do_on_it(
