@@ -117,7 +117,7 @@ def test_the_command_hears_of_a_new_size_of_the_terminal(manager: FakeManager) -
     termios.tcsetwinsize(theirs, (50, 120))
     process.send_signal(signal.SIGWINCH)  # as the kernel does to who is in the foreground
 
-    assert process.wait(60) == 7
+    assert process.wait(60) == 7, os.read(ours, 4000)
     assert manager.terminals == [(100, 40), (120, 50)]
     os.close(ours)
     os.close(theirs)
