@@ -335,7 +335,7 @@ class Node:
             return True
         if self._pending.has_waiting_reads and replication.is_open(self.raft):
             return True
-        return replication.owes_news(self.raft, self._last_turn)
+        return replication.news_due_at(self.raft, self._last_turn) <= self._last_turn
 
     def is_idle(self) -> bool:
         """It leads, all have everything, and nobody waits: no answer of a follower is urgent."""
@@ -343,7 +343,8 @@ class Node:
 
     def due_at(self) -> float:
         """When the next turn is due, if nothing is received or asked for before."""
-        return min(self._last_turn + REST_MAX, elections.due_at(self.raft, self._last_turn))
+        raft, now = self.raft, self._last_turn
+        return min(now + REST_MAX, elections.due_at(raft, now), replication.news_due_at(raft, now))
 
     def close(self) -> None:
         """Let go of the files and answer who waits. What waits for a sync is dropped."""

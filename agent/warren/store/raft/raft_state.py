@@ -22,6 +22,9 @@ class Timing:
 
     heartbeat: float = 0.1
     """A leader speaks to each member at least this often."""
+    news: float = 0.01
+    """A member that has just answered hears what is committed with the next entries, or after so
+    long: writes in a row take half the messages, and a single one is answered first."""
     election_min: float = 0.45
     """A leader silent for less than this is believed in."""
     election_max: float = 0.9

@@ -6,6 +6,7 @@ back on good news; only entries of the leader's own term are counted; a leader c
 its disk holds, like everyone else.
 """
 
+import math
 from collections.abc import Mapping
 
 from warren.model.records import replace
@@ -119,7 +120,8 @@ def outgoing(raft: Raft, log: Log, snapshot_index: int, now: float) -> Decision:
                 beat = Heartbeat(term=raft.term, round=role.round)
                 effects.append(Send(to=peer, message=beat))
         else:
-            after[peer] = _send_entries(raft, log, known, peer, effects, urgent=urgent)
+            speaks = urgent or _news_at(raft, known) <= now
+            after[peer] = _send_entries(raft, log, known, peer, effects, urgent=speaks)
         if known.asked_at is None and len(effects) > said:
             after[peer] = replace(after[peer], asked_at=now)
     if after != role.progress or urgent:
@@ -165,16 +167,16 @@ def is_hushed(raft: Raft, known: MemberProgress, now: float) -> bool:
     return known.asked_at is not None and timing.hush < now - known.asked_at < timing.quorum_check
 
 
-def owes_news(raft: Raft, now: float) -> bool:
-    """This member leads, and somebody who listens does not know yet what is committed."""
-    role = raft.role
-    return isinstance(role, Leader) and any(
-        known.told_commit < raft.commit
-        and peer in raft.connected
-        and not known.sending
-        and not is_hushed(raft, known, now)
-        for peer, known in role.progress.items()
+def news_due_at(raft: Raft, now: float) -> float:
+    """When this member, if it leads, has to tell somebody who listens what is committed."""
+    if not isinstance(raft.role, Leader):
+        return math.inf
+    times = (
+        _news_at(raft, known)
+        for peer, known in raft.role.progress.items()
+        if peer in raft.connected and not known.sending and not is_hushed(raft, known, now)
     )
+    return min(times, default=math.inf)
 
 
 def is_complete(raft: Raft, log: Log) -> bool:
@@ -276,11 +278,20 @@ def _send_entries(
         effects.append(_append(raft, role, log, known.next - 1, peer, entries))
         known = replace(known, next=entries[-1].index + 1, waiting=known.probing)
         sent = True
-    if not sent and (urgent or known.told_commit < raft.commit):
+    if not (sent or urgent):
+        return known
+    if not sent:
         effects.append(_append(raft, role, log, known.next - 1, peer, ()))
     if known.told_commit >= raft.commit:
         return known
     return replace(known, told_commit=raft.commit)
+
+
+def _news_at(raft: Raft, known: MemberProgress) -> float:
+    """When a member is to be told what is committed, if nothing else tells it."""
+    if known.told_commit >= raft.commit:
+        return math.inf
+    return known.answered_at + raft.timing.news if known.told_commit else -math.inf
 
 
 def _may_send(log: Log, known: MemberProgress) -> bool:

@@ -1,5 +1,6 @@
 """Appending, committing and proving the lead, decision by decision."""
 
+import math
 from dataclasses import replace
 
 import pytest
@@ -170,6 +171,22 @@ def test_who_does_not_answer_is_told_no_more_until_it_does_or_the_quorum_is_look
     assert told(just_told, timing.hush + 0.01) == {"n2"}
     assert told(again, timing.hush + 0.01) == {"n3"}
     assert told(raft, timing.quorum_check + 0.01) == {"n2", "n3"}
+
+
+def test_what_is_committed_is_told_with_the_next_entries_or_a_moment_later() -> None:
+    answered = MemberProgress(next=4, match=3, probing=False, answered_at=NOW, told_commit=2)
+    role = Leader(opening=3, progress={"n2": answered, "n3": answered}, told_at=NOW)
+    raft = replace(a_raft(role=role, connected=frozenset({"n2"})), commit=3)
+    due, longer = NOW + raft.timing.news, a_log()
+    longer.append((FOUR,))
+
+    early, later = (replication.outgoing(raft, a_log(), 0, now) for now in (NOW, due))
+    with_entries = replication.outgoing(raft, longer, 0, NOW)
+
+    assert (early.effects, replication.news_due_at(early.raft, NOW)) == ((), due)
+    assert later.effects == (Send(to="n2", message=an_append(commit=3)),)
+    assert with_entries.effects == (Send(to="n2", message=an_append(entries=(FOUR,), commit=3)),)
+    assert replication.news_due_at(with_entries.raft, NOW) == math.inf
 
 
 def test_who_is_behind_the_log_is_sent_the_snapshot_and_heartbeats() -> None:
