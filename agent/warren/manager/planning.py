@@ -27,9 +27,11 @@ GIVEN_WAY = 0.005
 BURST_WRITES = 5
 BURST_GAP = 0.01
 """A burst is so many writes, each within so many seconds of the answer before it."""
-BURST_PAUSE = 0.05
-"""Seconds that loops wait during a burst. What they decide about its writes then takes one entry of
-the log, and one message to each node."""
+BURST_PAUSE = 0.2
+"""Seconds that loops wait for the end of a burst. What they decide about its writes then takes one
+entry of the log, and one message to each node."""
+BURST_LOOK = 0.05
+"""Seconds between two looks at whether it is over."""
 
 
 class Planning:
@@ -59,8 +61,8 @@ class Planning:
 
     async def give_way(self) -> None:
         """Of a loop that a change has woken: let the answers that are being made go first."""
-        if self._in_a_row >= BURST_WRITES and (self._answering or self._has_just_answered()):
-            await asyncio.sleep(BURST_PAUSE)
+        if self._is_burst():
+            await self._wait_burst_over()
         elif self._answering:
             with suppress(TimeoutError):
                 async with asyncio.timeout(GIVEN_WAY):
@@ -72,6 +74,15 @@ class Planning:
             return plan()
         async with self._one:
             return await asyncio.to_thread(plan)
+
+    async def _wait_burst_over(self) -> None:
+        loop = asyncio.get_running_loop()
+        until = loop.time() + BURST_PAUSE
+        while self._is_burst() and (left := until - loop.time()) > 0:  # noqa: ASYNC110 - cheapest
+            await asyncio.sleep(min(left, BURST_LOOK))
+
+    def _is_burst(self) -> bool:
+        return self._in_a_row >= BURST_WRITES and (self._answering > 0 or self._has_just_answered())
 
     def _has_just_answered(self) -> bool:
         return asyncio.get_running_loop().time() - self._answered_at < BURST_GAP

@@ -24,6 +24,25 @@ async def test_loops_that_a_change_woke_let_the_answer_go_first() -> None:
     assert order == ["answer", "loop"]
 
 
+@in_virtual_time
+async def test_a_burst_that_goes_on_does_not_stop_the_loops() -> None:
+    planning, clock = Planning(), asyncio.get_running_loop().time
+
+    async def write() -> None:
+        while True:
+            with planning.answering():
+                await asyncio.sleep(0.005)
+
+    writing = asyncio.create_task(write())
+    await asyncio.sleep(1)
+    began = clock()
+
+    await planning.give_way()
+
+    writing.cancel()
+    assert round(clock() - began, 3) == 0.2
+
+
 async def test_a_call_that_lasts_does_not_stop_the_loops() -> None:
     planning = Planning()
 
