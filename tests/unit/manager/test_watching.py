@@ -4,10 +4,12 @@ import asyncio
 
 import pytest
 from google.protobuf.wrappers_pb2 import UInt64Value
+from warren.api import convert
 from warren.manager.api import watching
+from warren.model.tasks import TaskState
 from warren.state.cluster import ClusterState
 from warren.state.commands import SetHeldPorts
-from warren.testing.builders import a_node
+from warren.testing.builders import a_node, a_task
 
 from tests.unit.manager.manager_kit import a_cluster_state, a_kit
 
@@ -30,3 +32,14 @@ async def test_what_changes_while_a_stream_rests_is_told_together(
         rested.set()
 
         assert (await following).value == first + 3
+
+
+def test_only_tasks_that_changed_are_converted_again() -> None:
+    messages = watching.TaskMessages()
+    first = messages.of([a_task(1), a_task(2), a_task(3)])
+    tasks = [a_task(2, state=TaskState.FAILED), a_task(1)]
+
+    second = messages.of(tasks)
+
+    assert second == [convert.to_message(task) for task in tasks]
+    assert second[1] is first[0]

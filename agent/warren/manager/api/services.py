@@ -238,13 +238,14 @@ class ServicesApi:
         store = self._context.store
         state = await store.barrier()
         sent: warren_pb2.ServiceView | None = None
+        tasks = watching.TaskMessages()
         while sent is None or request.name in state.services:
             seen: list[tuple[Watch[Any], int]] = [(store.changes, store.changes.count)]
             behind = self._behind(state, request.name)
             if self._following is not None and behind:
                 seen.append(self._following.seen())
             began = time.thread_time()
-            view = self._view(state, request.name, behind)
+            view = self._view(state, request.name, behind, tasks)
             spent = time.thread_time() - began
             if view != sent:
                 yield view
@@ -255,14 +256,19 @@ class ServicesApi:
             state = store.state
 
     def _view(
-        self, state: ClusterState, name: str, behind: tuple[Node, ...]
+        self,
+        state: ClusterState,
+        name: str,
+        behind: tuple[Node, ...],
+        tasks: watching.TaskMessages | None = None,
     ) -> warren_pb2.ServiceView:
         found = views.service_view(state, name, self._context.now(), behind)
         if self._following is not None and self._context.leads():
             found = views.with_unguarded(
                 found, self._following.unguarded(state, state.services[name])
             )
-        view: warren_pb2.ServiceView = convert.to_message(found)
+        view: warren_pb2.ServiceView = convert.to_message(replace(found, tasks=()))
+        view.tasks.extend((tasks or watching.TaskMessages()).of(found.tasks))
         return view
 
     def _behind(self, state: ClusterState, name: str) -> tuple[Node, ...]:

@@ -6,12 +6,14 @@ may be a hundred changes a second. So a stream rests after each view as its leng
 
 import asyncio
 import time
-from collections.abc import AsyncGenerator, Callable
+from collections.abc import AsyncGenerator, Callable, Iterable
 from typing import TypeVar
 
 from google.protobuf.message import Message
 
+from warren.api import convert, warren_pb2
 from warren.manager.cluster import ManagerContext
+from warren.model.tasks import Task
 from warren.state.cluster import ClusterState
 
 M = TypeVar("M", bound=Message)
@@ -19,6 +21,23 @@ M = TypeVar("M", bound=Message)
 REST_RATIO = 20.0
 """A stream takes a twentieth of a processor at most."""
 REST_SECONDS_MAX = 0.2
+
+
+class TaskMessages:
+    """Of one stream: from one view to the next, most tasks stay as they are."""
+
+    def __init__(self) -> None:
+        self._known: dict[str, tuple[Task, warren_pb2.Task]] = {}
+
+    def of(self, tasks: Iterable[Task]) -> list[warren_pb2.Task]:
+        """In the same order. Only those that differ from the last time are converted."""
+        before, self._known = self._known, {}
+        for task in tasks:
+            known = before.get(task.id)
+            if known is None or known[0] != task:
+                known = (task, convert.to_message(task))
+            self._known[task.id] = known
+        return [message for _, message in self._known.values()]
 
 
 async def watch(
