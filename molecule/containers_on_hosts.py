@@ -14,8 +14,11 @@ def containers_of(fleet: Fleet, task: Task, node: str) -> list[str]:
 
 
 def running_containers(fleet: Fleet, node: str) -> list[str]:
-    """A line of each, with its process: a restart would show."""
-    return sorted(fleet("ssh", node, "ctr -n k8s.io tasks ls").splitlines())
+    """A line of each, with its process: a restart would show. Without sandboxes, as those of the
+    reserve come and go."""
+    of_tasks = "ctr -n k8s.io containers ls -q 'labels.\"io.cri-containerd.kind\"==container'"
+    ids, _, table = fleet("ssh", node, f"{of_tasks}; ctr -n k8s.io tasks ls").partition("TASK")
+    return sorted(" ".join(row) for row in map(str.split, table.splitlines()[1:]) if row[0] in ids)
 
 
 def is_running(fleet: Fleet, node: str, container: str) -> bool:

@@ -22,6 +22,7 @@ _METRICS = re.compile(r"unix|off|mesh:([1-9][0-9]{0,4})")
 _HOST_NAME = re.compile(r"[A-Za-z0-9]([A-Za-z0-9.-]{0,251}[A-Za-z0-9])?")
 
 _CHOICES = {"mesh_driver": ("kernel", "userspace"), "log_format": ("text", "json")}
+_COUNT_MIN = {"image_pulls_at_once": 1, "sandbox_reserve": 0}
 _COUNT_MAX = 100
 
 DEFAULT_PATH = Path("/etc/warren/warren.toml")
@@ -87,6 +88,8 @@ class Config:
     """How full it may stay then. Where that is no less than the beginning, it is five less."""
     image_pulls_at_once: int = 3
     """So many images come at a time; others wait for their turn."""
+    sandbox_reserve: int = 4
+    """So many sandboxes are kept ready for the next tasks."""
     log_level: str = "info"
     log_format: str = "text"
     """`text` for people, or `json`: an object on each line."""
@@ -148,7 +151,7 @@ def _convert(path: Path, key: str, value: object) -> Any:
         if not isinstance(value, bool):
             raise InvalidInput("must be true or false", path=f"{path}: {key}")
         return value
-    if key == "image_pulls_at_once":
+    if key in _COUNT_MIN:
         return _count(path, key, value)
     if known[key] is int:
         return _percentage(path, key, value)
@@ -187,8 +190,9 @@ def _percentage(path: Path, key: str, value: object) -> int:
 
 
 def _count(path: Path, key: str, value: object) -> int:
-    if isinstance(value, bool) or not isinstance(value, int) or not 1 <= value <= _COUNT_MAX:
-        raise InvalidInput(f"must be a number from 1 to {_COUNT_MAX}", path=f"{path}: {key}")
+    least = _COUNT_MIN[key]
+    if isinstance(value, bool) or not isinstance(value, int) or not least <= value <= _COUNT_MAX:
+        raise InvalidInput(f"must be a number from {least} to {_COUNT_MAX}", path=f"{path}: {key}")
     return value
 
 

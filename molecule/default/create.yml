@@ -38,6 +38,7 @@
           warren_cluster_name: molecule
           # All hosts share the processors of one machine, with the tests.
           warren_cluster_node_down_after: 12s
+          warren_sandbox_reserve: 1
           warren_bundle: {{ project }}/bundle
           warren_ingress: true
           warren_containerd_registries:

@@ -61,6 +61,7 @@ NUMBERS = {
     "warren_image_prune_begin": ("a percentage", 0),
     "warren_image_prune_end": ("a percentage", 0),
     "warren_image_pulls_at_once": ("a number", 1),
+    "warren_sandbox_reserve": ("a number", 0),
 }
 """What is wanted, and the least; the most is 100."""
 

@@ -1,6 +1,7 @@
 """What `tools/bench.py` measures of Warren and of Swarm: the same work, timed by the same code.
 
-Seconds are the client's: from sending the request until it hears that all tasks run.
+Seconds are the client's: from sending the request until it hears that all tasks run. Each run
+begins at rest: what the one before has left to do, such as removing containers, is not in it.
 """
 
 import time
@@ -40,7 +41,7 @@ class Cluster(Protocol):
 class Rounds:
     """How often each is measured."""
 
-    one: int = 20
+    one: int = 10
     ten: int = 5
     many: int = 3
     calls: int = 100
@@ -51,7 +52,7 @@ class Rounds:
     """Seconds."""
 
 
-QUICK = Rounds(one=5, ten=2, many=1, calls=30, updates=2, kills=1, cuts=0, rest=0.0)
+QUICK = Rounds(one=3, ten=2, many=1, calls=30, updates=2, kills=1, cuts=0, rest=0.0)
 
 
 def measure(cluster: Cluster, rounds: Rounds) -> Iterator[Measured]:
@@ -89,6 +90,7 @@ def several(rounds: int, measured: Callable[..., float], *arguments: object) -> 
 
 def created(cluster: Cluster, services: Mapping[str, int]) -> float:
     """Seconds from the first request until all replicas of all services run."""
+    hosts.wait_rest()
     began = time.perf_counter()
     for name, replicas in services.items():
         cluster.create(name, replicas)
@@ -100,6 +102,7 @@ def created(cluster: Cluster, services: Mapping[str, int]) -> float:
 
 def calls(cluster: Cluster, count: int) -> tuple[float, ...]:
     """Milliseconds until the creation of a service without tasks is acknowledged."""
+    hosts.wait_rest()
     times = []
     for number in range(count):
         began = time.perf_counter()
@@ -115,6 +118,7 @@ def updates(cluster: Cluster, count: int) -> tuple[float, ...]:
     cluster.wait_running({SERVICE: 10})
     times = []
     for revision in range(2, 2 + count):
+        hosts.wait_rest()
         began = time.perf_counter()
         cluster.replace(10, revision)
         times.append(time.perf_counter() - began)
@@ -126,7 +130,7 @@ def resident(cluster: Cluster) -> tuple[float, ...]:
     """MB of each host, with ten tasks on each."""
     cluster.create(SERVICE, 10 * len(cluster.hosts))
     cluster.wait_running({SERVICE: 10 * len(cluster.hosts)})
-    time.sleep(2.0)
+    hosts.wait_rest()
     found = {host: hosts.daemons(host, cluster.units) for host in cluster.hosts}
     for host, daemons in found.items():
         parts = ", ".join(f"{each.unit} {each.resident:.0f}" for each in daemons)
@@ -171,6 +175,7 @@ def power_cut(cluster: Cluster) -> float:
     """Seconds from the end of a host that does not lead until ten replicas run on the others."""
     cluster.create(SERVICE, 10)
     cluster.wait_running({SERVICE: 10})
+    hosts.wait_rest()
     leader = cluster.leader()
     lost = next(host for host in reversed(cluster.hosts) if host != leader)
     began = time.perf_counter()

@@ -77,6 +77,16 @@ def taken_by_others() -> float:
     return (busy_seconds() - before) / 3.0 / (os.cpu_count() or 1)
 
 
+def wait_rest(calm: float = 1.2, most: float = 8.0) -> None:
+    """Until the processors have had next to nothing to do for some seconds; not for ever."""
+    began = calm_since = time.monotonic()
+    while time.monotonic() - calm_since < calm and time.monotonic() - began < most:
+        before = busy_seconds()
+        time.sleep(0.2)
+        if busy_seconds() - before > 0.1:
+            calm_since = time.monotonic()
+
+
 def busy_seconds() -> float:
     """Processor time that this machine has used since its start."""
     fields = list(map(int, Path("/proc/stat").read_text().split("\n", 1)[0].split()[1:9]))

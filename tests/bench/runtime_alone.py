@@ -51,9 +51,9 @@ async def main(service: str, count: int, image: str, *command: str) -> None:
                 await runtime.StopPodSandbox(cri.StopPodSandboxRequest(pod_sandbox_id=sandbox))
                 await runtime.RemovePodSandbox(cri.RemovePodSandboxRequest(pod_sandbox_id=sandbox))
 
-        ended = cri.PodSandboxFilter(label_selector={cri_orders.SERVICE: service})
-        request = cri.ListPodSandboxRequest(filter=ended)
-        while (await runtime.ListPodSandbox(request)).items:  # noqa: ASYNC110 - it tells nobody
+        ended = cri.ContainerFilter(label_selector={cri_orders.SERVICE: service})
+        request = cri.ListContainersRequest(filter=ended)
+        while (await runtime.ListContainers(request)).containers:  # noqa: ASYNC110 - none tells
             await asyncio.sleep(0.5)
         began = time.perf_counter()
         sandboxes = await asyncio.gather(*map(start, range(count)))

@@ -20,7 +20,8 @@ from tests.bench import hosts, rollouts
 from tests.bench.hosts import until
 
 PATIENCE = 120.0
-CONTAINERS = "run/containerd/io.containerd.runtime.v2.task/k8s.io/*"
+CONTAINERS = "run/containerd/io.containerd.grpc.v1.cri/containers/*"
+"""Of tasks: sandboxes are elsewhere, and some are kept in reserve."""
 
 
 class Warren:

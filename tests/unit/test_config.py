@@ -35,6 +35,7 @@ def test_the_file_says_what_is_not_as_usual(tmp_path: Path) -> None:
             "fs.mqueue.*, kernel.shm*, kernel.msg* and kernel.sem",
         ),
         ("image_pulls_at_once = 0", "image_pulls_at_once: must be a number from 1 to 100"),
+        ("sandbox_reserve = -1", "sandbox_reserve: must be a number from 0 to 100"),
     ],
 )
 def test_a_daemon_does_not_start_with_these(tmp_path: Path, line: str, sentence: str) -> None:

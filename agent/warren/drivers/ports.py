@@ -129,6 +129,16 @@ class Runtime(Protocol):
         """Let go of connections; touches no container."""
 
 
+class SandboxReserve(Protocol):
+    """Sandboxes that a runtime has ready for its next starts. Raises as that does."""
+
+    async def adjust(self, size: int) -> bool:
+        """One step towards so many: it makes or removes one at most. False: none was left."""
+
+    def discard(self) -> None:
+        """Those that there are would be made otherwise now: no task gets them."""
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class CommandOrder:
     """A command to run beside a container's own process, as that runs: user, rights, variables."""

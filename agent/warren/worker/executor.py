@@ -123,6 +123,11 @@ class Executor:
         """On their way, for all tasks."""
         return self._context.images
 
+    @property
+    def starts(self) -> Starts:
+        """Under way, of all tasks."""
+        return self._context.starts
+
     def running(self) -> Sequence[Instance]:
         """Every instance that runs now, as far as is known."""
         found = (runner.running_instance for runner in self._runners.values())

@@ -95,9 +95,11 @@ def _drivers(config: Config, member: Membership) -> Drivers:
         cgroup_parent=config.cgroup_parent,
         mounts=mounts,
         mounts_dir=config.mounts_dir,
+        keeps_reserve=True,
     )
     return Drivers(
         runtime=runtime,
+        reserve=runtime.reserve,
         commands=ContainerdCommands(config.runtime_endpoint, config.run_dir / "commands"),
         images=CriImages(config.runtime_endpoint),
         prober=Probes(runtime),

@@ -67,6 +67,8 @@ class SessionContext:
     edge_report: Latest[EdgeReport]
     """Of an edge node."""
     requests: Requests
+    starts_several: Callable[[], bool] = lambda: False
+    """Whether several tasks are starting on this node."""
 
 
 class Carriage:
@@ -343,7 +345,7 @@ class ManagerSession:
         await sender.send(_report(reporter.begin_session()))
         while True:
             await reporter.wait_unsent()
-            await sender.send(_report(reporter.take()))
+            await sender.send(_report(reporter.take(), more=self._context.starts_several()))
 
     async def _beat(self, sender: "_Sender") -> None:
         """A new interval begins with a heartbeat: the silence that is allowed is new, too."""
@@ -375,12 +377,12 @@ class _Sender:
             await self._call.write(message)
 
 
-def _report(statuses: Mapping[str, TaskStatus]) -> warren_pb2.WorkerMessage:
+def _report(statuses: Mapping[str, TaskStatus], *, more: bool = False) -> warren_pb2.WorkerMessage:
     tasks = [
         warren_pb2.TaskReport(task_id=task_id, status=convert.to_message(status))
         for task_id, status in statuses.items()
     ]
-    return warren_pb2.WorkerMessage(status=warren_pb2.StatusReport(tasks=tasks))
+    return warren_pb2.WorkerMessage(status=warren_pb2.StatusReport(tasks=tasks, more_follow=more))
 
 
 async def _end_of(call: Call) -> tuple[str, str]:

@@ -47,8 +47,16 @@ class Starts:
         self._turns.release()
         self._less()
 
+    def are_several(self) -> bool:
+        """Under way, or waiting for their turn."""
+        return self._count > 1
+
+    async def wait_quiet(self) -> None:
+        """Until none has been under way for a moment."""
+        await self._none.wait()
+
     async def wait_none(self) -> None:
-        """Until none has been under way for a moment; not for ever, and not if too many wait."""
+        """The same for a removal: not for ever, and not if too many wait."""
         if self._left >= LEFT_MAX:
             return
         self._left += 1

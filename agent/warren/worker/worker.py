@@ -27,6 +27,7 @@ from warren.drivers.ports import (
     MountDrivers,
     Prober,
     Runtime,
+    SandboxReserve,
     TaskFiles,
 )
 from warren.model.assignments import Assignment
@@ -60,6 +61,7 @@ from warren.worker.logs import LogReader
 from warren.worker.news import Latest
 from warren.worker.pruner import DiskThresholds, Pruner
 from warren.worker.reporter import Reporter
+from warren.worker.reserve import ReserveUpkeep
 from warren.worker.runner import NameServers
 from warren.worker.task_files import TaskFileStore
 from warren.worker.usages import Usages
@@ -85,6 +87,8 @@ class Drivers:
     mounts: MountDrivers
     images: ImageStore | None = None
     """None: images stay, and nothing is known of them."""
+    reserve: SandboxReserve | None = None
+    """None: each task waits for its sandbox."""
 
 
 class Worker:
@@ -155,6 +159,11 @@ class Worker:
                 pulls_at_once=config.image_pulls_at_once,
             )
         )
+        self._reserve = (
+            ReserveUpkeep(drivers.reserve, self._executor.starts, config.sandbox_reserve)
+            if drivers.reserve is not None
+            else None
+        )
         self._pruner = self._new_pruner(drivers.images) if drivers.images is not None else None
         self._usages = Usages(
             drivers.runtime, running=self._executor.running, tasks=self._tasks, now=_now
@@ -173,6 +182,7 @@ class Worker:
                 assigned=self._assigned,
                 files=self._take_files,
                 reporter=self._reporter,
+                starts_several=self._executor.starts.are_several,
                 carriage=self._carriage,
                 mesh_keys=self._network.mesh.news,
                 ca_trust=lambda trust: self._renewal.trust(trust),
@@ -228,6 +238,8 @@ class Worker:
             ]
             if self._pruner is not None:
                 others.append(group.create_task(self._pruner.run()))
+            if self._reserve is not None:
+                others.append(group.create_task(self._reserve.run()))
             await stop.wait()
             self._session.close(is_away=not await self._host_ends())
             await asyncio.wait([session_task], timeout=_CLOSING_SECONDS)
@@ -289,6 +301,8 @@ class Worker:
         self._executor.assign(assignment.tasks, assignment.services)
         self._traffic.assign(assignment)
         self._network.assign(assignment)
+        if self._reserve is not None:
+            self._reserve.assign(assignment)
         self._session.learn(assignment)
 
     def _tasks(self) -> tuple[Task, ...]:

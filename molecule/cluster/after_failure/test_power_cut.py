@@ -5,6 +5,7 @@ from collections.abc import Callable
 
 import pytest
 from conftest import changed_hosts, get, wait_until
+from containers_on_hosts import running_containers
 from warren.client.client import Client
 from warren.model.nodes import NodeState
 from warren.model.tasks import TaskState
@@ -54,7 +55,7 @@ def test_the_host_comes_back_and_drops_what_was_replaced(
 
     wait_until(lambda: node_states(client)["m3"] is NodeState.READY, seconds=60)
     wait_until(lambda: all(view.reachable for view in client.get_cluster().managers), seconds=30)
-    wait_until(lambda: not fleet("ssh", "m3", "ctr -n k8s.io tasks ls -q").strip(), seconds=30)
+    wait_until(lambda: not running_containers(fleet, "m3"), seconds=30)
     # A node is ready before its rules are as it was told.
     wait_until(lambda: client.get_service("hello").status.converged, seconds=30)
 

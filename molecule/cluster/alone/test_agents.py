@@ -4,6 +4,7 @@ from collections.abc import Callable
 from datetime import timedelta
 
 import pytest
+from containers_on_hosts import running_containers
 from warren.client import waits
 from warren.client.client import Client
 
@@ -14,12 +15,11 @@ def test_restarting_an_agent_touches_no_container(
 ) -> None:
     waits.wait_service(client, "hello", timeout=timedelta(minutes=1))  # the test before moved tasks
     before = {task.id: task.status.since for task in client.get_service("hello").tasks}
-    list_containers = "ctr -n k8s.io tasks ls -q | sort"
-    containers = {name: fleet("ssh", name, list_containers) for name in ("m1", "w1", "w2")}
+    containers = {name: running_containers(fleet, name) for name in ("m1", "w1", "w2")}
 
     for name in containers:
         fleet("ssh", name, f"systemctl restart {daemon}")
 
-    after = {name: fleet("ssh", name, list_containers) for name in containers}
+    after = {name: running_containers(fleet, name) for name in containers}
     assert after == containers
     assert {task.id: task.status.since for task in client.get_service("hello").tasks} == before

@@ -32,6 +32,8 @@ warren_image_prune_begin: 85
 warren_image_prune_end: 80
 # How many images a host pulls at once, from 1 to 100.
 warren_image_pulls_at_once: 3
+# How many sandboxes a host keeps ready, from 0 to 100. A task that gets one starts in half the time.
+warren_sandbox_reserve: 4
 # Further keys of /etc/warren/warren.toml, as text.
 warren_agent_config: {}
 # Passphrase of autolock, from a vault: managers that are restarted are unlocked with it. Empty: not.

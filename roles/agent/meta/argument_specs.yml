@@ -84,6 +84,10 @@ argument_specs:
         description: How many images the host pulls at once, from 1 to 100.
         type: int
         default: 3
+      warren_sandbox_reserve:
+        description: How many sandboxes the host keeps ready for its next tasks, from 0 to 100.
+        type: int
+        default: 4
       warren_cluster_unlock_key:
         description: Passphrase of autolock, with which restarted managers are unlocked.
         type: str

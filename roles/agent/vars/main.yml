@@ -28,6 +28,7 @@ __agent_config:
   image_prune_begin: "{{ warren_image_prune_begin | int }}"
   image_prune_end: "{{ warren_image_prune_end | int }}"
   image_pulls_at_once: "{{ warren_image_pulls_at_once | int }}"
+  sandbox_reserve: "{{ warren_sandbox_reserve | int }}"
   # Must suit containerd's SystemdCgroup: systemd takes slices only.
   cgroup_parent: "{{ 'warren.slice' if __agent_host.cgroup == 'v2' else '/warren' }}"
 # A manager that is to be one no longer keeps its unit until the cluster has demoted it.

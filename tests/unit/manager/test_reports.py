@@ -108,6 +108,26 @@ async def test_that_a_task_runs_or_has_ended_is_written_at_once() -> None:
         assert written(kit) == [[(ONE.id, TaskState.RUNNING)], [(TWO.id, TaskState.FAILED)]]
 
 
+async def test_a_start_waits_for_those_that_follow_on_its_node_and_an_end_does_not() -> None:
+    three = a_task(3, "w1", state=TaskState.ASSIGNED)
+    state = replace(STATE, tasks={**STATE.tasks, three.id: three})
+    said = (
+        (three, TaskState.FAILED, True),
+        (ONE, TaskState.RUNNING, True),
+        (TWO, TaskState.RUNNING, False),
+    )
+    async with a_kit(state) as kit, running(kit) as taken:
+        for task, now, more in said:
+            taken.add("w1", becomes(task, now), more_follow=more)
+            for _ in range(5):
+                await asyncio.sleep(0)
+
+        assert written(kit) == [
+            [(three.id, TaskState.FAILED)],
+            [(ONE.id, TaskState.RUNNING), (TWO.id, TaskState.RUNNING)],
+        ]
+
+
 async def test_an_address_that_is_none_does_not_reach_the_rules_of_other_nodes() -> None:
     """Each node has the addresses of all tasks in its packet filter."""
     async with a_kit(STATE) as kit, running(kit) as taken:

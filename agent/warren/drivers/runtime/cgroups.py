@@ -57,12 +57,13 @@ class TaskCgroups:
             return {}
         return {"pids.max": str(resources.limits.pids)}
 
-    def prepare(self, task_id: str, resources: Resources) -> None:
-        """Make the task's parent and set its limits; repeated, it sets them again."""
+    def prepare(self, task_id: str, resources: Resources, *, with_sandbox: bool = True) -> None:
+        """Make the task's parent and set its limits; repeated, it sets them again. `with_sandbox`:
+        the sandbox's own process lives in it, too."""
         try:
             match detect(self.root):
                 case Hierarchy.V1:
-                    self._prepare_v1(task_id, resources)
+                    self._prepare_v1(task_id, resources, others=int(with_sandbox))
                 case Hierarchy.V2:
                     self._prepare_v2(task_id, resources)
         except OSError as error:
@@ -100,7 +101,7 @@ class TaskCgroups:
             with suppress(OSError):  # absent, or still in use: then its next removal does it
                 (directory / name).rmdir()
 
-    def _prepare_v1(self, task_id: str, resources: Resources) -> None:
+    def _prepare_v1(self, task_id: str, resources: Resources, *, others: int) -> None:
         if self.parent.endswith(".slice"):
             if resources.limits.pids:
                 raise DriverError(
@@ -110,8 +111,7 @@ class TaskCgroups:
         name = self.name(task_id).lstrip("/")
         _set(self.root / "cpu" / name, "cpu.shares", str(shares_of(resources)))
         if resources.limits.pids:
-            # The sandbox's own process lives in this parent too.
-            _set(self.root / "pids" / name, "pids.max", str(resources.limits.pids + 1))
+            _set(self.root / "pids" / name, "pids.max", str(resources.limits.pids + others))
 
     def _prepare_v2(self, task_id: str, resources: Resources) -> None:
         if self.parent.endswith(".slice"):

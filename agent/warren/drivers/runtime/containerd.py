@@ -16,6 +16,7 @@ import json
 import math
 from collections.abc import Awaitable, Mapping, Sequence
 from contextlib import suppress
+from dataclasses import dataclass
 from datetime import timedelta
 from pathlib import Path
 
@@ -33,6 +34,7 @@ from warren.drivers.runtime import (
     image_files,
     image_platforms,
     registry_hosts,
+    reserve,
     stopping,
     usages,
 )
@@ -65,6 +67,16 @@ _CHANNEL_OPTIONS = (
 )
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class _Sandbox:
+    """In which a container is to be made."""
+
+    id: str
+    config: cri.PodSandboxConfig
+    """As the task would have it."""
+    of_reserve: bool = False
+
+
 class Containerd:
     """Runtime over CRI. One per process; made outside or inside of the event loop."""
 
@@ -77,7 +89,9 @@ class Containerd:
         cgroup_root: Path = Path("/sys/fs/cgroup"),
         mounts: HostMounts | None = None,
         mounts_dir: Path = Path("/run/warren-mounts"),
+        keeps_reserve: bool = False,
     ) -> None:
+        """`keeps_reserve`: somebody looks after `reserve`. Else its sandboxes are strays."""
         self._endpoint = endpoint
         self._cluster_id = cluster_id
         self._cgroups = cgroups.TaskCgroups(parent=cgroup_parent, root=cgroup_root)
@@ -86,7 +100,13 @@ class Containerd:
         self._channel: grpc.aio.Channel | None = None
         self._starting: set[tuple[str, int]] = set()
         self._unfinished: set[asyncio.Task[Instance]] = set()
-        self._reader = cri_instances.Reader(self._runtime, cluster_id)
+        self._reader = cri_instances.Reader(self._runtime, cluster_id, hides_reserve=keeps_reserve)
+        self.reserve = reserve.Reserve(
+            self._reader,
+            make=self._run_reserve_sandbox,
+            remove=lambda sandbox_id: self._remove(sandbox_id, ""),
+            is_usable=lambda: reserve.has_own_api(self._open()),
+        )
         self._ends = containerd_events.Ends(self._open)
         self._stopping = stopping.Stopping(self._runtime, self._cgroups)
         self._changes = asyncio.Semaphore(_CONCURRENT_CHANGES)
@@ -115,7 +135,11 @@ class Containerd:
         )
 
     async def wait_end(self) -> None:
-        await self._ends.wait()
+        try:
+            await self._ends.wait()
+        except RuntimeUnavailable:
+            self.reserve.discard()  # it may come back in another version, or with other settings
+            raise
 
     async def ensure_image(self, image: str, policy: PullPolicy, auth: RegistryAuth | None) -> str:
         if policy is not PullPolicy.ALWAYS:
@@ -239,41 +263,55 @@ class Containerd:
             seccomp=self._seccomp,
         )
         try:
-            with cri_errors.translated(f"start {task.name}", task.template):
-                sandbox = await self._reuse_sandbox(order, host) or await self._run_sandbox(
-                    order, host
-                )
+            with (
+                cri_errors.translated(f"start {task.name}", task.template),
+                self.reserve.holding(order.sandbox_id),
+            ):
+                sandbox = await self._find_sandbox(order, host)
                 if isinstance(sandbox, Instance):
                     return sandbox
-                return await self._run_container(order, host, *sandbox)
+                with self.reserve.holding(sandbox.id):
+                    return await self._run_container(order, host, sandbox)
         except (WarrenError, grpc.aio.AioRpcError):
             await self._clean_up(order)
             raise
 
-    async def _reuse_sandbox(
+    async def _find_sandbox(
         self, order: StartOrder, host: cri_orders.HostFacts
-    ) -> tuple[str, cri.PodSandboxConfig] | Instance | None:
-        """The sandbox that the order names, if it is alive, or what an earlier try has started."""
-        if not order.sandbox_id:
-            return None
-        found = await self._reader.find(order)
-        if found is not None and found.state is not InstanceState.BROKEN:
-            return found  # an attempt runs once
-        if found is not None:
+    ) -> _Sandbox | Instance:
+        """That which the order names, one of the reserve, or a new one; or what an earlier try has
+        started."""
+        if await self._reader.containers_of(order):
+            found = await self._reader.find(order)
+            if found is not None and found.state is not InstanceState.BROKEN:
+                return found  # an attempt runs once
             await self._remove_attempt(order)
-        if not await self._reader.is_ready(order.sandbox_id):
-            return None
-        return order.sandbox_id, cri_orders.sandbox(order, host, attempt=0)
+        config = cri_orders.sandbox(order, host, attempt=0)
+        if order.sandbox_id and (status := await self._reader.alive(order.sandbox_id)):
+            of_reserve = cri_orders.RESERVE in status.labels
+            return _Sandbox(id=order.sandbox_id, config=config, of_reserve=of_reserve)
+        if cri_orders.fits_reserve(order) and (sandbox_id := await self.reserve.take()):
+            return _Sandbox(id=sandbox_id, config=config, of_reserve=True)
+        return await self._run_sandbox(order, host)
+
+    async def _run_reserve_sandbox(self, name: str) -> str:
+        host = cri_orders.HostFacts(
+            cluster_id=self._cluster_id,
+            cgroup_parent=self._cgroups.parent,
+            unified={},
+            seccomp=self._seccomp,
+        )
+        return await self._run_named_sandbox(cri_orders.reserve_sandbox(name, host), "")
 
     async def _run_sandbox(
         self, order: StartOrder, host: cri_orders.HostFacts
-    ) -> tuple[str, cri.PodSandboxConfig] | Instance:
+    ) -> _Sandbox | Instance:
         """A new sandbox, or the instance that an earlier try has already started."""
         handler = cri_orders.runtime_handler(order.task.template)
         for attempt in range(_NAME_TRIES):
             config = cri_orders.sandbox(order, host, attempt=attempt)
             try:
-                return await self._run_named_sandbox(config, handler), config
+                return _Sandbox(id=await self._run_named_sandbox(config, handler), config=config)
             except grpc.aio.AioRpcError as error:
                 if not cri_errors.is_name_reserved(error):
                     raise
@@ -298,21 +336,23 @@ class Containerd:
         raise RuntimeUnavailable("the container runtime found no CNI configuration")
 
     async def _run_container(
-        self,
-        order: StartOrder,
-        host: cri_orders.HostFacts,
-        sandbox_id: str,
-        config: cri.PodSandboxConfig,
+        self, order: StartOrder, host: cri_orders.HostFacts, sandbox: _Sandbox
     ) -> Instance:
-        runtime = self._runtime()
-        address = await self._reader.address(sandbox_id)
+        runtime, task = self._runtime(), order.task
+        address = await self._reader.address(sandbox.id)
+        etc = {"hosts": order.hosts(address)}
+        if sandbox.of_reserve:
+            self._cgroups.prepare(task.id, task.template.resources, with_sandbox=False)
+            etc |= cri_orders.sandbox_files(order)
         request = cri.CreateContainerRequest(
-            pod_sandbox_id=sandbox_id,
-            config=cri_orders.container(order, host, _write_files(order, address)),
-            sandbox_config=config,
+            pod_sandbox_id=sandbox.id,
+            config=cri_orders.container(order, host, _write_files(order, etc)),
+            sandbox_config=sandbox.config,
         )
         created = await runtime.CreateContainer(request, timeout=_CHANGE)
         container_id = created.container_id
+        if sandbox.of_reserve:
+            await reserve.name_host(self._open(), container_id, task.host_name)
         await self._image_files.fill(self._open(), container_id, order.mounts)
         await runtime.StartContainer(
             cri.StartContainerRequest(container_id=container_id), timeout=_CHANGE
@@ -321,7 +361,7 @@ class Containerd:
         return cri_instances.instance(
             task_id=order.task.id,
             attempt=order.attempt,
-            sandbox_id=sandbox_id,
+            sandbox_id=sandbox.id,
             status=status,
             address=address,
         )
@@ -402,14 +442,12 @@ class Containerd:
         return self._channel
 
 
-def _write_files(order: StartOrder, address: str) -> cri_orders.ContainerFiles:
+def _write_files(order: StartOrder, etc: Mapping[str, str]) -> cri_orders.ContainerFiles:
     """Anew for each attempt: the one before may have written into its own. They stand beside the
     task's logs, and go with them."""
-    hosts = _write(order, "hosts", order.hosts(address).encode())
-    if not order.seccomp:
-        return cri_orders.ContainerFiles(hosts=hosts)
     return cri_orders.ContainerFiles(
-        hosts=hosts, seccomp=_write(order, "seccomp.json", order.seccomp)
+        etc={name: _write(order, name, text.encode()) for name, text in etc.items()},
+        seccomp=_write(order, "seccomp.json", order.seccomp) if order.seccomp else None,
     )
 
 

@@ -25,7 +25,7 @@ _sym_db = _symbol_database.Default()
 from google.protobuf import any_pb2 as google_dot_protobuf_dot_any__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\'warren/drivers/runtime/containerd.proto\x12\x11warren.containerd\x1a\x19google/protobuf/any.proto\"\t\n\x07Nothing\"\x92\x01\n\x12\x43reateLeaseRequest\x12\n\n\x02id\x18\x01 \x01(\t\x12\x41\n\x06labels\x18\x03 \x03(\x0b\x32\x31.warren.containerd.CreateLeaseRequest.LabelsEntry\x1a-\n\x0bLabelsEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\t:\x02\x38\x01\"\x1a\n\x0cLeaseRequest\x12\n\n\x02id\x18\x01 \x01(\t\")\n\rLeaseResource\x12\n\n\x02id\x18\x01 \x01(\t\x12\x0c\n\x04type\x18\x02 \x01(\t\"E\n\x0eLeaseResources\x12\x33\n\tresources\x18\x01 \x03(\x0b\x32 .warren.containerd.LeaseResource\"$\n\x12ReadContentRequest\x12\x0e\n\x06\x64igest\x18\x01 \x01(\t\"$\n\x12\x43ontentInfoRequest\x12\x0e\n\x06\x64igest\x18\x01 \x01(\t\"x\n\x0b\x43ontentInfo\x12:\n\x06labels\x18\x05 \x03(\x0b\x32*.warren.containerd.ContentInfo.LabelsEntry\x1a-\n\x0bLabelsEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\t:\x02\x38\x01\"C\n\x13\x43ontentInfoResponse\x12,\n\x04info\x18\x01 \x01(\x0b\x32\x1e.warren.containerd.ContentInfo\"3\n\x13ReadContentResponse\x12\x0e\n\x06offset\x18\x01 \x01(\x03\x12\x0c\n\x04\x64\x61ta\x18\x02 \x01(\x0c\"!\n\x13GetContainerRequest\x12\n\n\x02id\x18\x01 \x01(\t\"G\n\x14GetContainerResponse\x12/\n\tcontainer\x18\x01 \x01(\x0b\x32\x1c.warren.containerd.Container\"3\n\x0fSnapshotRequest\x12\x13\n\x0bsnapshotter\x18\x01 \x01(\t\x12\x0b\n\x03key\x18\x02 \x01(\t\"B\n\x0eSnapshotMounts\x12\x30\n\x06mounts\x18\x01 \x03(\x0b\x32 .warren.containerd.SnapshotMount\">\n\rSnapshotMount\x12\x0c\n\x04type\x18\x01 \x01(\t\x12\x0e\n\x06source\x18\x02 \x01(\t\x12\x0f\n\x07options\x18\x04 \x03(\t\"Z\n\tContainer\x12\"\n\x04spec\x18\x05 \x01(\x0b\x32\x14.google.protobuf.Any\x12\x13\n\x0bsnapshotter\x18\x06 \x01(\t\x12\x14\n\x0csnapshot_key\x18\x07 \x01(\t\"\xa0\x01\n\x12\x45xecProcessRequest\x12\x14\n\x0c\x63ontainer_id\x18\x01 \x01(\t\x12\r\n\x05stdin\x18\x02 \x01(\t\x12\x0e\n\x06stdout\x18\x03 \x01(\t\x12\x0e\n\x06stderr\x18\x04 \x01(\t\x12\x10\n\x08terminal\x18\x05 \x01(\x08\x12\"\n\x04spec\x18\x06 \x01(\x0b\x32\x14.google.protobuf.Any\x12\x0f\n\x07\x65xec_id\x18\x07 \x01(\t\"7\n\x0eProcessRequest\x12\x14\n\x0c\x63ontainer_id\x18\x01 \x01(\t\x12\x0f\n\x07\x65xec_id\x18\x02 \x01(\t\"\x1c\n\rStartResponse\x12\x0b\n\x03pid\x18\x01 \x01(\r\"#\n\x0cWaitResponse\x12\x13\n\x0b\x65xit_status\x18\x01 \x01(\r\":\n\x0bGetResponse\x12+\n\x07process\x18\x01 \x01(\x0b\x32\x1a.warren.containerd.Process\"\x16\n\x07Process\x12\x0b\n\x03pid\x18\x03 \x01(\r\"F\n\x0e\x43loseIORequest\x12\x14\n\x0c\x63ontainer_id\x18\x01 \x01(\t\x12\x0f\n\x07\x65xec_id\x18\x02 \x01(\t\x12\r\n\x05stdin\x18\x03 \x01(\x08\"X\n\x10ResizePtyRequest\x12\x14\n\x0c\x63ontainer_id\x18\x01 \x01(\t\x12\x0f\n\x07\x65xec_id\x18\x02 \x01(\t\x12\r\n\x05width\x18\x03 \x01(\r\x12\x0e\n\x06height\x18\x04 \x01(\r\"#\n\x10SubscribeRequest\x12\x0f\n\x07\x66ilters\x18\x01 \x03(\tb\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\'warren/drivers/runtime/containerd.proto\x12\x11warren.containerd\x1a\x19google/protobuf/any.proto\"\t\n\x07Nothing\"\x92\x01\n\x12\x43reateLeaseRequest\x12\n\n\x02id\x18\x01 \x01(\t\x12\x41\n\x06labels\x18\x03 \x03(\x0b\x32\x31.warren.containerd.CreateLeaseRequest.LabelsEntry\x1a-\n\x0bLabelsEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\t:\x02\x38\x01\"\x1a\n\x0cLeaseRequest\x12\n\n\x02id\x18\x01 \x01(\t\")\n\rLeaseResource\x12\n\n\x02id\x18\x01 \x01(\t\x12\x0c\n\x04type\x18\x02 \x01(\t\"E\n\x0eLeaseResources\x12\x33\n\tresources\x18\x01 \x03(\x0b\x32 .warren.containerd.LeaseResource\"$\n\x12ReadContentRequest\x12\x0e\n\x06\x64igest\x18\x01 \x01(\t\"$\n\x12\x43ontentInfoRequest\x12\x0e\n\x06\x64igest\x18\x01 \x01(\t\"x\n\x0b\x43ontentInfo\x12:\n\x06labels\x18\x05 \x03(\x0b\x32*.warren.containerd.ContentInfo.LabelsEntry\x1a-\n\x0bLabelsEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\t:\x02\x38\x01\"C\n\x13\x43ontentInfoResponse\x12,\n\x04info\x18\x01 \x01(\x0b\x32\x1e.warren.containerd.ContentInfo\"3\n\x13ReadContentResponse\x12\x0e\n\x06offset\x18\x01 \x01(\x03\x12\x0c\n\x04\x64\x61ta\x18\x02 \x01(\x0c\"!\n\x13GetContainerRequest\x12\n\n\x02id\x18\x01 \x01(\t\"G\n\x14GetContainerResponse\x12/\n\tcontainer\x18\x01 \x01(\x0b\x32\x1c.warren.containerd.Container\"3\n\x0fSnapshotRequest\x12\x13\n\x0bsnapshotter\x18\x01 \x01(\t\x12\x0b\n\x03key\x18\x02 \x01(\t\"B\n\x0eSnapshotMounts\x12\x30\n\x06mounts\x18\x01 \x03(\x0b\x32 .warren.containerd.SnapshotMount\">\n\rSnapshotMount\x12\x0c\n\x04type\x18\x01 \x01(\t\x12\x0e\n\x06source\x18\x02 \x01(\t\x12\x0f\n\x07options\x18\x04 \x03(\t\"y\n\x16UpdateContainerRequest\x12/\n\tcontainer\x18\x01 \x01(\x0b\x32\x1c.warren.containerd.Container\x12.\n\x0bupdate_mask\x18\x02 \x01(\x0b\x32\x19.warren.containerd.Fields\"\x17\n\x06\x46ields\x12\r\n\x05paths\x18\x01 \x03(\t\"f\n\tContainer\x12\n\n\x02id\x18\x01 \x01(\t\x12\"\n\x04spec\x18\x05 \x01(\x0b\x32\x14.google.protobuf.Any\x12\x13\n\x0bsnapshotter\x18\x06 \x01(\t\x12\x14\n\x0csnapshot_key\x18\x07 \x01(\t\"\xa0\x01\n\x12\x45xecProcessRequest\x12\x14\n\x0c\x63ontainer_id\x18\x01 \x01(\t\x12\r\n\x05stdin\x18\x02 \x01(\t\x12\x0e\n\x06stdout\x18\x03 \x01(\t\x12\x0e\n\x06stderr\x18\x04 \x01(\t\x12\x10\n\x08terminal\x18\x05 \x01(\x08\x12\"\n\x04spec\x18\x06 \x01(\x0b\x32\x14.google.protobuf.Any\x12\x0f\n\x07\x65xec_id\x18\x07 \x01(\t\"7\n\x0eProcessRequest\x12\x14\n\x0c\x63ontainer_id\x18\x01 \x01(\t\x12\x0f\n\x07\x65xec_id\x18\x02 \x01(\t\"\x1c\n\rStartResponse\x12\x0b\n\x03pid\x18\x01 \x01(\r\"#\n\x0cWaitResponse\x12\x13\n\x0b\x65xit_status\x18\x01 \x01(\r\":\n\x0bGetResponse\x12+\n\x07process\x18\x01 \x01(\x0b\x32\x1a.warren.containerd.Process\"\x16\n\x07Process\x12\x0b\n\x03pid\x18\x03 \x01(\r\"F\n\x0e\x43loseIORequest\x12\x14\n\x0c\x63ontainer_id\x18\x01 \x01(\t\x12\x0f\n\x07\x65xec_id\x18\x02 \x01(\t\x12\r\n\x05stdin\x18\x03 \x01(\x08\"X\n\x10ResizePtyRequest\x12\x14\n\x0c\x63ontainer_id\x18\x01 \x01(\t\x12\x0f\n\x07\x65xec_id\x18\x02 \x01(\t\x12\r\n\x05width\x18\x03 \x01(\r\x12\x0e\n\x06height\x18\x04 \x01(\r\"#\n\x10SubscribeRequest\x12\x0f\n\x07\x66ilters\x18\x01 \x03(\tb\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -70,24 +70,28 @@ if not _descriptor._USE_C_DESCRIPTORS:
   _globals['_SNAPSHOTMOUNTS']._serialized_end=938
   _globals['_SNAPSHOTMOUNT']._serialized_start=940
   _globals['_SNAPSHOTMOUNT']._serialized_end=1002
-  _globals['_CONTAINER']._serialized_start=1004
-  _globals['_CONTAINER']._serialized_end=1094
-  _globals['_EXECPROCESSREQUEST']._serialized_start=1097
-  _globals['_EXECPROCESSREQUEST']._serialized_end=1257
-  _globals['_PROCESSREQUEST']._serialized_start=1259
-  _globals['_PROCESSREQUEST']._serialized_end=1314
-  _globals['_STARTRESPONSE']._serialized_start=1316
-  _globals['_STARTRESPONSE']._serialized_end=1344
-  _globals['_WAITRESPONSE']._serialized_start=1346
-  _globals['_WAITRESPONSE']._serialized_end=1381
-  _globals['_GETRESPONSE']._serialized_start=1383
-  _globals['_GETRESPONSE']._serialized_end=1441
-  _globals['_PROCESS']._serialized_start=1443
-  _globals['_PROCESS']._serialized_end=1465
-  _globals['_CLOSEIOREQUEST']._serialized_start=1467
-  _globals['_CLOSEIOREQUEST']._serialized_end=1537
-  _globals['_RESIZEPTYREQUEST']._serialized_start=1539
-  _globals['_RESIZEPTYREQUEST']._serialized_end=1627
-  _globals['_SUBSCRIBEREQUEST']._serialized_start=1629
-  _globals['_SUBSCRIBEREQUEST']._serialized_end=1664
+  _globals['_UPDATECONTAINERREQUEST']._serialized_start=1004
+  _globals['_UPDATECONTAINERREQUEST']._serialized_end=1125
+  _globals['_FIELDS']._serialized_start=1127
+  _globals['_FIELDS']._serialized_end=1150
+  _globals['_CONTAINER']._serialized_start=1152
+  _globals['_CONTAINER']._serialized_end=1254
+  _globals['_EXECPROCESSREQUEST']._serialized_start=1257
+  _globals['_EXECPROCESSREQUEST']._serialized_end=1417
+  _globals['_PROCESSREQUEST']._serialized_start=1419
+  _globals['_PROCESSREQUEST']._serialized_end=1474
+  _globals['_STARTRESPONSE']._serialized_start=1476
+  _globals['_STARTRESPONSE']._serialized_end=1504
+  _globals['_WAITRESPONSE']._serialized_start=1506
+  _globals['_WAITRESPONSE']._serialized_end=1541
+  _globals['_GETRESPONSE']._serialized_start=1543
+  _globals['_GETRESPONSE']._serialized_end=1601
+  _globals['_PROCESS']._serialized_start=1603
+  _globals['_PROCESS']._serialized_end=1625
+  _globals['_CLOSEIOREQUEST']._serialized_start=1627
+  _globals['_CLOSEIOREQUEST']._serialized_end=1697
+  _globals['_RESIZEPTYREQUEST']._serialized_start=1699
+  _globals['_RESIZEPTYREQUEST']._serialized_end=1787
+  _globals['_SUBSCRIBEREQUEST']._serialized_start=1789
+  _globals['_SUBSCRIBEREQUEST']._serialized_end=1824
 # @@protoc_insertion_point(module_scope)

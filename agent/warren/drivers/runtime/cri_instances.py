@@ -23,12 +23,20 @@ class Reader:
     """Finds the instances of one cluster on this host."""
 
     def __init__(
-        self, runtime: "Callable[[], cri_pb2_grpc.RuntimeServiceAsyncStub]", cluster_id: str
+        self,
+        runtime: "Callable[[], cri_pb2_grpc.RuntimeServiceAsyncStub]",
+        cluster_id: str,
+        *,
+        hides_reserve: bool = False,
     ) -> None:
+        """`hides_reserve`: its sandboxes are no instances while they have no container."""
         self._runtime = runtime
         self._cluster_id = cluster_id
         self._addresses: dict[str, str] = {}
         self._statuses: dict[str, cri.ContainerStatus] = {}
+        self._hides_reserve = hides_reserve
+        self.empty_of_reserve: frozenset[str] = frozenset()
+        """Ids of the sandboxes that the last reading has hidden."""
 
     async def read(self) -> tuple[Instance, ...]:
         """Every instance, by task and attempt."""
@@ -37,15 +45,17 @@ class Reader:
             self._sandboxes(labels), self._containers(labels)
         )
         self._forget_all_but({item.id for item in sandboxes}, {item.id for item in containers})
-        return await self._instances(sandboxes, containers)
+        hidden = _empty_of_reserve(sandboxes, containers) if self._hides_reserve else frozenset()
+        found = await self._instances((s for s in sandboxes if s.id not in hidden), containers)
+        self.empty_of_reserve = hidden
+        return found
 
     async def find(self, order: StartOrder) -> Instance | None:
         """What runs for exactly this order, if anything does; its sandbox may be older."""
-        wanted = cri_orders.labels(order, self._cluster_id)
-        sandboxes, containers = await asyncio.gather(
-            self._sandboxes(cri_orders.labels_of_task(order, self._cluster_id)),
-            self._containers(wanted),
-        )
+        containers = await self._containers(cri_orders.labels(order, self._cluster_id))
+        if not containers:
+            return None
+        sandboxes = await self._sandboxes({cri_orders.CLUSTER: self._cluster_id})
         used = {item.pod_sandbox_id for item in containers}
         own = tuple(item for item in sandboxes if item.id in used)
         found = await self._instances(own, containers)
@@ -60,16 +70,19 @@ class Reader:
         """All containers of the task's attempt."""
         return await self._containers(cri_orders.labels_of_attempt(order, self._cluster_id))
 
-    async def is_ready(self, sandbox_id: str) -> bool:
-        """The sandbox is alive: containers can be made in it."""
+    async def alive(self, sandbox_id: str) -> cri.PodSandboxStatus | None:
+        """Its status, if containers can be made in the sandbox."""
         request = cri.PodSandboxStatusRequest(pod_sandbox_id=sandbox_id)
         try:
             answer = await self._runtime().PodSandboxStatus(request, timeout=_CALL)
         except grpc.aio.AioRpcError as error:
             if not cri_errors.is_not_found(error):
                 raise
-            return False
-        return answer.status.state == cri.SANDBOX_READY
+            return None
+        if answer.status.state != cri.SANDBOX_READY:
+            return None
+        self._addresses[sandbox_id] = answer.status.network.ip
+        return answer.status
 
     async def is_shared(self, sandbox_id: str, container_id: str) -> bool:
         """There are other containers in the sandbox."""
@@ -210,6 +223,13 @@ _STATES = {
     cri.CONTAINER_RUNNING: InstanceState.RUNNING,
     cri.CONTAINER_EXITED: InstanceState.EXITED,
 }
+
+
+def _empty_of_reserve(
+    sandboxes: Iterable[cri.PodSandbox], containers: Iterable[cri.Container]
+) -> frozenset[str]:
+    of_reserve = frozenset(item.id for item in sandboxes if cri_orders.RESERVE in item.labels)
+    return of_reserve - {item.pod_sandbox_id for item in containers}
 
 
 def _broken(labels: Mapping[str, str], sandbox_id: str) -> Instance:

@@ -23,6 +23,8 @@ SERVICE = "warren.service"
 TASK = "warren.task"
 ATTEMPT = "warren.attempt"
 SPEC_HASH = "warren.spec-hash"
+RESERVE = "warren.reserve"
+"""Of a sandbox that was made for no task, whether it has one by now or not."""
 
 _CPU_PERIOD_US = 100_000
 _MASKED_PATHS = (
@@ -51,7 +53,6 @@ _SYSCTLS = {
     "net.ipv4.ping_group_range": "0 2147483647",
 }
 """The network is the task's own, so any user may listen on port 80 there, and ping."""
-_HOSTS = "/etc/hosts"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -70,8 +71,8 @@ class HostFacts:
 class ContainerFiles:
     """What was written on this host for one container."""
 
-    hosts: Path
-    """Its `/etc/hosts`, unless it mounts one."""
+    etc: Mapping[str, Path]
+    """Files of its `/etc` by name, unless it mounts such a one."""
     seccomp: Path | None = None
     """Its own profile."""
 
@@ -87,14 +88,9 @@ def labels(order: StartOrder, cluster_id: str) -> dict[str, str]:
     }
 
 
-def labels_of_task(order: StartOrder, cluster_id: str) -> dict[str, str]:
-    """Those that all attempts of the task have."""
-    return {CLUSTER: cluster_id, TASK: order.task.id}
-
-
 def labels_of_attempt(order: StartOrder, cluster_id: str) -> dict[str, str]:
     """Those that the task's attempt has, whatever its template is."""
-    return {**labels_of_task(order, cluster_id), ATTEMPT: str(order.attempt)}
+    return {CLUSTER: cluster_id, TASK: order.task.id, ATTEMPT: str(order.attempt)}
 
 
 def spec_hash(template: TaskTemplate) -> str:
@@ -146,6 +142,45 @@ def sandbox(order: StartOrder, host: HostFacts, *, attempt: int) -> cri.PodSandb
     return config
 
 
+def reserve_sandbox(name: str, host: HostFacts) -> cri.PodSandboxConfig:
+    """For any order that `fits_reserve`. Who knows of no reserve removes it as a stray task."""
+    return cri.PodSandboxConfig(
+        metadata=cri.PodSandboxMetadata(name=name, uid=name, namespace=host.cluster_id),
+        hostname=name,
+        labels={CLUSTER: host.cluster_id, TASK: name, RESERVE: "true"},
+        linux=cri.LinuxPodSandboxConfig(
+            cgroup_parent=host.cgroup_parent,
+            sysctls=_SYSCTLS,
+            security_context=cri.LinuxSandboxSecurityContext(
+                namespace_options=cri.NamespaceOption(pid=cri.CONTAINER),
+                seccomp=_usual_seccomp(host),
+            ),
+        ),
+    )
+
+
+def fits_reserve(order: StartOrder) -> bool:
+    """Its container can bring all by which its sandbox would differ from others. Without name
+    servers of the cluster, the runtime copies the host's into the sandbox."""
+    template = order.task.template
+    is_special = template.security.privileged or template.security.sysctls
+    return bool(order.dns_servers) and not is_special and not runtime_handler(template)
+
+
+def sandbox_files(order: StartOrder) -> dict[str, str]:
+    """What the runtime would have written into `/etc` for a sandbox of the order's own."""
+    files = {"hostname": f"{order.task.host_name}\n"}
+    if order.dns_servers:
+        config = _name_servers(order)
+        lines = (
+            f"search {' '.join(config.searches)}",
+            *(f"nameserver {server}" for server in config.servers),
+            f"options {' '.join(config.options)}",
+        )
+        files["resolv.conf"] = "".join(f"{line}\n" for line in lines)
+    return files
+
+
 def _name_servers(order: StartOrder) -> cri.DNSConfig:
     """What becomes the task's resolv.conf."""
     stack = order.task.template.stack
@@ -165,9 +200,12 @@ def container(order: StartOrder, host: HostFacts, files: ContainerFiles) -> cri.
     """The container within the sandbox."""
     template = order.task.template
     read_only = template.security.read_only or False
-    mounts = [_mount(each) for each in order.mounts]
-    if all(each.target != _HOSTS for each in order.mounts):
-        mounts.append(_mount(Mount(source=files.hosts, target=_HOSTS, read_only=read_only)))
+    targets = {each.target for each in order.mounts}
+    etc = (
+        Mount(source=path, target=f"/etc/{name}", read_only=read_only)
+        for name, path in files.etc.items()
+    )
+    mounts = map(_mount, (*order.mounts, *(each for each in etc if each.target not in targets)))
     return cri.ContainerConfig(
         metadata=cri.ContainerMetadata(name=order.task.service),
         image=cri.ImageSpec(image=template.image),

@@ -218,7 +218,8 @@ class Dispatcher:
                 case "heartbeat":
                     session.send(warren_pb2.ManagerMessage(heard=warren_pb2.Heard()))
                 case "status":
-                    self._reports.add(session.node_id, _statuses(message.status))
+                    said, more = _statuses(message.status), message.status.more_follow
+                    self._reports.add(session.node_id, said, more_follow=more)
                     session.note_reported()
                 case "carried":
                     session.acknowledge(message.carried.index)

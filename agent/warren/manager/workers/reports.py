@@ -3,7 +3,8 @@
 While one entry is being committed, newer reports gather and go into the next together: under load
 entries grow in size, not in number, and only the newest status of a task is written. A state that a
 task only passes through waits a moment for the one that follows, so that a start is mostly one
-entry, which every manager writes, and the leader decides on and tells the workers of.
+entry, which every manager writes, and the leader decides on and tells the workers of. Where
+many start on a node, each waits as long for the next.
 """
 
 import asyncio
@@ -28,6 +29,7 @@ BATCH_MAX = 500
 PASSING = (TaskState.PREPARING, TaskState.STARTING, TaskState.STOPPING)
 PASSING_WAIT = timedelta(milliseconds=500)
 """Longer than most starts and stops take. Who waits for all to be written waits for none of it."""
+_BEFORE_START = (TaskState.ASSIGNED, TaskState.PREPARING, TaskState.STARTING)
 _ADDRESS = Address()
 
 
@@ -43,10 +45,13 @@ class Reports:
         self._urgent = asyncio.Event()
         self._retrying = Retrying(AGAIN)
 
-    def add(self, node_id: str, statuses: Mapping[str, TaskStatus]) -> None:
+    def add(
+        self, node_id: str, statuses: Mapping[str, TaskStatus], *, more_follow: bool = False
+    ) -> None:
         """Take what a node says of its own tasks; what it says of others' is none of its business.
 
         A task that has ended in the state stays as it is, and an unchanged status is not written.
+        `more_follow`: the node is starting others.
         """
         tasks = self._context.store.state.tasks
         for task_id, said in statuses.items():
@@ -58,7 +63,7 @@ class Reports:
             self._statuses[task_id] = status
             self._written.clear()
             self._arrived.set()
-            if not _passes(task, status):
+            if not (_passes(task, status) or (more_follow and _has_started(task, status))):
                 self._urgent.set()
 
     async def wait_written(self) -> None:
@@ -107,6 +112,11 @@ class Reports:
 def _passes(task: Task, status: TaskStatus) -> bool:
     """Another state follows soon. Nobody calls a job, and its task may have ended by now."""
     return status.state in PASSING or (task.run > 0 and status.state is TaskState.RUNNING)
+
+
+def _has_started(task: Task, status: TaskStatus) -> bool:
+    """And nothing else: that a task is sick, or has ended, never waits."""
+    return status.state is TaskState.RUNNING and task.status.state in _BEFORE_START
 
 
 def _checked(status: TaskStatus) -> TaskStatus:

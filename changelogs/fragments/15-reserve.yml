@@ -1,0 +1,6 @@
+---
+minor_changes:
+  - workers - they keep four sandboxes ready, so the first tasks of a deployment, a rollout or a failover start in half the time.
+    Each holds an address and a shim of containerd. C(warren_sandbox_reserve=0) keeps none.
+  - managers - while many tasks start on a node, their starts are written to the log together, at most half a second later.
+  - managers - waiting for a service with many tasks costs the leader less, and writes in a row take half the messages.

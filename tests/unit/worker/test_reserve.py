@@ -1,0 +1,103 @@
+"""When a worker makes sandboxes for its reserve, and how many, in virtual time."""
+
+import asyncio
+from contextlib import asynccontextmanager
+from dataclasses import replace
+
+import pytest
+from warren.model.errors import RuntimeUnavailable
+from warren.worker.reserve import ReserveUpkeep
+from warren.worker.starts import Starts
+
+from tests.unit.worker.virtual_time import in_virtual_time
+from tests.unit.worker.worker_kit import MESH, a_task, an_assignment
+
+
+class Counted:
+    """Takes a tenth of a second for each sandbox."""
+
+    def __init__(self):
+        self.size = self.made = 0
+        self.is_away = False
+
+    async def adjust(self, size):
+        if self.is_away:
+            raise RuntimeUnavailable("away")
+        if self.size == size:
+            return False
+        await asyncio.sleep(0.1)
+        self.made += self.size < size
+        self.size += 1 if self.size < size else -1
+        return True
+
+    def discard(self):
+        self.size = 0
+
+
+@asynccontextmanager
+async def keeping():
+    reserve, starts = Counted(), Starts()
+    upkeep = ReserveUpkeep(reserve, starts, 4)
+    running = asyncio.create_task(upkeep.run())
+    yield upkeep, reserve, starts
+    running.cancel()
+
+
+@in_virtual_time
+async def test_a_node_keeps_a_reserve_from_its_first_task_on():
+    async with keeping() as (upkeep, reserve, _):
+        sizes = []
+        for tasks in ((), (a_task(1),), ()):
+            upkeep.assign(an_assignment(*tasks))
+            await asyncio.sleep(10)
+            sizes.append(reserve.size)
+
+    assert (sizes, reserve.made) == ([0, 4, 4], 4)
+
+
+@in_virtual_time
+async def test_none_is_made_from_the_begin_of_a_start_until_a_second_after_it():
+    async with keeping() as (upkeep, reserve, starts):
+        upkeep.assign(an_assignment(a_task(1)))
+        await asyncio.sleep(0.15)
+        await starts.begin()
+        await asyncio.sleep(30)
+        starts.end()
+        await asyncio.sleep(0.95)
+        meanwhile = reserve.size
+        await asyncio.sleep(1)
+
+    assert (meanwhile, reserve.size) == (2, 4)
+
+
+@in_virtual_time
+async def test_another_mtu_makes_all_anew():
+    async with keeping() as (upkeep, reserve, _):
+        for mtu in (1420, 1420, 1280):
+            upkeep.assign(replace(an_assignment(a_task(1)), mtu=mtu))
+            await asyncio.sleep(10)
+
+    assert (reserve.size, reserve.made) == (4, 8)
+
+
+@in_virtual_time
+@pytest.mark.parametrize(("tasks", "size"), [(4, 4), (6, 2), (12, 0)])
+async def test_half_of_a_small_subnet_is_left_to_tasks(tasks, size):
+    assignment = an_assignment(*(a_task(slot + 1) for slot in range(tasks)))
+    async with keeping() as (upkeep, reserve, _):
+        upkeep.assign(replace(assignment, mesh=replace(MESH, subnet="10.88.4.0/28")))
+        await asyncio.sleep(10)
+
+    assert reserve.size == size
+
+
+@in_virtual_time
+async def test_it_is_filled_when_the_runtime_is_back():
+    async with keeping() as (upkeep, reserve, _):
+        reserve.is_away = True
+        upkeep.assign(an_assignment(a_task(1)))
+        await asyncio.sleep(10)
+        reserve.is_away = False
+        await asyncio.sleep(60)
+
+    assert reserve.size == 4
