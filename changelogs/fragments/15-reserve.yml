@@ -4,3 +4,4 @@ minor_changes:
     Each holds an address and a shim of containerd. C(warren_sandbox_reserve=0) keeps none.
   - managers - while many tasks start on a node, their starts are written to the log together, at most half a second later.
   - managers - waiting for a service with many tasks costs the leader less, and writes in a row take half the messages.
+  - workers - at rest they no longer read the routes and addresses of all tasks every 5 s.

@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from ipaddress import IPv4Network
 from typing import Any
 
+from warren.drivers import netlink_dumps
 from warren.drivers.pyroute2_parts import AsyncIPRoute, NetlinkError, rt_type
 from warren.model.errors import DriverError
 
@@ -105,8 +106,7 @@ async def _configure_link(ipr: AsyncIPRoute, index: int, mtu: int) -> None:
 
 
 async def _configure_address(ipr: AsyncIPRoute, index: int, address: str) -> None:
-    dumped = [a async for a in await ipr.addr("dump", family=socket.AF_INET, index=index)]
-    present = {f"{_local(a)}/{a['prefixlen']}" for a in dumped if a["index"] == index}
+    present = {f"{_local(a)}/{a['prefixlen']}" for a in await netlink_dumps.addresses_of(index)}
     for text in present - {address}:
         await _address(ipr, "del", index, text)
     if address not in present:
@@ -121,8 +121,7 @@ async def _address(ipr: AsyncIPRoute, command: str, index: int, text: str) -> No
 async def _configure_routes(ipr: AsyncIPRoute, index: int, config: InterfaceConfig) -> None:
     wanted = {_Route(_normal(r.network), r.source, index) for r in config.routes}
     wanted |= {_Route(_normal(network), "", 0) for network in config.unreachable}
-    dumped = [r async for r in await ipr.route("dump", family=socket.AF_INET)]
-    present = {_route(r) for r in dumped if r["proto"] == _OUR_ROUTES}
+    present = set(map(_route, await netlink_dumps.routes_of(_OUR_ROUTES)))
     for route in present - wanted:
         await _change_route(ipr, "del", route)
     for route in wanted - present:

@@ -12,6 +12,7 @@ import socket
 from ipaddress import IPv4Network
 from typing import Any
 
+from warren.drivers import netlink_dumps
 from warren.drivers.ports import BalancerConfig
 from warren.drivers.pyroute2_parts import AsyncIPRoute, NetlinkError
 from warren.model.errors import DriverError
@@ -47,7 +48,7 @@ async def local_addresses() -> frozenset[str]:
 
 
 async def _ensure_address(ipr: AsyncIPRoute, loopback: int, gateway: str) -> None:
-    if gateway and gateway not in await _addresses(ipr, loopback):
+    if gateway and gateway not in await _addresses(loopback):
         try:
             await ipr.addr(
                 "add", index=loopback, address=gateway, prefixlen=32, scope=_HOST, label=LABEL
@@ -58,20 +59,19 @@ async def _ensure_address(ipr: AsyncIPRoute, loopback: int, gateway: str) -> Non
 
 
 async def _remove_addresses(ipr: AsyncIPRoute, loopback: int, *, besides: str) -> None:
-    for address in await _addresses(ipr, loopback) - {besides}:
+    for address in await _addresses(loopback) - {besides}:
         await ipr.addr("del", index=loopback, address=address, prefixlen=32)
 
 
-async def _addresses(ipr: AsyncIPRoute, loopback: int) -> set[str]:
+async def _addresses(loopback: int) -> set[str]:
     """Ours."""
-    dumped = [a async for a in await ipr.addr("dump", family=socket.AF_INET, index=loopback)]
+    dumped = await netlink_dumps.addresses_of(loopback)
     return {str(a.get_attr("IFA_LOCAL")) for a in dumped if a.get_attr("IFA_LABEL") == LABEL}
 
 
 async def _ensure_route(ipr: AsyncIPRoute, loopback: int, config: BalancerConfig) -> None:
     wanted = (str(IPv4Network(config.vip_network)), config.gateway)
-    dumped = [r async for r in await ipr.route("dump", family=socket.AF_INET)]
-    present = {_route(r) for r in dumped if r["proto"] == PROTOCOL}
+    present = set(map(_route, await netlink_dumps.routes_of(PROTOCOL)))
     ours = {"oif": loopback, "proto": PROTOCOL, "scope": _LINK, "table": _MAIN_TABLE}
     if wanted not in present:
         source = {"prefsrc": config.gateway} if config.gateway else {}
