@@ -104,15 +104,16 @@ async def test_with_init_nothing_stays_a_zombie(real_runtime: Containerd, log_di
 async def test_ulimits_hold_for_the_process_and_for_commands_beside_it(
     real_runtime: Containerd, log_dir: Path
 ) -> None:
-    security = Security(ulimits={"nofile": "100:200", "core": "0"})
+    """Not the soft `nofile` of commands: see decision 51."""
+    security = Security(ulimits={"nofile": "100:200", "sigpending": "300:400", "core": "0"})
     command = ("sh", "-c", "ulimit -Sn; ulimit -Hn; sleep 3600")
     order = an_order(log_dir, security=security, command=command)
 
     started = await real_runtime.start(order)
-    beside = await words(real_runtime, started, "ulimit -Sn; ulimit -Hn; ulimit -c")
+    beside = await words(real_runtime, started, "ulimit -Si; ulimit -Hi; ulimit -Hn; ulimit -c")
     own = await words(real_runtime, started, "grep 'open files' /proc/1/limits")
 
-    assert beside == ["100", "200", "0"]
+    assert beside == ["300", "400", "200", "0"]
     assert own[:5] == ["Max", "open", "files", "100", "200"]
 
 
