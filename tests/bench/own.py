@@ -6,15 +6,18 @@ import time
 from collections.abc import Callable, Iterator
 
 from warren.client.client import connect
+from warren.model.security import Security
 
 from tests.bench import hosts, rollouts, secret_tasks
-from tests.bench.compared import Measured
+from tests.bench.compared import Measured, created, several
 from tests.bench.hosts import playbook, say
 from tests.bench.rollouts import SERVICE
 from tests.bench.warren_cluster import Warren
 
 DEPLOY = ("deploy-service.yml", "-e", "@examples/hello/service.yml", "-e")
 RESTART = "systemctl restart --no-block warren-manager"
+OWN_SANDBOX = Security(sysctls={"net.ipv4.tcp_syncookies": "1"})
+"""A task with a sysctl gets no sandbox of the reserve."""
 
 
 def bootstrap() -> Iterator[Measured]:
@@ -27,6 +30,12 @@ def bootstrap() -> Iterator[Measured]:
 def measure(rounds: int) -> Iterator[Measured]:
     cluster = Warren()
     cluster.wait_whole()
+    say("Warren: without the reserve")
+    unready = Warren(security=OWN_SANDBOX)
+    unready.wait_whole()
+    for replicas, name in ((1, "one replica"), (10, "ten replicas")):
+        runs = several(5, created, unready, {SERVICE: replicas})
+        yield f"{name}, each with a new sandbox", runs
     say("Warren: secrets and switches")
     with connect() as client:
         secrets = secret_tasks.to_new_tasks(client, hosts.IMAGE, rounds)

@@ -13,6 +13,7 @@ from warren.client.connection import Connection
 from warren.client.waits import wait_service_gone
 from warren.model.errors import WarrenError
 from warren.model.rollouts import UpdatePolicy
+from warren.model.security import Security
 from warren.model.services import ServiceSpec
 from warren.model.tasks import TaskState
 
@@ -32,7 +33,9 @@ class Warren:
     units = "warren-[a-z]+|containerd"
     leading_unit = "warren-manager"
 
-    def __init__(self) -> None:
+    def __init__(self, security: Security | None = None) -> None:
+        """`security`: of the services that it creates."""
+        self._more = {"security": security} if security else {}
         self._client = Client(Connection(endpoints=(), credentials=None, source="bench"))
 
     def ask(self, host: str) -> None:
@@ -55,8 +58,8 @@ class Warren:
                     return
 
     def create(self, name: str, replicas: int) -> None:
-        spec = ServiceSpec(name=name, image=hosts.IMAGE, replicas=replicas)
-        self._client.apply_service(spec, ("name", "image", "replicas"))
+        spec = ServiceSpec(name=name, image=hosts.IMAGE, replicas=replicas, **self._more)
+        self._client.apply_service(spec, ("name", "image", "replicas", *self._more))
 
     def create_again(self, name: str) -> None:
         """Create a service without tasks, however often it takes."""
