@@ -30,8 +30,12 @@ class NodeNetwork:
         *,
         mesh_interface: str = "warren0",
         mesh_made: Callable[[], None] = lambda: None,
+        tasks_changed: Callable[[], None] = lambda: None,
     ) -> None:
-        """`mesh_made` is called when the mesh interface was set up anew."""
+        """`mesh_made` is called when the mesh interface was set up anew, `tasks_changed` when new
+        tasks get another network than those before."""
+        self._tasks_changed = tasks_changed
+        self._configured: tuple[str, int] | None = None
         self._drivers = drivers
         self.mesh = MeshUpkeep(drivers.mesh, interface=mesh_interface, made=mesh_made)
         self._tasks = Keeper("task network", self._configure)
@@ -53,5 +57,9 @@ class NodeNetwork:
 
     async def _configure(self, desired: tuple[str, int]) -> None:
         subnet, mtu = desired
-        await self._drivers.task_network.configure(subnet, mtu or await self._drivers.mesh.mtu())
+        network = (subnet, mtu or await self._drivers.mesh.mtu())
+        await self._drivers.task_network.configure(*network)
+        if network != self._configured:
+            self._configured = network
+            self._tasks_changed()
         self.ready.set()

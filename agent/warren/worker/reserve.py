@@ -3,6 +3,7 @@
 A node that has had no task keeps none: it may not have the image of sandboxes either.
 """
 
+import asyncio
 from ipaddress import IPv4Network
 
 from warren.drivers.ports import SandboxReserve
@@ -19,22 +20,18 @@ class ReserveUpkeep:
         self._starts = starts
         self._size = size
         self._has_had_tasks = False
-        self._network: tuple[str, int] | None = None
         self._keeper = Keeper("sandboxes in reserve", self._adjust)
 
     def assign(self, assignment: Assignment) -> None:
         """Each start brings one, so what it has taken is made again."""
-        network = (assignment.mesh.subnet, assignment.mtu)
-        if network != self._network:
-            self._network = network
-            self._reserve.discard()
         self._has_had_tasks |= bool(assignment.tasks)
         living = sum(not task.status.state.terminal for task in assignment.tasks)
         room = addresses_to_spare(assignment.mesh.subnet, living)
         self._keeper.want(min(self._size, room) if self._has_had_tasks else 0)
 
-    async def run(self) -> None:
-        """Until cancelled."""
+    async def run(self, network_ready: asyncio.Event) -> None:
+        """Until cancelled. `network_ready` is set once sandboxes can have addresses."""
+        await network_ready.wait()
         await self._keeper.run()
 
     async def _adjust(self, _size: int) -> None:

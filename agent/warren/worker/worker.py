@@ -124,6 +124,7 @@ class Worker:
             drivers.network,
             mesh_interface=config.mesh_interface,
             mesh_made=lambda: self._traffic.doubt(),
+            tasks_changed=drivers.reserve.discard if drivers.reserve else lambda: None,
         )
         self._files = TaskFileStore(drivers.files, self._node_facts)
         self._edge_report = Latest[EdgeReport]()
@@ -239,7 +240,7 @@ class Worker:
             if self._pruner is not None:
                 others.append(group.create_task(self._pruner.run()))
             if self._reserve is not None:
-                others.append(group.create_task(self._reserve.run()))
+                others.append(group.create_task(self._reserve.run(self._network.ready)))
             await stop.wait()
             self._session.close(is_away=not await self._host_ends())
             await asyncio.wait([session_task], timeout=_CLOSING_SECONDS)

@@ -1,4 +1,4 @@
-"""When a worker makes sandboxes for its reserve, and how many, in virtual time."""
+"""When a worker makes sandboxes for its reserve, and how many."""
 
 import asyncio
 from contextlib import asynccontextmanager
@@ -10,7 +10,7 @@ from warren.worker.reserve import ReserveUpkeep
 from warren.worker.starts import Starts
 
 from tests.unit.worker.virtual_time import in_virtual_time
-from tests.unit.worker.worker_kit import MESH, a_task, an_assignment
+from tests.unit.worker.worker_kit import MESH, FakeManager, RunningWorker, a_task, an_assignment
 
 
 class Counted:
@@ -19,6 +19,7 @@ class Counted:
     def __init__(self):
         self.size = self.made = 0
         self.is_away = False
+        self.full = asyncio.Event()
 
     async def adjust(self, size):
         if self.is_away:
@@ -28,6 +29,8 @@ class Counted:
         await asyncio.sleep(0.1)
         self.made += self.size < size
         self.size += 1 if self.size < size else -1
+        if self.size == 4:
+            self.full.set()
         return True
 
     def discard(self):
@@ -38,7 +41,9 @@ class Counted:
 async def keeping():
     reserve, starts = Counted(), Starts()
     upkeep = ReserveUpkeep(reserve, starts, 4)
-    running = asyncio.create_task(upkeep.run())
+    ready = asyncio.Event()
+    ready.set()
+    running = asyncio.create_task(upkeep.run(ready))
     yield upkeep, reserve, starts
     running.cancel()
 
@@ -70,12 +75,16 @@ async def test_none_is_made_from_the_begin_of_a_start_until_a_second_after_it():
     assert (meanwhile, reserve.size) == (2, 4)
 
 
-@in_virtual_time
-async def test_another_mtu_makes_all_anew():
-    async with keeping() as (upkeep, reserve, _):
-        for mtu in (1420, 1420, 1280):
-            upkeep.assign(replace(an_assignment(a_task(1)), mtu=mtu))
-            await asyncio.sleep(10)
+async def test_a_worker_makes_all_anew_for_another_mtu(tmp_path):
+    reserve, manager = Counted(), FakeManager()
+    first = manager.assignment = replace(an_assignment(a_task(1)), mtu=1420)
+    await manager.start()
+    async with RunningWorker(tmp_path, manager.address, reserve=reserve), asyncio.timeout(30):
+        await reserve.full.wait()
+        reserve.full.clear()
+        await manager.assign(replace(first, index=2, mtu=1280))
+        await reserve.full.wait()
+    await manager.stop()
 
     assert (reserve.size, reserve.made) == (4, 8)
 

@@ -11,7 +11,7 @@ from pathlib import Path
 import grpc
 from warren.api import convert, warren_pb2, warren_pb2_grpc
 from warren.config import Config
-from warren.drivers.ports import ImageStore
+from warren.drivers.ports import ImageStore, SandboxReserve
 from warren.model.assignments import Assignment, ManagerAddress
 from warren.model.clusters import ClusterSpec
 from warren.model.nodes import NodeMesh, NodeRole
@@ -221,8 +221,10 @@ class RunningWorker:
         *managers: str,
         runtime: FakeRuntime | None = None,
         images: ImageStore | None = None,
+        reserve: SandboxReserve | None = None,
     ) -> None:
         self.images = images
+        self.reserve = reserve
         self.directory = directory / "host"
         self.runtime = runtime or FakeRuntime(now=lambda: datetime.now(UTC))
         self.commands = FakeCommands()
@@ -263,6 +265,7 @@ class RunningWorker:
                 files=self.files,
                 mounts=fake_mount_drivers(self.directory),
                 images=self.images,
+                reserve=self.reserve,
             ),
             connect=lambda address: grpc.aio.insecure_channel(
                 address, options=[("grpc.use_local_subchannel_pool", 1)]
