@@ -317,14 +317,15 @@ class Node:
         self._decide(elections.tick(self.raft, self.log, now, self._setup.chance()))
         if isinstance(before.role, Leader) and not isinstance(self.raft.role, Leader):
             self.silent = self.raft.connected - elections.present(before, now)
-        self._commit()
+        waits = replication.answers_first(self.raft, self.log, self.durable, self.applied)
+        self._commit(0 if waits else APPLY_PER_TURN)
         self._begin_round()
         self._decide(replication.outgoing(self.raft, self.log, self._files.newest.index, now))
         self._note_witnesses(now)
         self._journal.sync()
         self.durable = self.log.last_index
         outbox, self._outbox = tuple(self._outbox), []
-        self._commit()
+        self._commit(0 if waits else APPLY_PER_TURN)
         self._compact()
         self._answer(now)
         return outbox
@@ -432,11 +433,11 @@ class Node:
         self._journal.append((entry,))
         self._pending.add_proposal(entry.index, entry.term, until, reply)
 
-    def _commit(self) -> None:
+    def _commit(self, apply_max: int) -> None:
         self.raft = replication.advance(self.raft, self.log, self.durable)
         if self.raft.commit > self.log.last_index:
             raise Broken(f"entry {self.raft.commit} is committed and not in the log")
-        last = min(self.raft.commit, self.applied + APPLY_PER_TURN)
+        last = min(self.raft.commit, self.applied + apply_max)
         while self.applied < last:
             entry = self.log.entry(self.applied + 1)
             outcome = b""

@@ -147,6 +147,13 @@ def advance(raft: Raft, log: Log, durable: int) -> Raft:
     return replace(raft, commit=index)
 
 
+def answers_first(raft: Raft, log: Log, durable: int, applied: int) -> bool:
+    """A follower has new entries to confirm, and one to apply: that waits for its next turn, as the
+    leader waits for the answer. More than one never do, so it cannot fall behind."""
+    follows = not isinstance(raft.role, Leader)
+    return follows and durable < log.last_index and raft.commit == applied + 1
+
+
 def begin_round(raft: Raft) -> Raft:
     """Ask everyone whether this member still leads. Rounds count up within a term."""
     assert isinstance(raft.role, Leader)

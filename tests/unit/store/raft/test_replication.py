@@ -189,6 +189,15 @@ def test_what_is_committed_is_told_with_the_next_entries_or_a_moment_later() -> 
     assert replication.news_due_at(with_entries.raft, NOW) == math.inf
 
 
+def test_a_follower_confirms_new_entries_before_it_applies_one_but_not_two() -> None:
+    follower, leader = replace(a_raft(), commit=2), replace(leading(n2=3), commit=2)
+
+    assert replication.answers_first(follower, a_log(), durable=2, applied=1)
+    assert not replication.answers_first(follower, a_log(), durable=2, applied=0)
+    assert not replication.answers_first(follower, a_log(), durable=3, applied=1)
+    assert not replication.answers_first(leader, a_log(), durable=2, applied=1)
+
+
 def test_who_is_behind_the_log_is_sent_the_snapshot_and_heartbeats() -> None:
     log = a_log()
     log.compact(3, (3, log.configuration))
