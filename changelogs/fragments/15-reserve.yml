@@ -5,3 +5,4 @@ minor_changes:
   - managers - while many tasks start on a node, their starts are written to the log together, at most half a second later.
   - managers - waiting for a service with many tasks costs the leader less, and writes in a row take half the messages.
   - workers - at rest they no longer read the routes and addresses of all tasks every 5 s.
+  - managers - during a burst of writes the leader decides about them when it is over, or every 0.2 s.
