@@ -1,6 +1,7 @@
 """Looking into a daemon that runs, through its socket."""
 
 import asyncio
+import queue
 import threading
 from collections.abc import Iterator
 from pathlib import Path
@@ -21,17 +22,18 @@ async def waits_for_ever() -> None:
 
 @pytest.fixture
 def busy() -> Iterator[None]:
-    """A thread that always does the same."""
-    stop = threading.Event()
+    """A thread that stays in one function. It calls nothing that has a frame of its own."""
+    told, stop = queue.SimpleQueue(), queue.SimpleQueue()
 
     def spin() -> None:
-        while not stop.is_set():
-            pass
+        told.put("in")
+        stop.get()
 
     thread = threading.Thread(target=spin, name="spinner")
     thread.start()
+    told.get()
     yield
-    stop.set()
+    stop.put("now")
     thread.join()
 
 
