@@ -6,3 +6,5 @@ minor_changes:
   - managers - waiting for a service with many tasks costs the leader less, and writes in a row take half the messages.
   - workers - at rest they no longer read the routes and addresses of all tasks every 5 s.
   - managers - during a burst of writes the leader decides about them when it is over, or every 0.2 s.
+bugfixes:
+  - managers - one that is demoted stays in the log until it has heard of that. It could be dismissed before, and ran on.

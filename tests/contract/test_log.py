@@ -420,6 +420,9 @@ async def test_a_demoted_member_learns_on(trio: Trio) -> None:
     assert voters == ["n1", "n2"]
     await trio.logs[1].propose(b"one", TIMEOUT)
     await trio.journals[3].wait([b"one"])
+    status = trio.logs[1].status()
+    assert status.learning == {m.address for m in status.roster if m.node_id == "n3"}
+    assert not status.learning & status.reachable
 
 
 async def test_figures_tell_of_each_member(trio: Trio) -> None:

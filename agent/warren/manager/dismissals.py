@@ -53,7 +53,7 @@ async def _wait_gone(context: ManagerContext, members: tuple[LogMember, ...]) ->
     store, addresses = context.store, {member.address for member in members}
     try:
         async with asyncio.timeout(PATIENCE.total_seconds()):
-            while addresses & store.status.reachable:
+            while addresses & store.status.learning:
                 await store.changes.wait_newer(store.changes.count)
     except TimeoutError:
         return

@@ -53,8 +53,10 @@ class LogStatus:
     """Raft addresses of all members, this one included, sorted."""
     reachable: frozenset[str] = frozenset()
     """Members that count and are in contact with this one, itself included."""
+    learning: frozenset[str] = frozenset()
+    """Members that do not count, and are in contact with this one."""
     roster: tuple[LogMember, ...] = ()
-    """The same members, by node id."""
+    """All members, by node id."""
     trouble: str = ""
     """Why this engine takes no part, in one line: its disk is full, or its peers refuse it."""
 

@@ -156,7 +156,11 @@ class FakeLog:
     def seat(self, *members: LogMember, away: tuple[str, ...] = ()) -> None:
         """Make these the members, all but those of the node ids `away` in contact."""
         self._set_roster(list(members))
-        self._change(reachable=frozenset(m.address for m in members if m.node_id not in away))
+        here = [member for member in members if member.node_id not in away]
+        self._change(
+            reachable=frozenset(member.address for member in here if member.voter),
+            learning=frozenset(member.address for member in here if not member.voter),
+        )
 
     def fail_next(self, *, outcome_unknown: bool = False) -> None:
         """Make the next proposal fail, without committing it."""

@@ -413,6 +413,9 @@ def _status(node: Node) -> LogStatus:
         term=raft.term,
         members=tuple(sorted(addresses.values())),
         reachable=frozenset(a for node_id, a in addresses.items() if node_id in here),
+        learning=frozenset(
+            m.address for m in roster if not m.voter and m.node_id in raft.connected
+        ),
         roster=roster,
         trouble=node.refused,
     )
