@@ -24,6 +24,7 @@ from google.protobuf.message import Message
 from warren.drivers.ports import CommandOrder, Instance
 from warren.drivers.runtime import containerd_pb2 as own
 from warren.drivers.runtime import cri_errors, fifos, processes
+from warren.drivers.runtime.containerd_calls import NAMESPACE
 from warren.model.errors import DriverError, Unsupported
 from warren.retrying import Retrying
 
@@ -36,7 +37,6 @@ _START = 60.0
 _DELETE = 30.0
 _GRACE = 5.0
 """Seconds between asking a command to end and ending it."""
-_NAMESPACE = (("containerd-namespace", "k8s.io"),)
 _PROCESS = "types.containerd.io/opencontainers/runtime-spec/1/Process"
 _CONTAINER = "container"
 """File beside the pipes: in which container the command is."""
@@ -264,5 +264,5 @@ class _Tasks:
         if self._channel is None:
             self._channel = grpc.aio.insecure_channel(self._endpoint)
         call: Any = self._channel.unary_unary(f"/{path}", None, None)
-        data = await call(request.SerializeToString(), timeout=timeout, metadata=_NAMESPACE)
+        data = await call(request.SerializeToString(), timeout=timeout, metadata=NAMESPACE)
         return answer.FromString(data)

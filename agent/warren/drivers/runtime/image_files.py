@@ -13,19 +13,17 @@ import shutil
 from collections.abc import Sequence
 from datetime import timedelta
 from pathlib import Path
-from typing import Any
 
 import grpc
 
 from warren.drivers import commands
 from warren.drivers.ports import HostMounts, Mount
 from warren.drivers.runtime import containerd_pb2 as own
-from warren.drivers.runtime.image_sources import NAMESPACE
+from warren.drivers.runtime.containerd_calls import ask
 from warren.model.errors import DriverError
 
 log = logging.getLogger(__name__)
 
-_CALL = 10.0
 _COPY = timedelta(minutes=10)
 _LINKS_MAX = 40
 
@@ -70,12 +68,12 @@ async def _layers(channel: grpc.aio.Channel, container_id: str) -> Sequence[str]
     """Directories of the image, the uppermost first."""
     try:
         request = own.GetContainerRequest(id=container_id)
-        answer = await _ask(channel, "containers.v1.Containers/Get", request)
+        answer = await ask(channel, "containers.v1.Containers/Get", request)
         container = own.GetContainerResponse.FromString(answer).container
         key = own.SnapshotRequest(
             snapshotter=container.snapshotter, key=container.snapshot_key or container_id
         )
-        answer = await _ask(channel, "snapshots.v1.Snapshots/Mounts", key)
+        answer = await ask(channel, "snapshots.v1.Snapshots/Mounts", key)
     except grpc.aio.AioRpcError as error:
         if error.code() is not grpc.StatusCode.UNIMPLEMENTED:
             raise
@@ -85,12 +83,6 @@ async def _layers(channel: grpc.aio.Channel, container_id: str) -> Sequence[str]
     return [
         layer for mount in found for layer in layers_of(mount.type, mount.source, mount.options)
     ]
-
-
-async def _ask(channel: grpc.aio.Channel, method: str, request: Any) -> bytes:
-    call: Any = channel.unary_unary(f"/containerd.services.{method}", None, None)
-    answer: bytes = await call(request.SerializeToString(), timeout=_CALL, metadata=NAMESPACE)
-    return answer
 
 
 def layers_of(kind: str, source: str, options: Sequence[str]) -> Sequence[str]:

@@ -19,7 +19,7 @@ import grpc
 from warren.drivers.runtime import containerd_pb2 as own
 from warren.drivers.runtime import cri_pb2 as cri
 from warren.drivers.runtime import cri_pb2_grpc
-from warren.drivers.runtime.image_sources import NAMESPACE
+from warren.drivers.runtime.containerd_calls import NAMESPACE, ask
 
 _CALL = 10.0
 _INDEX_BYTES_MAX = 4 * 2**20
@@ -92,9 +92,7 @@ def _name(entry: Mapping[str, str]) -> str:
 async def _leases(
     channel: grpc.aio.Channel, method: str, request: own.CreateLeaseRequest | own.LeaseRequest
 ) -> bytes:
-    call: Any = channel.unary_unary(f"/containerd.services.leases.v1.Leases/{method}", None, None)
-    answer: bytes = await call(request.SerializeToString(), timeout=_CALL, metadata=NAMESPACE)
-    return answer
+    return await ask(channel, f"leases.v1.Leases/{method}", request)
 
 
 async def _content(channel: grpc.aio.Channel, digest: str) -> bytes:

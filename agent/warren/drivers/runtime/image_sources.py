@@ -6,14 +6,12 @@ containerd nothing is learnt; then a name with a digest must do.
 """
 
 from collections.abc import Iterable
-from typing import Any
 
 import grpc
 
 from warren.drivers.runtime import containerd_pb2 as own
+from warren.drivers.runtime.containerd_calls import ask
 
-NAMESPACE = (("containerd-namespace", "k8s.io"),)
-_CALL = 10.0
 _SOURCE = "containerd.io/distribution.source."
 
 
@@ -36,10 +34,9 @@ class Sources:
 
 
 async def _is_pulled(channel: grpc.aio.Channel, digest: str) -> bool:
-    call: Any = channel.unary_unary("/containerd.services.content.v1.Content/Info", None, None)
-    request = own.ContentInfoRequest(digest=digest).SerializeToString()
+    request = own.ContentInfoRequest(digest=digest)
     try:
-        answer = await call(request, timeout=_CALL, metadata=NAMESPACE)
+        answer = await ask(channel, "content.v1.Content/Info", request)
     except grpc.aio.AioRpcError as error:
         if error.code() is grpc.StatusCode.NOT_FOUND:
             return False

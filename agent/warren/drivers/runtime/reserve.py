@@ -12,16 +12,14 @@ import json
 import secrets
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager
-from typing import Any
 
 import grpc
 
 from warren.drivers.runtime import containerd_pb2 as own
 from warren.drivers.runtime import cri_errors, cri_instances
-from warren.drivers.runtime.image_sources import NAMESPACE
+from warren.drivers.runtime.containerd_calls import ask
 
-_CALL = 10.0
-_CONTAINERS = "/containerd.services.containers.v1.Containers"
+_CONTAINERS = "containers.v1.Containers"
 
 
 class Reserve:
@@ -91,7 +89,7 @@ class Reserve:
 async def has_own_api(channel: grpc.aio.Channel) -> bool:
     """The runtime is containerd: CRI has no word for the host name of a container."""
     try:
-        await _ask(channel, "Get", own.GetContainerRequest(id="none"))
+        await ask(channel, f"{_CONTAINERS}/Get", own.GetContainerRequest(id="none"))
     except grpc.aio.AioRpcError as error:
         if error.code() is grpc.StatusCode.UNIMPLEMENTED:
             return False
@@ -102,13 +100,13 @@ async def has_own_api(channel: grpc.aio.Channel) -> bool:
 
 async def name_host(channel: grpc.aio.Channel, container_id: str, host_name: str) -> None:
     """Of a container that is made, and not started yet."""
-    answer = await _ask(channel, "Get", own.GetContainerRequest(id=container_id))
+    answer = await ask(channel, f"{_CONTAINERS}/Get", own.GetContainerRequest(id=container_id))
     spec = own.GetContainerResponse.FromString(answer).container.spec
     spec.value = with_host_name(spec.value, host_name)
     request = own.UpdateContainerRequest(
         container=own.Container(id=container_id, spec=spec), update_mask=own.Fields(paths=["spec"])
     )
-    await _ask(channel, "Update", request)
+    await ask(channel, f"{_CONTAINERS}/Update", request)
 
 
 def with_host_name(spec: bytes, host_name: str) -> bytes:
@@ -118,9 +116,3 @@ def with_host_name(spec: bytes, host_name: str) -> bytes:
     parsed["linux"]["namespaces"] = [*others, {"type": "uts"}]
     parsed["hostname"] = host_name
     return json.dumps(parsed).encode()
-
-
-async def _ask(channel: grpc.aio.Channel, method: str, request: Any) -> bytes:
-    call: Any = channel.unary_unary(f"{_CONTAINERS}/{method}", None, None)
-    answer: bytes = await call(request.SerializeToString(), timeout=_CALL, metadata=NAMESPACE)
-    return answer

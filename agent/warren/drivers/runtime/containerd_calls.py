@@ -1,0 +1,16 @@
+"""Calls of containerd's own API, about what CRI has made there. Errors are gRPC's, as they come."""
+
+from typing import Any
+
+import grpc
+from google.protobuf.message import Message
+
+NAMESPACE = (("containerd-namespace", "k8s.io"),)
+_CALL = 10.0
+
+
+async def ask(channel: grpc.aio.Channel, method: str, request: Message) -> bytes:
+    """The answer of a short call. `method`: such as `containers.v1.Containers/Get`."""
+    call: Any = channel.unary_unary(f"/containerd.services.{method}", None, None)
+    answer: bytes = await call(request.SerializeToString(), timeout=_CALL, metadata=NAMESPACE)
+    return answer
