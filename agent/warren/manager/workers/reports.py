@@ -115,7 +115,7 @@ def _passes(task: Task, status: TaskStatus) -> bool:
 
 
 def _has_started(task: Task, status: TaskStatus) -> bool:
-    """And nothing else: that a task is sick, or has ended, never waits."""
+    """It runs, and the state does not know that yet. What is said of it later never waits."""
     return status.state is TaskState.RUNNING and task.status.state in _BEFORE_START
 
 
