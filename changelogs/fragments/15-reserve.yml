@@ -8,3 +8,5 @@ minor_changes:
   - managers - during a burst of writes the leader decides about them when it is over, or every 0.2 s.
 bugfixes:
   - managers - one that is demoted stays in the log until it has heard of that. It could be dismissed before, and ran on.
+  - managers and workers - when a stream ended while they wrote to it, its reason could become C(Internal error from Core).
+    C(warren exec) through a follower now shows the real one, and a worker hears who leads.

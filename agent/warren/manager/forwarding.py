@@ -13,7 +13,7 @@ from typing import Any, TypeVar
 
 import grpc
 
-from warren.api import channels, convert, status, warren_pb2, warren_pb2_grpc
+from warren.api import channels, convert, duplex, status, warren_pb2, warren_pb2_grpc
 from warren.bootstrap.node_files import Credentials
 from warren.manager import authorization
 from warren.manager.authorization import Caller
@@ -81,6 +81,7 @@ class Forwarder:
             call: Any = link.channel.stream_stream(method, None, None)(
                 admitted(), timeout=timeout, metadata=_metadata(caller)
             )
+            duplex.keep_status(call)
             try:
                 async for answer in call:
                     yield answer

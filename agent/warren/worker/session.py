@@ -15,7 +15,7 @@ from datetime import timedelta
 
 import grpc
 
-from warren.api import convert, status, warren_pb2, warren_pb2_grpc
+from warren.api import convert, duplex, status, warren_pb2, warren_pb2_grpc
 from warren.core.assignment import apply_delta, sharing
 from warren.model.assignments import Assignment, AssignmentDelta
 from warren.model.clusters import CaTrust, ClusterSpec
@@ -188,6 +188,7 @@ class ManagerSession:
             if leader != target:
                 return reason, leader
             call: Call = warren_pb2_grpc.DispatcherStub(channel).Session()  # type: ignore[call-arg]
+            duplex.keep_status(call)
             try:
                 await self._converse(call, hello)
             except* _Over as over:

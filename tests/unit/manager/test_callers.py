@@ -9,7 +9,7 @@ from typing import Any
 
 import grpc
 import pytest
-from warren.api import certificates, status, warren_pb2
+from warren.api import certificates, duplex, status, warren_pb2
 from warren.api.certificates import Authority
 from warren.api.methods import BACKUP, MANAGER, METHODS, OPERATOR, VIEWER, WORKER, Method
 from warren.bootstrap.node_files import Credentials
@@ -118,6 +118,7 @@ async def ask(channel: grpc.aio.Channel, method: Method, says: tuple[tuple[str, 
         if schema.client_streaming
         else channel.unary_stream(method.path, None, None)(b"", metadata=says, timeout=10)
     )
+    duplex.keep_status(call)
     with suppress(grpc.aio.AioRpcError):
         async for _ in call:
             pass
