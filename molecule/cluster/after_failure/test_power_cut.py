@@ -5,7 +5,7 @@ from collections.abc import Callable
 
 import pytest
 from conftest import changed_hosts, get, wait_until
-from containers_on_hosts import running_containers
+from containers_on_hosts import empty_sandboxes, running_containers
 from warren.client.client import Client
 from warren.model.nodes import NodeState
 from warren.model.tasks import TaskState
@@ -56,6 +56,7 @@ def test_the_host_comes_back_and_drops_what_was_replaced(
     wait_until(lambda: node_states(client)["m3"] is NodeState.READY, seconds=60)
     wait_until(lambda: all(view.reachable for view in client.get_cluster().managers), seconds=30)
     wait_until(lambda: not running_containers(fleet, "m3"), seconds=30)
+    wait_until(lambda: len(empty_sandboxes(fleet, "m3")) == 1, seconds=30)  # the scenario's reserve
     # A node is ready before its rules are as it was told.
     wait_until(lambda: client.get_service("hello").status.converged, seconds=30)
 
