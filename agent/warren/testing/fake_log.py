@@ -135,6 +135,9 @@ class FakeLog:
         self._set_roster(
             [replace(m, voter=m.voter and m.node_id != node_id) for m in self._status.roster]
         )
+        reachable = self._status.reachable
+        here = reachable & {m.address for m in self._status.roster if m.node_id == node_id}
+        self._change(reachable=reachable - here, learning=self._status.learning | here)
 
     async def dismiss_member(self, node_id: str, timeout: timedelta) -> None:
         await self.remove_member(node_id, timeout)
