@@ -39,11 +39,12 @@ class Cluster(Protocol):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Rounds:
-    """How often each is measured."""
+    """How often each is measured. A quick run leaves out those with 0."""
 
     one: int = 10
     ten: int = 5
-    many: int = 3
+    sixty: int = 3
+    services: int = 3
     calls: int = 100
     updates: int = 5
     kills: int = 5
@@ -52,7 +53,7 @@ class Rounds:
     """Seconds."""
 
 
-QUICK = Rounds(one=3, ten=2, many=1, calls=30, updates=2, kills=1, cuts=0, rest=0.0)
+QUICK = Rounds(one=3, ten=2, sixty=1, services=0, calls=30, updates=1, kills=0, cuts=0, rest=0.0)
 
 
 def measure(cluster: Cluster, rounds: Rounds) -> Iterator[Measured]:
@@ -62,12 +63,13 @@ def measure(cluster: Cluster, rounds: Rounds) -> Iterator[Measured]:
     created(cluster, {SERVICE: 9})  # what the first use of a host costs is not measured
     yield "one replica, create to running", several(rounds.one, created, cluster, {SERVICE: 1})
     yield "ten replicas, create to running", several(rounds.ten, created, cluster, {SERVICE: 10})
-    yield "60 replicas, create to running", several(rounds.many, created, cluster, {SERVICE: 60})
-    thirty = {f"{SERVICE}-{number}": 1 for number in range(30)}
-    yield (
-        "30 services at once, create to running",
-        several(rounds.many, created, cluster, thirty),
-    )
+    yield "60 replicas, create to running", several(rounds.sixty, created, cluster, {SERVICE: 60})
+    if rounds.services:
+        thirty = {f"{SERVICE}-{number}": 1 for number in range(30)}
+        yield (
+            "30 services at once, create to running",
+            several(rounds.services, created, cluster, thirty),
+        )
     yield "the call that creates a service", calls(cluster, rounds.calls)
     say(f"{cluster.who}: updates")
     yield "rolling update of ten replicas, two at a time", updates(cluster, rounds.updates)
@@ -75,8 +77,9 @@ def measure(cluster: Cluster, rounds: Rounds) -> Iterator[Measured]:
     yield "resident memory of the daemons of a host with ten tasks", resident(cluster)
     if rounds.rest:
         yield "processor time at rest with 60 tasks, busiest daemon", at_rest(cluster, rounds.rest)
-    say(f"{cluster.who}: faults")
-    yield "leader killed, to the next write", several(rounds.kills, leader_killed, cluster)
+    if rounds.kills:
+        say(f"{cluster.who}: faults")
+        yield "leader killed, to the next write", several(rounds.kills, leader_killed, cluster)
     if rounds.cuts:
         yield (
             "power cut of a host, to all replicas elsewhere",
