@@ -10,3 +10,4 @@ bugfixes:
   - managers - one that is demoted stays in the log until it has heard of that. It could be dismissed before, and ran on.
   - managers and workers - when a stream ended while they wrote to it, its reason could become C(Internal error from Core).
     C(warren exec) through a follower now shows the real one, and a worker hears who leads.
+  - bundle and agent roles - when pip crashes, the message says why. It said only C(Exception).

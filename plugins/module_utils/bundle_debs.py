@@ -228,6 +228,8 @@ def run(argv: list[str], **environment: str) -> str:
         raise BundleError(f"{argv[0]} is not installed on the control node") from None
     if done.returncode:
         lines = (done.stderr.strip() or done.stdout.strip() or "no output").splitlines()
+        if "ERROR: Exception:" in lines:  # pip has crashed; its last line says why
+            lines = lines[-1:]
         errors = [line for line in lines if line.startswith(("E:", "ERROR:", "error:"))]
         reason = " ".join((errors or lines[-1:])[:3])
         raise BundleError(f"{' '.join(argv[:3])}: {reason}")

@@ -178,6 +178,8 @@ def _run(argv: list[str], **environment: str) -> None:
     )
     if done.returncode:
         lines = (done.stderr.strip() or done.stdout.strip() or "no output").splitlines()
+        if "ERROR: Exception:" in lines:  # pip has crashed; its last line says why
+            lines = lines[-1:]
         errors = [line for line in lines if line.startswith("ERROR:")] or lines[-1:]
         raise InstallError(f"{' '.join(argv[1:4])}: {' '.join(errors[:2])}")
 

@@ -1,0 +1,20 @@
+"""What users hear when pip crashes: it names the cause in its last line."""
+
+import sys
+
+import pytest
+from ansible_collections.warren.core.plugins.module_utils import bundle_debs
+from ansible_collections.warren.core.plugins.module_utils.bundle_files import BundleError
+from ansible_collections.warren.core.plugins.modules import warren_venv
+
+CRASH = "ERROR: Exception:\nTraceback (most recent call last):\nTimeoutError: read timed out"
+
+
+@pytest.mark.parametrize(
+    ("run", "error"), [(bundle_debs.run, BundleError), (warren_venv._run, warren_venv.InstallError)]
+)
+def test_a_crash_of_pip_is_told_with_its_cause(run, error):
+    with pytest.raises(error) as raised:
+        run([sys.executable, "-c", "import os; exit(os.environ['SAID'])"], SAID=CRASH)
+
+    assert str(raised.value).partition("]): ")[2] == "TimeoutError: read timed out"
