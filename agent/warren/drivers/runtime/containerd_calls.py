@@ -9,8 +9,10 @@ NAMESPACE = (("containerd-namespace", "k8s.io"),)
 _CALL = 10.0
 
 
-async def ask(channel: grpc.aio.Channel, method: str, request: Message) -> bytes:
-    """The answer of a short call. `method`: such as `containers.v1.Containers/Get`."""
+async def ask(
+    channel: grpc.aio.Channel, method: str, request: Message, timeout: float | None = _CALL
+) -> bytes:
+    """The answer of a call. `method`: such as `containers.v1.Containers/Get`."""
     call: Any = channel.unary_unary(f"/containerd.services.{method}", None, None)
-    answer: bytes = await call(request.SerializeToString(), timeout=_CALL, metadata=NAMESPACE)
+    answer: bytes = await call(request.SerializeToString(), timeout=timeout, metadata=NAMESPACE)
     return answer

@@ -15,7 +15,7 @@ import signal as signals
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import TypeVar
 
 import grpc
 from google.protobuf.any_pb2 import Any as AnyMessage
@@ -24,7 +24,7 @@ from google.protobuf.message import Message
 from warren.drivers.ports import CommandOrder, Instance
 from warren.drivers.runtime import containerd_pb2 as own
 from warren.drivers.runtime import cri_errors, fifos, processes
-from warren.drivers.runtime.containerd_calls import NAMESPACE
+from warren.drivers.runtime.containerd_calls import ask
 from warren.model.errors import DriverError, Unsupported
 from warren.retrying import Retrying
 
@@ -245,14 +245,14 @@ class _Tasks:
         self._channel: grpc.aio.Channel | None = None
 
     async def container(self, request: own.GetContainerRequest) -> own.GetContainerResponse:
-        method = "containerd.services.containers.v1.Containers/Get"
+        method = "containers.v1.Containers/Get"
         return await self._call(method, request, own.GetContainerResponse, _CALL)
 
     async def call(
         self, method: str, request: Message, answer: type[T], timeout: float | None = _CALL
     ) -> T:
         """A method of the service Tasks."""
-        path = f"containerd.services.tasks.v1.Tasks/{method}"
+        path = f"tasks.v1.Tasks/{method}"
         return await self._call(path, request, answer, timeout)
 
     async def close(self) -> None:
@@ -263,6 +263,4 @@ class _Tasks:
     async def _call(self, path: str, request: Message, answer: type[T], timeout: float | None) -> T:
         if self._channel is None:
             self._channel = grpc.aio.insecure_channel(self._endpoint)
-        call: Any = self._channel.unary_unary(f"/{path}", None, None)
-        data = await call(request.SerializeToString(), timeout=timeout, metadata=NAMESPACE)
-        return answer.FromString(data)
+        return answer.FromString(await ask(self._channel, path, request, timeout))
