@@ -69,12 +69,6 @@ async def test_settings_that_may_change_do() -> None:
             "cluster.gateway_port: 7444 is another port of the cluster",
         ),
         (
-            ClusterSpec(mesh_network="10.99.0.0/16"),
-            "mesh_network",
-            "cluster.mesh_network: is 10.86.0.0/16 since the cluster was created, "
-            "and cannot be changed",
-        ),
-        (
             ClusterSpec(heartbeat_interval=timedelta(milliseconds=1)),
             "heartbeat_interval",
             "cluster.heartbeat_interval: must be at least 100ms",

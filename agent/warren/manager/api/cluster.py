@@ -34,7 +34,8 @@ CHANGEABLE = (
     "trusted_proxies",
     "gateway_port",
 )
-"""All else is in every node's files and network, and fixed when the cluster is created."""
+"""Fields of `ClusterSpec` that can change, including everything nested in them. The others are
+part of every node's files and network, so they are fixed when the cluster is created."""
 MESH_MTU_MIN, MESH_MTU_MAX = 1280, 9000
 HEARTBEAT_MIN = timedelta(milliseconds=100)
 
@@ -119,10 +120,13 @@ def _check_gateway_port(state: ClusterState, after: ClusterSpec) -> None:
 
 
 def _check(before: ClusterSpec, after: ClusterSpec) -> None:
-    for change in merging.changes(before, after):
-        if change.path not in CHANGEABLE:
-            message = f"is {change.before} since the cluster was created, and cannot be changed"
-            raise InvalidInput(message, path=f"cluster.{change.path}")
+    for name in merging.differing(before, after):
+        if name not in CHANGEABLE:
+            message = (
+                f"cannot be changed from {getattr(before, name)} to {getattr(after, name)}: "
+                "it is fixed when the cluster is created"
+            )
+            raise InvalidInput(message, path=f"cluster.{name}")
     if after.heartbeat_interval < HEARTBEAT_MIN:
         raise InvalidInput("must be at least 100ms", path="cluster.heartbeat_interval")
     if after.node_down_after < 2 * after.heartbeat_interval:
