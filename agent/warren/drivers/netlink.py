@@ -15,6 +15,7 @@ from warren.drivers import netlink_dumps
 from warren.drivers.pyroute2_parts import AsyncIPRoute, NetlinkError, rt_type
 from warren.model.errors import DriverError
 
+NO_KERNEL_WIREGUARD = 'the kernel of this node has no WireGuard: set mesh_driver = "userspace"'
 _OUR_ROUTES = 87
 """In the kernel's range for routing daemons (5-255); known to no other program we found."""
 _MAIN_TABLE = 254
@@ -74,9 +75,7 @@ class NetlinkClient:
                 if error.code == errno.EEXIST:
                     return
                 if error.code == errno.EOPNOTSUPP:
-                    raise DriverError(
-                        'the kernel of this node has no WireGuard: set mesh_driver = "userspace"'
-                    ) from error
+                    raise DriverError(NO_KERNEL_WIREGUARD) from error
                 raise DriverError(
                     f"cannot make interface {name}: {os.strerror(error.code)}"
                 ) from error

@@ -4,16 +4,16 @@ The kernel splits its answer over several messages once there are about twenty p
 one peer in two: everything is merged by public key. One peer is set per message.
 """
 
+import errno
 import os
-from collections.abc import AsyncIterator, Callable, Iterable
-from contextlib import AbstractAsyncContextManager
+from collections.abc import Iterable
 from dataclasses import replace
 from datetime import UTC, datetime
 from functools import partial
 from ipaddress import ip_address, ip_network
-from typing import Any, Protocol
+from typing import Any
 
-from warren.drivers.netlink import NetlinkClient
+from warren.drivers.netlink import NO_KERNEL_WIREGUARD, NetlinkClient
 from warren.drivers.ports import PeerStatus
 from warren.drivers.pyroute2_parts import NLM_F_ACK, NLM_F_DUMP, NLM_F_REQUEST, NetlinkError
 from warren.drivers.pyroute2_parts import wireguard as wire
@@ -22,32 +22,12 @@ from warren.drivers.wireguard.peers import Device, DevicePeer, PeerChange
 from warren.model.errors import DriverError
 
 
-class Socket(Protocol):
-    """What we use of pyroute2's AsyncWireGuard."""
-
-    @property
-    def prid(self) -> int:
-        """Number of the netlink family."""
-
-    async def nlm_request(
-        self, msg: wire.wgmsg, msg_type: int, msg_flags: int
-    ) -> AsyncIterator[wire.wgmsg]:
-        """Send a message; iterate over the answers."""
-
-
 class KernelDevice:
     """DeviceDriver over netlink; the interface is made here if it does not exist."""
 
-    def __init__(
-        self,
-        interface: str,
-        *,
-        netlink: NetlinkClient | None = None,
-        socket: Callable[[], AbstractAsyncContextManager[Socket]] = wire.AsyncWireGuard,
-    ) -> None:
+    def __init__(self, interface: str) -> None:
         self._interface = interface
-        self._netlink = netlink or NetlinkClient()
-        self._socket = socket
+        self._netlink = NetlinkClient()
 
     async def ensure(self) -> None:
         await self._netlink.ensure_wireguard(self._interface)
@@ -82,12 +62,16 @@ class KernelDevice:
     async def _exchange(self, messages: Iterable[wire.wgmsg], flags: int) -> list[wire.wgmsg]:
         answers = []
         try:
-            async with self._socket() as socket:
+            async with wire.AsyncWireGuard() as socket:
+                # This looks up the netlink family, `prid`. Entering the socket does not.
+                await socket.setup_endpoint()
                 for message in messages:
                     request = partial(socket.nlm_request, msg_type=socket.prid)
                     answer = await request(message, msg_flags=NLM_F_REQUEST | flags)
                     answers.extend([part async for part in answer])
         except NetlinkError as error:
+            if error.code == errno.ENOENT:
+                raise DriverError(NO_KERNEL_WIREGUARD) from error
             raise DriverError(
                 f"WireGuard refused {self._interface}: {os.strerror(error.code)}"
             ) from error

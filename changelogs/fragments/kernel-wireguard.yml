@@ -1,0 +1,3 @@
+---
+bugfixes:
+  - mesh - the mesh comes up with kernel WireGuard, which is the default on hosts with Debian's kernel.
