@@ -29,6 +29,7 @@ STARTS_MEMBERS = frozenset(
         "joining",
         "log_under_fire",
         "managers",
+        "managers_full_disk",
         "managers_refuse",
         "standing_still",
     )

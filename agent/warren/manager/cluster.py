@@ -135,6 +135,12 @@ class ManagerContext:
         is_other = status.leader not in (None, self.membership.raft_address)
         return is_other and status.leader in status.reachable
 
+    def why_not_led(self) -> str:
+        """Tell a caller why this manager has no leader to answer the call."""
+        if trouble := self.store.status.trouble:
+            return f"manager {self.membership.name} is unavailable: {trouble}"
+        return "no leader: a majority of the managers is needed"
+
     def require_lead(self) -> None:
         """LeaderMoved when this manager does not lead (any more)."""
         if not self.leads():

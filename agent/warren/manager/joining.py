@@ -89,18 +89,18 @@ async def _write(context: ManagerContext, managers: tuple[ManagerAddress, ...]) 
 
 
 async def wait_demoted(context: ManagerContext, credentials: Callable[[], Credentials]) -> None:
-    """Until this node is a manager no longer, and the others say so, too.
+    """Wait until the committed state lists this node as a worker, and the leader confirms it.
 
-    The state alone does not tell. A manager that learns the log from its beginning comes by all
-    that the node has been, and may have been promoted again since.
+    A node that is missing from the state is not demoted. The state alone is not enough either: a
+    manager that replays the log sees every past role of its node, and may have been promoted since.
     """
     was_manager = False
     while True:
         count = context.store.changes.count
         node = context.store.state.nodes.get(context.membership.node_id)
         is_manager = node is not None and NodeRole.MANAGER in node.spec.roles
-        is_in_doubt = was_manager and not is_manager
-        if is_in_doubt and (node is None or await _is_turned_away(context, credentials())):
+        is_in_doubt = was_manager and node is not None and not is_manager
+        if is_in_doubt and await _is_turned_away(context, credentials()):
             return
         was_manager |= is_manager
         with suppress(TimeoutError):

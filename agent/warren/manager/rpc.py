@@ -330,7 +330,7 @@ class Router(grpc.GenericRpcHandler):  # type: ignore[type-arg]
                 wait.cancel()
         if not self._context.is_led():
             # One that is cut off says so at once: another manager may be on the side that decides.
-            raise Unavailable("no leader: a majority of the managers is needed")
+            raise Unavailable(self._context.why_not_led())
         if self._context.leads():
             return True
         if caller.forwarded:

@@ -71,7 +71,10 @@ class Store:
 
     @property
     def state(self) -> ClusterState:
-        """The newest state applied here. On a follower, or without `barrier`, it may be old."""
+        """The newest state applied here. On a follower, or without `barrier`, it may be old.
+
+        It never goes back to an older one.
+        """
         return self._state
 
     @property
@@ -150,8 +153,11 @@ class Store:
 
     def _publish(self) -> None:
         self._replica.told = False
-        if self._replica.state is not self._state:
-            self._state = self._replica.state
+        newest = self._replica.state
+        # An engine that reopens its log after a failed write replays it from the last snapshot.
+        # Readers would take those older states for changes: nodes removed, accesses not revoked.
+        if newest is not self._state and newest.index >= self._state.index:
+            self._state = newest
             self._changes.set(self._state.index)
 
     def _publish_status(self) -> None:

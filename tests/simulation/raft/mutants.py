@@ -77,7 +77,7 @@ MUTANTS = (
     ),
     Mutant(
         "the log does not restart where it contradicts the snapshot",
-        f"{RAFT}/node.py",
+        f"{RAFT}/recovery.py",
         "    if snapshots.agrees(log, newest.index, newest.term):\n        log.compact(log.base_index",
         "    if log.term_at(newest.index) is not None:\n        log.compact(log.base_index",
     ),

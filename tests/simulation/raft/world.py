@@ -273,8 +273,10 @@ class World(Timeline):
         except Killed:
             power = self.chance.random() < self.power_share
             self.crash(process.node_id, power=power, silently=power)
-        except DiskUnwritable:
+        except DiskUnwritable as error:
             self.counts["disk full"] += 1
+            self.disk(process.node_id).failpoint = lambda _where: None
+            process.node.refuse_unwritten(str(error))
             process.node.close()
             self.crash(process.node_id)
             self.at(self.now + 1.0, lambda: self.start(process.node_id))

@@ -315,7 +315,7 @@ class Dispatcher:
             return
         leader = self._context.leader()
         if leader is None or leader.node_id == self._context.membership.node_id:
-            raise Unavailable("no leader: a majority of the managers is needed")
+            raise Unavailable(self._context.why_not_led())
         message = f"{leader.name} leads, at {leader.api}"
         metadata = ((status.ERROR_KEY, "FailedPrecondition"), (status.LEADER_KEY, leader.api))
         await stream.abort(grpc.StatusCode.FAILED_PRECONDITION, message, metadata)

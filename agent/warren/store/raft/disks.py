@@ -72,16 +72,36 @@ class Disk(Protocol):
         """Creations, renames and removals are durable after this."""
 
 
+def require_room(disk: Disk) -> None:
+    """Raise DiskUnwritable unless the disk accepts a small write. The log must be closed.
+
+    Temporary files are removed first, because an unfinished snapshot may be what fills the disk.
+    """
+    for name in disk.names():
+        if name.endswith(".tmp"):
+            disk.remove(name)
+    probe = disk.create(_PROBE)
+    try:
+        probe.write(bytes(_PROBE_BYTES))
+        probe.sync()
+    finally:
+        probe.close()
+        disk.remove(_PROBE)
+
+
 class RealDisk:
     """A directory of the host, locked for this process while it is open."""
 
     def __init__(self, directory: Path) -> None:
-        """Raises Unavailable while another process uses the directory."""
-        directory.mkdir(mode=0o700, parents=True, exist_ok=True)
+        """Raises Unavailable while another process uses the directory, or it cannot be opened."""
         self._directory = directory
         self._syncs: deque[float] = deque(maxlen=1000)
+        try:
+            directory.mkdir(mode=0o700, parents=True, exist_ok=True)
+            self._lock = os.open(directory / _LOCK, os.O_RDWR | os.O_CREAT, 0o600)
+        except OSError as error:
+            raise Unavailable(f"cannot open the log in {directory}: {error.strerror}") from error
         self._handle = os.open(directory, os.O_RDONLY | os.O_DIRECTORY)
-        self._lock = os.open(directory / _LOCK, os.O_RDWR | os.O_CREAT, 0o600)
         try:
             fcntl.flock(self._lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError as error:
@@ -121,14 +141,15 @@ class RealDisk:
         return self._open(name, os.O_APPEND)
 
     def truncate(self, name: str, size: int) -> None:
-        handle = os.open(name, os.O_WRONLY, dir_fd=self._handle)
         try:
-            os.ftruncate(handle, size)
-            _sync(os.fsync, handle)
+            handle = os.open(name, os.O_WRONLY, dir_fd=self._handle)
+            try:
+                os.ftruncate(handle, size)
+                _sync(os.fsync, handle)
+            finally:
+                os.close(handle)
         except OSError as error:
             raise _unwritable(error) from error
-        finally:
-            os.close(handle)
 
     def rename(self, old: str, new: str) -> None:
         try:
@@ -177,6 +198,7 @@ class _RealFile:
 
 
 _LOCK = "lock"
+_PROBE, _PROBE_BYTES = "probe.tmp", 16 << 10
 _WAIT_FOR_ROOM = {errno.ENOSPC, errno.EDQUOT, errno.EROFS, errno.EACCES, errno.EPERM}
 
 

@@ -3,7 +3,7 @@
 One thread runs the member: it waits in pysyncobj's poller, takes what arrived and what was asked
 for, and ends each turn with one sync before anything leaves. This module starts that thread,
 carries requests in and answers out, once per turn however many they are, and decides what a failure
-means: a disk that cannot be written suspends the member, which tries again every second; anything
+means: a disk that cannot be written suspends the member, which tries again after pauses; anything
 that may not be gone on from ends the daemon through `on_failure`, with one line.
 """
 
@@ -26,7 +26,7 @@ from warren.store.idempotency import Remembering, TooNew, proposal
 from warren.store.log import LogMember, LogMetrics, LogStatus, MemberMetrics, StateMachine
 from warren.store.raft import collector
 from warren.store.raft.compaction import Limits, ThreadJob, gently
-from warren.store.raft.disks import DiskUnwritable, RealDisk
+from warren.store.raft.disks import DiskUnwritable, RealDisk, require_room
 from warren.store.raft.journal import Identity
 from warren.store.raft.lateness import TOLERATED
 from warren.store.raft.members import ChangeType, MemberChange
@@ -97,7 +97,9 @@ class RaftLog:
             self._shell = await asyncio.to_thread(self._open)
         except BaseException as error:
             self._disk.close()
-            if isinstance(error, DiskUnwritable | TooNew | Broken):
+            if isinstance(error, DiskUnwritable):  # a later start may find room
+                raise Unavailable(str(error)) from error
+            if isinstance(error, TooNew | Broken):
                 raise FailedPrecondition(str(error)) from error
             raise
         self._thread = threading.Thread(target=self._run, name="raft", daemon=True)
@@ -302,13 +304,16 @@ class RaftLog:
                 self._tell(shell.node)
         except DiskUnwritable as error:
             logger.error("this manager takes no part in the log until it can write: %s", error)
+            shell.node.refuse_unwritten(str(error))
             self._leave(str(error))
             self._reopen()
 
     def _reopen(self) -> None:
+        assert self._disk is not None
         pause = _RETRY_DISK.failed()
         while not self._stopping.wait(pause.length.total_seconds()):
             try:
+                require_room(self._disk)
                 shell = self._open()
             except DiskUnwritable:
                 pause = pause.failed()
@@ -325,6 +330,7 @@ class RaftLog:
         if shell is not None:
             shell.leave(trouble or "this manager stops")
         if trouble or self._status.is_leader:
+            self._known = ()
             self._publish(LogStatus(members=self._status.members, trouble=trouble))
         self._call_soon(self._settle)
 

@@ -10,7 +10,7 @@ from warren.store.raft.disks import Disk, File
 from warren.store.raft.entries import Entry
 from warren.store.raft.journal import Identity, open_journal
 from warren.store.raft.members import Configuration
-from warren.store.raft.node import recovered_log
+from warren.store.raft.recovery import recovered_log
 from warren.store.raft.snapshot_files import SnapshotFiles, SnapshotMetadata
 
 

@@ -20,7 +20,7 @@ from google.protobuf.message import DecodeError
 
 from warren.model.errors import FailedPrecondition
 from warren.store.raft import raft_pb2
-from warren.store.raft.disks import Disk, File
+from warren.store.raft.disks import Disk, DiskUnwritable, File
 from warren.store.raft.entries import Entry
 from warren.store.raft.trust import Witness
 
@@ -149,6 +149,16 @@ class Journal:
             self._begin_file()
         assert self._file is not None
         self._write(self._file)
+
+    def roll_back(self) -> bool:
+        """Cut off what a failed `sync` has written. False if the disk refuses that, too."""
+        name = _name(self._files[-1][0])
+        try:
+            if self._disk.size(name) > self._synced:
+                self._disk.truncate(name, self._synced)
+        except DiskUnwritable:
+            return False
+        return True
 
     def compact(self, index: int) -> None:
         """Delete the files whose entries are all at `index` or before. The newest always stays."""

@@ -10,7 +10,6 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from typing import assert_never
 
-from warren.model.errors import FailedPrecondition
 from warren.model.records import replace
 from warren.store.log import StateMachine
 from warren.store.raft import (
@@ -23,8 +22,8 @@ from warren.store.raft import (
 )
 from warren.store.raft.compaction import Background, Compaction, Limits
 from warren.store.raft.disks import Disk
-from warren.store.raft.entries import Entry, EntryKind, Log
-from warren.store.raft.journal import Content, Identity, Journal, open_journal
+from warren.store.raft.entries import Entry, EntryKind
+from warren.store.raft.journal import Content, Identity, open_journal
 from warren.store.raft.lateness import Turns
 from warren.store.raft.members import ChangeRejected, Configuration, Member, MemberChange, Readiness
 from warren.store.raft.messages import (
@@ -56,6 +55,7 @@ from warren.store.raft.raft_state import (
     Timing,
     Truncate,
 )
+from warren.store.raft.recovery import recovered_log
 from warren.store.raft.snapshot_files import SnapshotFiles, SnapshotMetadata
 from warren.store.raft.trust import MembershipView, StaleHello, Witness
 
@@ -347,6 +347,15 @@ class Node:
         raft, now = self.raft, self._last_turn
         return min(now + REST_MAX, elections.due_at(raft, now), replication.news_due_at(raft, now))
 
+    def refuse_unwritten(self, reason: str) -> None:
+        """After a failed write, and before `close`: refuse the proposals that it carried.
+
+        They were never sent to a peer, so they cannot commit once the journal is rolled back. If
+        the rollback fails, their outcome stays unknown.
+        """
+        if self._journal.roll_back():
+            self._pending.refuse_after(self.durable, reason)
+
     def close(self) -> None:
         """Let go of the files and answer who waits. What waits for a sync is dropped."""
         self._pending.lead_lost()
@@ -578,23 +587,3 @@ class Node:
         self._decide(Decision(raft=replace(self.raft, term=max(1, content.term))))
         entry = Entry(1, self.raft.term, EntryKind.MEMBERS, data)
         self._do(Add(entries=(entry,)))
-
-
-def recovered_log(journal: Journal, content: Content, newest: SnapshotMetadata) -> Log:
-    """The log as journal and snapshot agree on it; what contradicts the snapshot is dropped."""
-    if content.base_index > newest.index:
-        raise FailedPrecondition(
-            f"the journal begins after entry {content.base_index}, and the newest snapshot ends "
-            f"with {newest.index}: a snapshot is missing; remove the node and join its host anew"
-        )
-    log = Log()
-    log.restart(content.base_index, content.base_term, Configuration())
-    log.append(content.entries)
-    if not log.is_sound() or content.term < log.last_term:
-        raise FailedPrecondition("the journal contradicts itself; remove the node and join anew")
-    if snapshots.agrees(log, newest.index, newest.term):
-        log.compact(log.base_index, (newest.index, newest.configuration))
-    else:
-        log.restart(newest.index, newest.term, newest.configuration)
-        journal.restart(newest.index, newest.term)
-    return log

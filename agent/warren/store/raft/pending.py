@@ -108,6 +108,12 @@ class Pending:
             for proposal in self._proposals.pop(place):
                 proposal.reply(Unknown(reason="this manager fell behind before it was answered"))
 
+    def refuse_after(self, index: int, reason: str) -> None:
+        """The entries after `index` are on no disk, and never will be."""
+        for place in sorted(place for place in self._proposals if place > index):
+            for proposal in self._proposals.pop(place):
+                proposal.reply(NotDone(reason=reason))
+
     def lead_lost(self) -> None:
         """Whoever waits had better ask the next leader."""
         proposals, self._proposals = self._proposals, {}

@@ -9,7 +9,7 @@ from unittest.mock import create_autospec
 from warren.store.raft.entries import Entry, EntryKind
 from warren.store.raft.journal import Content, Journal
 from warren.store.raft.members import Configuration, Member
-from warren.store.raft.node import recovered_log
+from warren.store.raft.recovery import recovered_log
 from warren.store.raft.snapshot_files import SnapshotMetadata
 
 THREE = Configuration(members=(Member(node_id="n1", address="n1:1"),))
