@@ -15,7 +15,7 @@ from typing import Any
 
 from warren.model import capabilities, sysctls
 from warren.model.errors import InvalidInput
-from warren.model.security import Allowances
+from warren.model.security import APPARMOR_PROFILE, UNCONFINED, Allowances
 
 _METRICS = re.compile(r"unix|off|mesh:([1-9][0-9]{0,4})")
 
@@ -55,6 +55,8 @@ class Config:
     """Devices of this host that tasks may use: paths, with all below."""
     allow_sysctls: tuple[str, ...] = ()
     """Those that tasks may set for themselves besides the safe ones."""
+    allow_apparmor_profiles: tuple[str, ...] = ()
+    """AppArmor profiles that tasks may use besides the default one; `unconfined` is one of them."""
     advertise_address: str = ""
     """Underlay address that other nodes reach this one by; required to create or join."""
     listen_address: str = "0.0.0.0"
@@ -100,11 +102,13 @@ class Config:
     @property
     def allows(self) -> Allowances:
         """What the host's owner lets tasks have that others do not."""
+        implied = (UNCONFINED,) if self.allow_privileged else ()
         return Allowances(
             privileged=self.allow_privileged,
             capabilities=self.allow_capabilities,
             devices=self.allow_devices,
             sysctls=self.allow_sysctls,
+            apparmor_profiles=tuple(dict.fromkeys((*self.allow_apparmor_profiles, *implied))),
         )
 
     @property
@@ -225,5 +229,6 @@ _LISTS: Mapping[str, tuple[str, Callable[[str], str | None]]] = {
     "allow_capabilities": ("capabilities", capabilities.refusal),
     "allow_devices": ("paths", _device_refusal),
     "allow_sysctls": ("sysctls", sysctls.refusal),
+    "allow_apparmor_profiles": ("profiles", APPARMOR_PROFILE.check),
 }
 """What the elements of each list are, and why one of them is none."""

@@ -104,6 +104,10 @@ options:
           - Tasks may do what root of their node may.
         type: bool
         default: false
+      apparmor:
+        description:
+          - 'The AppArmor profile: default, unconfined, or one that is loaded on the node.'
+        type: str
   architectures:
     description:
       - Processors that the image has a build for, such as amd64; by default what its registry says

@@ -1171,11 +1171,13 @@ class Security(_message.Message):
     DEVICES_FIELD_NUMBER: _builtins.int
     PRIVILEGED_FIELD_NUMBER: _builtins.int
     ULIMITS_FIELD_NUMBER: _builtins.int
+    APPARMOR_FIELD_NUMBER: _builtins.int
     hardened: _builtins.bool
     read_only: _builtins.bool
     no_new_privileges: _builtins.bool
     seccomp: _builtins.str
     privileged: _builtins.bool
+    apparmor: _builtins.str
     @_builtins.property
     def capabilities(self) -> Global___Capabilities: ...
     @_builtins.property
@@ -1196,10 +1198,11 @@ class Security(_message.Message):
         devices: _abc.Iterable[Global___Device] | None = ...,
         privileged: _builtins.bool = ...,
         ulimits: _abc.Mapping[_builtins.str, _builtins.str] | None = ...,
+        apparmor: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_no_new_privileges", b"_no_new_privileges", "_read_only", b"_read_only", "capabilities", b"capabilities", "no_new_privileges", b"no_new_privileges", "read_only", b"read_only"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_no_new_privileges", b"_no_new_privileges", "_read_only", b"_read_only", "capabilities", b"capabilities", "devices", b"devices", "hardened", b"hardened", "no_new_privileges", b"no_new_privileges", "privileged", b"privileged", "read_only", b"read_only", "seccomp", b"seccomp", "sysctls", b"sysctls", "ulimits", b"ulimits"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_no_new_privileges", b"_no_new_privileges", "_read_only", b"_read_only", "apparmor", b"apparmor", "capabilities", b"capabilities", "devices", b"devices", "hardened", b"hardened", "no_new_privileges", b"no_new_privileges", "privileged", b"privileged", "read_only", b"read_only", "seccomp", b"seccomp", "sysctls", b"sysctls", "ulimits", b"ulimits"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__no_new_privileges: _TypeAlias = _typing.Literal["no_new_privileges"]  # noqa: Y015
     _WhichOneofArgType__no_new_privileges: _TypeAlias = _typing.Literal["_no_new_privileges", b"_no_new_privileges"]  # noqa: Y015
@@ -3512,6 +3515,7 @@ class Allowances(_message.Message):
     CAPABILITIES_FIELD_NUMBER: _builtins.int
     DEVICES_FIELD_NUMBER: _builtins.int
     SYSCTLS_FIELD_NUMBER: _builtins.int
+    APPARMOR_PROFILES_FIELD_NUMBER: _builtins.int
     privileged: _builtins.bool
     @_builtins.property
     def capabilities(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
@@ -3519,6 +3523,8 @@ class Allowances(_message.Message):
     def devices(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
     def sysctls(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def apparmor_profiles(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -3526,10 +3532,11 @@ class Allowances(_message.Message):
         capabilities: _abc.Iterable[_builtins.str] | None = ...,
         devices: _abc.Iterable[_builtins.str] | None = ...,
         sysctls: _abc.Iterable[_builtins.str] | None = ...,
+        apparmor_profiles: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["capabilities", b"capabilities", "devices", b"devices", "privileged", b"privileged", "sysctls", b"sysctls"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["apparmor_profiles", b"apparmor_profiles", "capabilities", b"capabilities", "devices", b"devices", "privileged", b"privileged", "sysctls", b"sysctls"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -12,6 +12,7 @@ LENGTH_MIN = 8
 """Of a text that is taken out elsewhere: shorter ones are words such as `true`, or ports."""
 _SHOWN = """
 acme action add address affinity aliases allow_from allows analyses answered apart_from api_port
+apparmor apparmor_profiles
 applied_index architecture architectures at autolock availability available_bytes backoff bad
 bind_paths blocks broke budget ca ca_digest ca_rotation capabilities certificate checked_at
 commit_index complete completed_at condition configs constraints converged cpus created_at current

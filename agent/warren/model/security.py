@@ -14,7 +14,8 @@ from warren.model.constraints import DNS_LABEL, ONE_LINE, Capability, OrNothing,
 from warren.model.meanings import Meaning
 
 DEFAULT, UNCONFINED = "default", "unconfined"
-"""What `seccomp` may say besides the name of a config."""
+"""What `seccomp` and `apparmor` may say besides the name of a profile."""
+APPARMOR_PROFILE = Pattern(r"[A-Za-z0-9][A-Za-z0-9_.-]{0,127}", "the name of an AppArmor profile")
 _DEVICE = Pattern(r"/dev(/(?!\.{1,2}(/|$))[^/]+)+", "a plain path below /dev")
 
 _ULIMIT = Pattern("|".join(ulimits.NAMES), f"one of {', '.join(ulimits.NAMES)}")
@@ -75,6 +76,11 @@ class Security:
     ] = field(default_factory=dict)
     devices: Annotated[tuple[Device, ...], Meaning("devices of the node")] = ()
     privileged: Annotated[bool, Meaning("tasks may do what root of their node may")] = False
+    apparmor: Annotated[
+        str,
+        OrNothing(APPARMOR_PROFILE),
+        Meaning("the AppArmor profile: default, unconfined, or one that is loaded on the node"),
+    ] = ""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -87,3 +93,6 @@ class Allowances:
     devices: tuple[str, ...] = ()
     """Paths, with all below."""
     sysctls: tuple[str, ...] = ()
+    apparmor_profiles: tuple[str, ...] = ()
+    """Profiles besides the default one, which may include `unconfined`. `privileged` does not imply
+    any: older workers report it too, and would ignore a task's profile."""

@@ -32,6 +32,7 @@ from warren.model.secrets import (
     VersionedConfig,
     VersionedSecret,
 )
+from warren.model.security import Allowances, Security
 from warren.model.services import Placement, Revision, Run, ServiceSpec, TaskTemplate
 from warren.model.tasks import Preemption, Task
 from warren.model.volumes import MountSpec, Volume
@@ -75,7 +76,7 @@ from warren.state.commands import (
     Transaction,
 )
 
-COMMANDS_VERSION = 5
+COMMANDS_VERSION = 6
 """The newest that this manager knows: raised together with an addition below."""
 SINCE: Mapping[type, int] = {
     StartRollout: 2,
@@ -204,6 +205,8 @@ FIELDS_SINCE: Mapping[tuple[type, str], int] = {
     (Access, "token_hash"): 5,
     (ClusterState, "edge_problems"): 5,
     (ClusterState, "audit"): 5,
+    (Security, "apparmor"): 6,
+    (Allowances, "apparmor_profiles"): 6,
 }
 """Fields that came after their type; they count only where they are not at their default."""
 

@@ -26,6 +26,8 @@ warren_allow_privileged: false
 warren_allow_capabilities: []
 warren_allow_devices: []
 warren_allow_sysctls: []
+# AppArmor profiles that tasks may use besides the default one, such as unconfined.
+warren_allow_apparmor_profiles: []
 # How full the disk of images may get, in percent, before a host removes those that nothing needs, and
 # how full it may stay then. Begin 0: it removes none by itself.
 warren_image_prune_begin: 85

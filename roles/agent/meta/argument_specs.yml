@@ -70,6 +70,10 @@ argument_specs:
         description: Sysctls that tasks may set for themselves besides the safe ones.
         type: raw
         default: []
+      warren_allow_apparmor_profiles:
+        description: AppArmor profiles that tasks may use besides the default one, such as V(unconfined).
+        type: raw
+        default: []
       warren_image_prune_begin:
         description: >-
           How full the disk of images may get, in percent, before the host removes those that nothing

@@ -2,7 +2,8 @@
 __agent_answers: >-
   {{ lookup('warren.core.answers', warren_dns=true, warren_bind_paths=[], warren_agent_config={},
             warren_allow_privileged=false, warren_allow_capabilities=[], warren_allow_devices=[],
-            warren_allow_sysctls=[], warren_gateway_names=[]) }}
+            warren_allow_sysctls=[], warren_allow_apparmor_profiles=[],
+            warren_gateway_names=[]) }}
 __agent_host: "{{ ansible_facts.warren_host }}"
 __agent_packages: >-
   {{ ['conntrack', 'iproute2', 'nftables'] + ([] if warren_bundle else ['python3-venv']) }}
@@ -20,6 +21,7 @@ __agent_config:
   allow_capabilities: "{{ __agent_answers.warren_allow_capabilities }}"
   allow_devices: "{{ __agent_answers.warren_allow_devices }}"
   allow_sysctls: "{{ __agent_answers.warren_allow_sysctls }}"
+  allow_apparmor_profiles: "{{ __agent_answers.warren_allow_apparmor_profiles }}"
   gateway_names: "{{ __agent_answers.warren_gateway_names }}"
   gateway_certificate: "{{ warren_gateway_certificate }}"
   gateway_key: "{{ warren_gateway_key }}"

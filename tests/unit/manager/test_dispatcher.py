@@ -145,14 +145,14 @@ async def test_what_would_end_the_mesh_of_others_is_refused(
 
 async def test_a_newer_worker_is_let_in_while_managers_are_upgraded() -> None:
     """What older managers do not know of its host is noted when it comes again."""
-    allows = Allowances(devices=("/dev/kvm",))
+    allows = Allowances(devices=("/dev/kvm",), apparmor_profiles=("unconfined",))
     description = NodeDescription(
         address="127.0.0.1", cpus=2.0, volume_drivers=("local",), allows=allows
     )
     hello = warren_pb2.Hello(description=convert.to_message(description))
     noted = []
     async with running_manager() as manager:
-        for known in (3, 4, 5):
+        for known in (3, 4, 5, 6):
             manager.log.known_version = known
             worker = ScriptedWorker(manager, node_id(manager))
             worker.say(hello=hello)
@@ -162,7 +162,9 @@ async def test_a_newer_worker_is_let_in_while_managers_are_upgraded() -> None:
             await worker.session
 
     of_version_4 = replace(description, allows=Allowances())
-    assert noted == [replace(of_version_4, volume_drivers=()), of_version_4, description]
+    of_version_3 = replace(of_version_4, volume_drivers=())
+    of_version_5 = replace(description, allows=Allowances(devices=("/dev/kvm",)))
+    assert noted == [of_version_3, of_version_4, of_version_5, description]
 
 
 async def test_a_new_session_takes_the_place_of_the_old() -> None:

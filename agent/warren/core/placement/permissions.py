@@ -9,7 +9,7 @@ from enum import Enum
 from warren.core.placement.filter_texts import counted
 from warren.core.placement.volume_filters import Usage, is_below
 from warren.model import capabilities, sysctls
-from warren.model.security import Allowances
+from warren.model.security import DEFAULT, UNCONFINED, Allowances
 from warren.model.services import TaskTemplate
 
 
@@ -20,6 +20,7 @@ class Kind(Enum):
     CAPABILITY = "allow_capabilities"
     DEVICE = "allow_devices"
     SYSCTL = "allow_sysctls"
+    APPARMOR = "allow_apparmor_profiles"
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,6 +45,8 @@ class Allows:
                 return is_below(self.name, allowed.devices)
             case Kind.SYSCTL:
                 return allowed.privileged or self.name in allowed.sysctls
+            case Kind.APPARMOR:
+                return self.name in allowed.apparmor_profiles
 
     def explain(self, count: int, total: int) -> str:
         verb, rest = self._words
@@ -68,6 +71,8 @@ class Allows:
                 return "have", f"{self.name} for tasks {key}"
             case Kind.SYSCTL:
                 return "let", f"tasks set {self.name} {key}"
+            case Kind.APPARMOR:
+                return "let", f"tasks use the AppArmor profile {self.name} {key}"
 
 
 def needed(template: TaskTemplate) -> tuple[Allows, ...]:
@@ -87,3 +92,6 @@ def _needed(template: TaskTemplate) -> Iterator[Allows]:
     for name in sorted(security.sysctls):
         if name not in sysctls.SAFE:
             yield Allows(Kind.SYSCTL, name)
+    implied = UNCONFINED if security.privileged else DEFAULT
+    if security.apparmor not in ("", DEFAULT, implied):
+        yield Allows(Kind.APPARMOR, security.apparmor)

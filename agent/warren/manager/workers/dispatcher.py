@@ -8,11 +8,10 @@ its rules have followed.
 
 import asyncio
 import logging
-from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import suppress
 from dataclasses import replace
 from datetime import timedelta
-from typing import Any
 
 import grpc
 
@@ -56,9 +55,10 @@ logger = logging.getLogger(__name__)
 HELLO_TIMEOUT = timedelta(seconds=10)
 WAITING = 0.1
 """Seconds that news may wait which nobody misses: many services may be created one by one."""
-_NEWS: tuple[Mapping[str, Any], ...] = (
-    {"allows": Allowances()},
-    {"volume_drivers": (), "bind_paths": ()},
+_NEWS: tuple[Callable[[NodeDescription], NodeDescription], ...] = (
+    lambda node: replace(node, allows=replace(node.allows, apparmor_profiles=())),
+    lambda node: replace(node, allows=Allowances()),
+    lambda node: replace(node, volume_drivers=(), bind_paths=()),
 )
 """What members of older versions do not know of a node, without it; the newest first."""
 _ANSWERS = frozenset(
@@ -321,11 +321,10 @@ class Dispatcher:
         await stream.abort(grpc.StatusCode.FAILED_PRECONDITION, message, metadata)
 
 
-def _without(command: Command, news: Mapping[str, Any]) -> Command:
+def _without(command: Command, news: Callable[[NodeDescription], NodeDescription]) -> Command:
     if not isinstance(command, SetNodeDescription):
         return command
-    description = replace(command.description, **news)
-    return replace(command, description=description)
+    return replace(command, description=news(command.description))
 
 
 async def _hello(requests: Messages) -> warren_pb2.Hello:

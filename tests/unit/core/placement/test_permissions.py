@@ -1,6 +1,7 @@
 """Tasks that ask for more than others go where the node's owner allows it."""
 
 import pytest
+from warren.config import Config
 from warren.core.placement import scheduler
 from warren.model.security import Allowances, Capabilities, Device, Security
 from warren.state.commands import AssignTask, SetTaskStatus
@@ -15,6 +16,7 @@ HARMLESS = Security(
     capabilities=Capabilities(add=("CHOWN",)),
     sysctls={"net.ipv4.tcp_fin_timeout": "10"},
     seccomp="unconfined",
+    apparmor="default",
 )
 
 
@@ -37,6 +39,10 @@ def outcome(security: Security, *allowed: Allowances) -> str:
     ("security", "reason"),
     [
         (PRIVILEGED, "no node lets tasks be privileged (allow_privileged)"),
+        (
+            Security(apparmor="unconfined"),
+            "no node lets tasks use the AppArmor profile unconfined (allow_apparmor_profiles)",
+        ),
         (ADMIN, "no node lets tasks have capability NET_ADMIN (allow_capabilities)"),
         (KVM, "no node has /dev/kvm for tasks (allow_devices)"),
         (BACKLOG, "no node lets tasks set net.core.somaxconn (allow_sysctls)"),
@@ -56,6 +62,9 @@ def test_what_no_owner_allows_is_named(security: Security, reason: str) -> None:
         (KVM, Allowances(devices=("/dev/kvm",))),
         (BACKLOG, Allowances(sysctls=("net.core.somaxconn",))),
         (BACKLOG, Allowances(privileged=True)),
+        (Security(apparmor="unconfined"), Allowances(apparmor_profiles=("unconfined",))),
+        (Security(apparmor="site-web"), Allowances(apparmor_profiles=("site-web",))),
+        (Security(apparmor="unconfined", privileged=True), Allowances(privileged=True)),
     ],
 )
 def test_a_task_goes_where_it_is_allowed(security: Security, allowed: Allowances) -> None:
@@ -64,3 +73,9 @@ def test_a_task_goes_where_it_is_allowed(security: Security, allowed: Allowances
 
 def test_what_harms_nobody_needs_no_consent() -> None:
     assert outcome(HARMLESS, Allowances()) == "n1"
+
+
+def test_an_older_worker_gets_no_task_whose_apparmor_profile_it_would_ignore() -> None:
+    older, newer = Allowances(privileged=True), Config(allow_privileged=True).allows
+
+    assert outcome(Security(apparmor="unconfined"), older, newer) == "n2"
