@@ -100,7 +100,12 @@ class PageServer:
             return _response("404 Not Found", f"there is only {there}\n", "text/plain")
         if method != b"GET":
             return _response("405 Method Not Allowed", "GET it\n", "text/plain")
-        return _response("200 OK", await page(parse_qs(query)), exposition.CONTENT_TYPE)
+        try:
+            return _response("200 OK", await page(parse_qs(query)), exposition.CONTENT_TYPE)
+        except Exception as error:
+            logger.exception("GET %s failed", path)
+            text = f"{type(error).__name__}: {error}\n"
+            return _response("500 Internal Server Error", text, "text/plain")
 
 
 class MetricsServer(PageServer):
@@ -112,7 +117,7 @@ class MetricsServer(PageServer):
 
 
 def _response(status: str, body: str, kind: str) -> bytes:
-    data = body.encode()
+    data = body.encode(errors="replace")
     head = (
         f"HTTP/1.1 {status}\r\nContent-Type: {kind}\r\nContent-Length: {len(data)}\r\n"
         "Connection: close\r\n\r\n"

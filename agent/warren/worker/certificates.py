@@ -134,7 +134,10 @@ class Renewal:
         """By the CA that shall have signed it: then its key's identifier is in there."""
         if self._trust is None:
             return True
-        return bytes.fromhex(self._trust.signer) in _der(self._identity.certificate.read_text())
+        try:
+            return bytes.fromhex(self._trust.signer) in _der(self._identity.certificate.read_text())
+        except (OSError, ValueError):  # `renew_if_due` fails too, and that error is logged.
+            return False
 
     def _keep_ca(self, certificates: str) -> None:
         if self._identity.ca.read_text() != certificates:

@@ -17,8 +17,9 @@ import grpc
 from warren.api import status, warren_pb2, warren_pb2_grpc
 from warren.drivers.ports import CommandOrder, Commands, Instance, RunningCommand
 from warren.model import signals
-from warren.model.errors import DeadlineExceeded, FailedPrecondition, InvalidInput, WarrenError
+from warren.model.errors import DeadlineExceeded, FailedPrecondition, InvalidInput
 from warren.model.units import format_duration
+from warren.worker import failures
 
 log = logging.getLogger(__name__)
 
@@ -68,7 +69,7 @@ class CommandStreams:
             async with self._connect() as channel:
                 stub: Any = warren_pb2_grpc.DispatcherStub(channel)
                 await _Stream(stub.ExecStream(metadata=metadata), self._commands).serve(self._admit)
-        except (_Gone, grpc.aio.AioRpcError, grpc.aio.InternalError, asyncio.InvalidStateError):
+        except _BROKEN:
             log.debug("a command's stream broke")
         except Exception:
             # A bug in one must not end the others.
@@ -82,6 +83,10 @@ class CommandStreams:
 
 class _Gone(Exception):
     """Nobody is at the other end any more."""
+
+
+_BROKEN = (_Gone, grpc.aio.AioRpcError, grpc.aio.InternalError, asyncio.InvalidStateError)
+"""The stream itself failed, so no answer can be sent."""
 
 
 class _Stream:
@@ -109,8 +114,12 @@ class _Stream:
         try:
             code = await self._run((await self._next()).start, find)
             last = warren_pb2.ExecOutput(exit_code=code)
-        except WarrenError as error:
-            failure = warren_pb2.ExecFailure(error=type(error).__name__, message=str(error))
+        except _BROKEN:
+            raise
+        except Exception as cause:  # noqa: BLE001 - every error becomes the answer
+            error = failures.reportable(cause, "a command")
+            message = failures.message_of(error)
+            failure = warren_pb2.ExecFailure(error=type(error).__name__, message=message)
             last = warren_pb2.ExecOutput(failure=failure)
         await self._send(last)
         await self._call.done_writing()

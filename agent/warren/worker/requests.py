@@ -5,18 +5,18 @@ ends first. What goes wrong in one job is that job's answer and disturbs nothing
 """
 
 import asyncio
-import logging
-from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
 from typing import Any, Protocol
 
 from warren.api import convert, warren_pb2
 from warren.drivers.ports import ExecOutput, ImageStore
-from warren.model.errors import FailedPrecondition, WarrenError
+from warren.model.errors import FailedPrecondition
 from warren.model.services import PullPolicy, RegistryAuth
 from warren.model.views import MeshLink
 from warren.model.volumes import Volume
+from warren.worker import failures
 from warren.worker.images import Images
 from warren.worker.log_times import Period
 from warren.worker.logs import LogReader
@@ -24,12 +24,12 @@ from warren.worker.pruner import Pruner
 from warren.worker.usages import Usages
 from warren.worker.volumes import Volumes
 
-log = logging.getLogger(__name__)
-
 JOBS_AT_ONCE = 64
 _DEFAULT_TIMEOUT = timedelta(minutes=1)
 
 Send = Callable[[warren_pb2.WorkerMessage], Awaitable[None]]
+Handler = Callable[[Any, Any], Awaitable[None]]
+"""Takes a command and fills in its answer. It may raise any exception."""
 
 
 class Execute(Protocol):
@@ -79,157 +79,132 @@ class SessionRequests:
         self._group = group
         self._send = send
         self._jobs: dict[int, asyncio.Task[None]] = {}
-        self._work: Mapping[str, Callable[[Any], Coroutine[None, None, None]]] = {
-            "logs": self._read_logs,
-            "exec": self._run_command,
-            "measure": self._measure_mesh,
-            "measure_volumes": self._measure_volumes,
-            "delete_volume": self._delete_volume,
-            "images": self._serve_images,
-            "examine_image": self._examine_image,
-            "fetch_image": self._fetch_image,
-            "measure_usage": self._measure_usage,
+        self._kinds: Mapping[str, tuple[str, Handler]] = {
+            "logs": ("logs", self._read_logs),
+            "exec": ("exec", self._run_command),
+            "measure": ("measured", self._measure_mesh),
+            "measure_volumes": ("volumes", self._measure_volumes),
+            "delete_volume": ("volumes", self._delete_volume),
+            "images": ("images", self._serve_images),
+            "examine_image": ("image_examined", self._examine_image),
+            "fetch_image": ("image_fetched", self._fetch_image),
+            "measure_usage": ("usage", self._measure_usage),
         }
-        """By the name of the command in `ManagerMessage`."""
+        """For each field of `ManagerMessage`: its answer's field in `WorkerMessage`, and its
+        handler."""
 
     def handle(self, message: warren_pb2.ManagerMessage) -> None:
         """Begin or cancel a job; other messages need no answer."""
         kind = message.WhichOneof("message") or ""
-        if kind in self._work:
+        if kind in self._kinds:
             command = getattr(message, kind)
-            self._begin(command.request_id, self._work[kind](command))
+            job = self._jobs[command.request_id] = self._group.create_task(
+                self._serve(kind, command)
+            )
+            job.add_done_callback(lambda _: self._jobs.pop(command.request_id, None))
         elif kind == "exec_stream":
             self._context.begin_stream(message.exec_stream.stream)
-        elif kind == "cancel":
-            job = self._jobs.get(message.cancel.request_id)
-            if job is not None:
-                job.cancel()
+        elif kind == "cancel" and message.cancel.request_id in self._jobs:
+            self._jobs[message.cancel.request_id].cancel()
 
     def cancel_all(self) -> None:
         """The session is over."""
         for job in self._jobs.values():
             job.cancel()
 
-    def _begin(self, request_id: int, work: Coroutine[None, None, None]) -> None:
-        job = self._group.create_task(work)
-        self._jobs[request_id] = job
-        job.add_done_callback(lambda _: self._jobs.pop(request_id, None))
-
-    async def _read_logs(self, command: warren_pb2.LogsCommand) -> None:
-        request_id, error = command.request_id, ""
+    async def _serve(self, kind: str, command: Any) -> None:
+        """Runs the handler, and sends its answer or its error."""
+        field, handler = self._kinds[kind]
+        message = warren_pb2.WorkerMessage()
+        answer = getattr(message, field)
+        answer.request_id = command.request_id
+        if isinstance(answer, warren_pb2.LogChunk):
+            answer.end = True
         try:
             self._admit()
-            async for lines in self._context.logs.read(
-                tuple(command.task_ids),
-                tail=command.tail,
-                follow=command.follow,
-                period=convert.from_message(command.period, Period),
-            ):
-                chunk = warren_pb2.LogChunk(request_id=request_id, lines=lines)
-                await self._send(warren_pb2.WorkerMessage(logs=chunk))
-        except (WarrenError, OSError) as problem:
-            error = str(problem)
-        chunk = warren_pb2.LogChunk(request_id=request_id, end=True, error=error)
-        await self._send(warren_pb2.WorkerMessage(logs=chunk))
-
-    async def _run_command(self, command: warren_pb2.ExecCommand) -> None:
-        result = warren_pb2.ExecResult(request_id=command.request_id)
-        try:
-            self._admit()
-            timeout = command.timeout.ToTimedelta() or _DEFAULT_TIMEOUT
-            output = await self._context.execute(command.task_id, tuple(command.command), timeout)
-            result.response.CopyFrom(
-                warren_pb2.ExecResponse(
-                    stdout=output.stdout,
-                    stderr=output.stderr,
-                    exit_code=output.exit_code,
-                    task_id=command.task_id,
-                )
-            )
-        except WarrenError as error:
-            result.error = str(error)
-        await self._send(warren_pb2.WorkerMessage(exec=result))
-
-    async def _measure_mesh(self, command: warren_pb2.MeasureCommand) -> None:
-        result = warren_pb2.MeshMeasured(request_id=command.request_id)
-        try:
-            self._admit()
-            links = await self._context.measure()
-            result.links.extend(convert.to_message(link) for link in links)
-        except WarrenError as error:
-            result.error = str(error)
-        await self._send(warren_pb2.WorkerMessage(measured=result))
-
-    async def _measure_volumes(self, command: warren_pb2.MeasureVolumesCommand) -> None:
-        answer = warren_pb2.VolumesAnswer(request_id=command.request_id)
-        try:
-            self._admit()
-            asked = [convert.from_message(each, Volume) for each in command.volumes]
-            usages = await self._context.volumes.measure(asked)
-            answer.volumes.extend(convert.to_message(usage) for usage in usages)
-        except WarrenError as error:
-            answer.error = str(error)
-        await self._send(warren_pb2.WorkerMessage(volumes=answer))
-
-    async def _delete_volume(self, command: warren_pb2.DeleteVolumeCommand) -> None:
-        answer = warren_pb2.VolumesAnswer(request_id=command.request_id)
-        try:
-            self._admit()
-            await self._context.volumes.delete(convert.from_message(command.volume, Volume))
-        except WarrenError as error:
-            answer.error = str(error)
-        await self._send(warren_pb2.WorkerMessage(volumes=answer))
-
-    async def _serve_images(self, command: warren_pb2.ImagesCommand) -> None:
-        answer = warren_pb2.ImagesAnswer(request_id=command.request_id)
-        try:
-            self._admit()
-            if self._context.pruner is None:
-                raise FailedPrecondition("the agent knows nothing of images")
-            if command.prune:
-                images = await self._context.pruner.prune(dry_run=command.dry_run)
-            else:
-                images = await self._context.pruner.list()
-            answer.images.CopyFrom(convert.to_message(images))
-        except WarrenError as error:
-            answer.error = str(error)
-        await self._send(warren_pb2.WorkerMessage(images=answer))
-
-    async def _examine_image(self, command: warren_pb2.ExamineImageCommand) -> None:
-        answer = warren_pb2.ImageExamined(request_id=command.request_id)
-        try:
-            self._admit()
-            if self._context.image_store is None:
-                raise FailedPrecondition("the agent knows nothing of images")
-            has_auth = command.HasField("auth")
-            auth = convert.from_message(command.auth, RegistryAuth) if has_auth else None
-            findings = await self._context.image_store.examine(command.image, auth)
-            answer.findings.CopyFrom(convert.to_message(findings))
-        except WarrenError as error:
-            answer.error = str(error)
-        await self._send(warren_pb2.WorkerMessage(image_examined=answer))
-
-    async def _fetch_image(self, command: warren_pb2.FetchImageCommand) -> None:
-        answer = warren_pb2.ImageFetched(request_id=command.request_id)
-        try:
-            self._admit()
-            has_auth = command.HasField("auth")
-            auth = convert.from_message(command.auth, RegistryAuth) if has_auth else None
-            policy = PullPolicy.ALWAYS if command.always else PullPolicy.MISSING
-            await self._context.images.fetch(command.image, policy, auth)
-        except WarrenError as error:
-            answer.error = str(error)
-        await self._send(warren_pb2.WorkerMessage(image_fetched=answer))
-
-    async def _measure_usage(self, command: warren_pb2.UsageCommand) -> None:
-        answer = warren_pb2.UsageAnswer(request_id=command.request_id)
-        try:
-            self._admit()
-            answer.usage.CopyFrom(convert.to_message(await self._context.usages.measure()))
-        except (WarrenError, OSError) as error:
-            answer.error = str(error)
-        await self._send(warren_pb2.WorkerMessage(usage=answer))
+            await handler(command, answer)
+        except Exception as error:  # noqa: BLE001 - every error becomes the answer
+            answer.error = failures.message_of(failures.reportable(error, f"request {kind}"))
+        await self._send(message)
 
     def _admit(self) -> None:
         if len(self._jobs) > JOBS_AT_ONCE:
             raise FailedPrecondition(f"the node already serves {JOBS_AT_ONCE} requests")
+
+    async def _read_logs(self, command: warren_pb2.LogsCommand, _: warren_pb2.LogChunk) -> None:
+        async for lines in self._context.logs.read(
+            tuple(command.task_ids),
+            tail=command.tail,
+            follow=command.follow,
+            period=convert.from_message(command.period, Period),
+        ):
+            chunk = warren_pb2.LogChunk(request_id=command.request_id, lines=lines)
+            await self._send(warren_pb2.WorkerMessage(logs=chunk))
+
+    async def _run_command(
+        self, command: warren_pb2.ExecCommand, answer: warren_pb2.ExecResult
+    ) -> None:
+        timeout = command.timeout.ToTimedelta() or _DEFAULT_TIMEOUT
+        output = await self._context.execute(command.task_id, tuple(command.command), timeout)
+        answer.response.CopyFrom(
+            warren_pb2.ExecResponse(
+                stdout=output.stdout,
+                stderr=output.stderr,
+                exit_code=output.exit_code,
+                task_id=command.task_id,
+            )
+        )
+
+    async def _measure_mesh(
+        self, _: warren_pb2.MeasureCommand, answer: warren_pb2.MeshMeasured
+    ) -> None:
+        links = await self._context.measure()
+        answer.links.extend(convert.to_message(link) for link in links)
+
+    async def _measure_volumes(
+        self, command: warren_pb2.MeasureVolumesCommand, answer: warren_pb2.VolumesAnswer
+    ) -> None:
+        asked = [convert.from_message(each, Volume) for each in command.volumes]
+        usages = await self._context.volumes.measure(asked)
+        answer.volumes.extend(convert.to_message(usage) for usage in usages)
+
+    async def _delete_volume(
+        self, command: warren_pb2.DeleteVolumeCommand, _: warren_pb2.VolumesAnswer
+    ) -> None:
+        await self._context.volumes.delete(convert.from_message(command.volume, Volume))
+
+    async def _serve_images(
+        self, command: warren_pb2.ImagesCommand, answer: warren_pb2.ImagesAnswer
+    ) -> None:
+        if self._context.pruner is None:
+            raise FailedPrecondition("the agent knows nothing of images")
+        if command.prune:
+            images = await self._context.pruner.prune(dry_run=command.dry_run)
+        else:
+            images = await self._context.pruner.list()
+        answer.images.CopyFrom(convert.to_message(images))
+
+    async def _examine_image(
+        self, command: warren_pb2.ExamineImageCommand, answer: warren_pb2.ImageExamined
+    ) -> None:
+        if self._context.image_store is None:
+            raise FailedPrecondition("the agent knows nothing of images")
+        findings = await self._context.image_store.examine(command.image, _auth_of(command))
+        answer.findings.CopyFrom(convert.to_message(findings))
+
+    async def _fetch_image(
+        self, command: warren_pb2.FetchImageCommand, _: warren_pb2.ImageFetched
+    ) -> None:
+        policy = PullPolicy.ALWAYS if command.always else PullPolicy.MISSING
+        await self._context.images.fetch(command.image, policy, _auth_of(command))
+
+    async def _measure_usage(
+        self, _: warren_pb2.UsageCommand, answer: warren_pb2.UsageAnswer
+    ) -> None:
+        answer.usage.CopyFrom(convert.to_message(await self._context.usages.measure()))
+
+
+def _auth_of(
+    command: warren_pb2.ExamineImageCommand | warren_pb2.FetchImageCommand,
+) -> RegistryAuth | None:
+    return convert.from_message(command.auth, RegistryAuth) if command.HasField("auth") else None

@@ -23,7 +23,7 @@ from warren.model.edges import EdgeReport
 from warren.model.errors import InvalidInput, WarrenError
 from warren.model.nodes import HeldPort
 from warren.model.tasks import TaskStatus
-from warren.worker import search
+from warren.worker import failures, search
 from warren.worker.mesh import KeyNews
 from warren.worker.news import Latest
 from warren.worker.reporter import Reporter
@@ -146,7 +146,10 @@ class ManagerSession:
             if self._closing.is_set():
                 return
             target, begun = self._search.target, loop.time()
-            reason, leader = await self._session(target)
+            try:
+                reason, leader = await self._session(target)
+            except Exception as error:  # noqa: BLE001 - it ends this session, not the worker
+                reason, leader = str(failures.reportable(error, f"the session with {target}")), ""
             if self._told is not None and loop.time() - begun > _HOLDS_SECONDS:
                 self._search = search.connected(self._search)
             if self._closing.is_set():
@@ -374,8 +377,12 @@ class _Sender:
         self._turn = asyncio.Lock()
 
     async def send(self, message: warren_pb2.WorkerMessage) -> None:
-        async with self._turn:
-            await self._call.write(message)
+        """A write that has begun is finished even if the caller is cancelled, because gRPC
+        cancels the whole call when one write is cancelled."""
+        await self._turn.acquire()
+        write = asyncio.create_task(self._call.write(message))
+        write.add_done_callback(lambda _: self._turn.release())
+        await asyncio.shield(write)
 
 
 def _report(statuses: Mapping[str, TaskStatus], *, more: bool = False) -> warren_pb2.WorkerMessage:

@@ -162,3 +162,19 @@ async def test_answers_one_question_and_no_other(
     details = int(b"details" in request_line)
     assert answer.endswith(b"\r\n\r\nwarren_x %d\n" % details) == (status == b"HTTP/1.1 200 OK")
     assert not path.exists()
+
+
+@pytest.mark.parametrize("error", [RuntimeError("not bound"), ValueError("bad"), OSError("full")])
+async def test_a_page_that_fails_is_answered_with_its_error(
+    tmp_path: Path, error: Exception
+) -> None:
+    async def text(_: frozenset[str]) -> str:
+        raise error
+
+    server, path = MetricsServer(text), tmp_path / "metrics.sock"
+    await server.start_unix(path)
+    answer = await ask(path, b"GET /metrics HTTP/1.1\r\n\r\n")
+    await server.stop()
+
+    assert answer.startswith(b"HTTP/1.1 500 Internal Server Error")
+    assert answer.endswith(f"{error}\n".encode())

@@ -70,8 +70,13 @@ def of_http(_: Request, error: Exception) -> Response:
 
 def of_defect(request: Request, error: Exception) -> Response:
     """A bug. The caller is told where to look."""
-    logger.error("%s %s failed: a defect", request.method, request.url.path, exc_info=error)
-    return as_json({"error": "WarrenError", "message": _ELSE}, status=500)
+    return as_json(defect(f"{request.method} {request.url.path}", error), status=500)
+
+
+def defect(action: str, error: Exception) -> dict[str, Any]:
+    """Logs an unexpected error, and returns what the client is told instead."""
+    logger.error("%s failed: a defect", action, exc_info=error)
+    return described(WarrenError(_ELSE))
 
 
 def as_json(data: Any, *, status: int = 200, headers: Mapping[str, str] | None = None) -> Response:

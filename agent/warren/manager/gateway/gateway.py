@@ -97,8 +97,9 @@ class Gateway:
                     if cluster is not None:
                         await self._adjust(router, cluster)
                     retrying.succeeded()
-                except WarrenError as error:
-                    logger.error("the gateway is not as it should be: %s", error)
+                except Exception as error:  # The manager keeps running without a gateway.
+                    is_bug = not isinstance(error, WarrenError)
+                    logger.error("the gateway is not as it should be: %s", error, exc_info=is_bug)
                     await retrying.wait()
                     continue
                 await self._wait_changed(cluster, count)

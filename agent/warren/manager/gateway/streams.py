@@ -73,9 +73,11 @@ async def _frames(
                 yield event("end", {})
         except WarrenError as error:
             yield frame("failure", failures.described(error))
+        except Exception as error:  # noqa: BLE001 - the status is sent already, so a frame says it
+            yield frame("failure", failures.defect("a stream", error))
         finally:
             coming.cancel()
-            with suppress(asyncio.CancelledError, WarrenError):
+            with suppress(asyncio.CancelledError, Exception):
                 await coming
 
 

@@ -8,14 +8,14 @@ import pytest
 from starlette.requests import Request
 from starlette.responses import StreamingResponse
 from warren.manager.gateway import streams
-from warren.model.errors import NotFound, Unavailable, WarrenError
+from warren.model.errors import NotFound, Unavailable
 
 
 def a_request(accept: str = "*/*") -> Request:
     return Request({"type": "http", "headers": [(b"accept", accept.encode())]})
 
 
-async def words(*found: str, then: WarrenError | None = None) -> AsyncGenerator[str, None]:
+async def words(*found: str, then: Exception | None = None) -> AsyncGenerator[str, None]:
     for word in found:
         yield word
     if then is not None:
@@ -54,6 +54,15 @@ async def test_what_goes_wrong_later_is_told_at_the_end() -> None:
     name, data = as_events.strip().splitlines()[-2:]
     assert json.loads(as_lines.splitlines()[-1]) == told
     assert (name, json.loads(data.removeprefix("data: "))) == ("event: failure", told)
+
+
+async def test_an_unexpected_error_is_also_reported_at_the_end() -> None:
+    _, text = await sent(words("a", then=KeyError("a bug")))
+
+    assert json.loads(text.splitlines()[-1]) == {
+        "error": "WarrenError",
+        "message": "the manager failed to answer: see the log of warren-manager",
+    }
 
 
 async def test_a_refusal_at_once_has_a_status_of_its_own() -> None:
