@@ -80,6 +80,13 @@
     - name: The new set proves itself, or goes
       when: inventory_hostname == 'localhost'
       block:
+        - name: Check blue_green_checks
+          ansible.builtin.include_tasks: tasks/check_task_file.yml
+          vars:
+            task_file: "{{ blue_green_answers.blue_green_checks }}"
+            task_file_variable: blue_green_checks
+          when: task_file | length > 0
+
         - name: The new set is there
           warren.core.warren_apply:
             services: ["{{ blue_green_manifest }}"]

@@ -72,6 +72,13 @@
     - name: The new revision proves itself, or goes
       when: inventory_hostname == 'localhost'
       block:
+        - name: Check canary_analysis
+          ansible.builtin.include_tasks: tasks/check_task_file.yml
+          vars:
+            task_file: "{{ canary_answers.canary_analysis }}"
+            task_file_variable: canary_analysis
+          when: task_file | length > 0
+
         - name: Some tasks of the new revision have their first share
           warren.core.warren_apply:
             services: ["{{ canary_manifest }}"]

@@ -5,11 +5,12 @@
 # docs/maintenance.md.
 #
 #   ansible-playbook -i inventory maintain.yml -e maintain_nodes=w1,w2
-#   ansible-playbook -i inventory maintain.yml -e maintain_nodes=w1 -e maintain_tasks=upgrade.yml
+#   ansible-playbook -i inventory maintain.yml -e maintain_nodes=w1 -e maintain_tasks=examples/maintenance-tasks.yml
 #
 # Variables (all may be extra variables or an AWX survey):
 #   maintain_nodes          names of the nodes, in order
-#   maintain_tasks          file with tasks for each host (default: reboot it)
+#   maintain_tasks          file with a list of tasks for each host, relative to the working directory
+#                           (default: reboot it)
 #   maintain_reason         why, for those who wait meanwhile (maintenance)
 #   maintain_lease_timeout  seconds to wait while another play takes hosts down (1800)
 #   maintain_drain_timeout  seconds that a node has to give up its tasks (600)
@@ -48,6 +49,14 @@
       vars:
         maintain_hosts: >-
           {{ maintain_answers.maintain_nodes | map('warren.core.host_of_node', groups, hostvars) | list }}
+
+    - name: Check maintain_tasks
+      ansible.builtin.include_tasks: tasks/check_task_file.yml
+      vars:
+        task_file: "{{ maintain_answers.maintain_tasks }}"
+        task_file_variable: maintain_tasks
+        maintain_node: "{{ maintain_answers.maintain_nodes | first }}"
+      when: task_file | length > 0
 
     - name: They are maintained
       ansible.builtin.include_tasks: tasks/maintain_nodes.yml

@@ -3,6 +3,7 @@
 # manager may go down. `managers_timeout`: seconds that it may take. One that is 100 entries behind is as
 # near as a new manager must be before it votes.
 - name: Managers are there
+  tags: [always]  # The tags of include_tasks do not apply to the included tasks.
   vars:
     managers_found: "{{ (managers_answer | default({})).cluster | default({}) }}"
     managers_logs: "{{ managers_found.managers | default([]) | selectattr('log', 'defined') }}"

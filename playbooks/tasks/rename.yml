@@ -9,26 +9,6 @@
   register: rename_node
   failed_when: rename_node is failed or not rename_node.exists
 
-- name: Cluster says which services there are
-  warren.core.warren_service_info:
-  vars: *control_node
-  register: rename_services
-
-- name: No task has to move
-  ansible.builtin.assert:
-    that: rename_answers.rename_moves_tasks or rename_naming | length == 0
-    fail_msg: >-
-      {{ rename_naming | join(', ') }} would lose the node {{ rename_member.name }}, which constraints on
-      node.name ask for: have them allow {{ rename_to }}, too, such as node.name in {{ rename_member.name }},
-      {{ rename_to }}; or let tasks move, with -e rename_moves_tasks=yes
-    quiet: true
-  vars:
-    rename_naming: >-
-      {{ rename_services.services | subelements('placement.constraints', skip_missing=true)
-         | selectattr('1', 'match', 'node.name .*(?<![a-z0-9-])' ~ rename_member.name ~ '(?![a-z0-9-])')
-         | rejectattr('1', 'search', '(?<![a-z0-9-])' ~ rename_to ~ '(?![a-z0-9-])')
-         | map(attribute='0.name') | unique | list }}
-
 - name: Managers can go on without it
   ansible.builtin.include_tasks: managers_healthy.yml
   vars:
@@ -40,6 +20,7 @@
   ansible.builtin.script:
     cmd: >-
       rename_node.py --context {{ (warren_context | default(rename_context, true)) | quote }}
+      {{ '--move-tasks' if rename_answers.rename_moves_tasks else '' }}
       {{ '--dry-run' if ansible_check_mode else '' }} {{ rename_member.node_id | quote }} {{ rename_to | quote }}
     executable: "{{ ansible_playbook_python }}"
   vars: *control_node
@@ -48,7 +29,7 @@
   changed_when: "'renamed' in rename_done.stdout"
   failed_when: false
 
-- name: The name is free
+- name: Report why the node cannot be renamed
   ansible.builtin.assert:
     that: rename_done.rc == 0
     fail_msg: "{{ (rename_done.stderr | default('', true) or rename_done.msg | default('')) | trim }}"

@@ -1,13 +1,14 @@
 ---
-# Gate: services that were well when the play began are well. `services_before` are their names,
-# `services_timeout` the seconds that it may take.
-- name: Services are well
+# Waits up to `services_timeout` seconds until the services named in `services_before` have converged.
+# A service that somebody has removed in the meantime is ignored.
+- name: Check the services
+  tags: [always]  # The tags of include_tasks do not apply to the included tasks.
   vars:
     services_worse: >-
-      {{ (services_now | default({})).services | default([]) | selectattr('name', 'in', services_before)
+      {{ services_now.services | map(attribute='service') | selectattr('name', 'in', services_before)
          | rejectattr('removing') | rejectattr('status.converged') | map(attribute='name') | list }}
   block:
-    - name: Services have their tasks
+    - name: Wait for the services to converge
       warren.core.warren_service_info:
       vars:
         ansible_connection: warren.core.control_node
@@ -18,9 +19,9 @@
       retries: "{{ services_timeout }}"
       delay: 1
   rescue:
-    - name: The play ends, as services are not well
+    - name: Report the services that have not converged
       ansible.builtin.fail:
         msg: >-
-          {{ services_now.msg | default('') if services_now.services is not defined
-             else 'services were well before, and are not now: ' ~ services_worse | join(', ') }};
+          {{ services_now.msg if services_now.services is not defined else
+          'services were converged before, and are not now: ' ~ services_worse | join(', ') }};
           no further node is touched. `warren service ps` shows why

@@ -37,7 +37,8 @@
   ansible.builtin.include_tasks: services_healthy.yml
   vars:
     services_before: >-
-      {{ upgrade_services.services | selectattr('status.converged') | map(attribute='name') | list }}
+      {{ upgrade_services.services | map(attribute='service') | selectattr('status.converged')
+         | map(attribute='name') | list }}
     services_timeout: "{{ upgrade_answers.upgrade_gate_timeout }}"
   run_once: true
   tags: [always]

@@ -35,7 +35,8 @@ EXAMPLES = r"""
 
 - name: Show node, path and size
   ansible.builtin.debug:
-    msg: "{{ found.volumes | map('extract', ['node', 'path', 'size']) }}"
+    msg: "{{ item.name }} is on {{ item.node }} at {{ item.path }} ({{ item.size }} bytes)"
+  loop: "{{ found.volumes }}"
 """
 
 RETURN = r"""
