@@ -5,9 +5,9 @@ the way out that is tried leads to the other fleet.
 """
 
 import http.server
-import shutil
 import subprocess
 import sys
+import tempfile
 import threading
 import time
 from collections.abc import Iterator
@@ -178,9 +178,11 @@ def test_down_leaves_nothing_even_when_the_files_are_gone() -> None:
     name = "selftest-c"
     fleet_command("up", "--name", name, "--subnet", "10.73.0.0/24", "--hosts", "1")
     fleet_command("registry", "up", "--name", name)
-    shutil.rmtree(fleets.STATE / name)
 
-    fleet_command("down", "--name", name)
+    # The running host keeps writing files, so deleting its directory would race with it.
+    with tempfile.TemporaryDirectory(dir=fleets.STATE.parent) as elsewhere:
+        (fleets.STATE / name).rename(Path(elsewhere, name))
+        fleet_command("down", "--name", name)
 
     assert cgroups.groups(name) == frozenset()
     assert not network.exists(f"wf-{name}")
