@@ -1,4 +1,6 @@
-"""The local fleet: test and demo hosts on one machine, made with systemd-nspawn, reached by ssh.
+"""The local fleet: test and demo hosts on one machine, reached by ssh.
+
+A host is a systemd-nspawn container, or a qemu virtual machine with Debian's own kernel.
 
 `make demo`, molecule and the fleet tests all use this package, through `python3 -m tests.fleet`.
 It needs nothing but Python's standard library and the packages in `apt-packages.txt`, because it

@@ -56,12 +56,15 @@ def up(options: argparse.Namespace) -> int:
     with locks.held(name):
         fleet, wanted = _claim(options)
         hosts = [fleet.host(name) for name in wanted]
-        for release in sorted({each.release for each in hosts if not each.root.is_dir()}):
-            base.ready(release)
+        for release, vm in sorted({(h.release, h.vm) for h in hosts if not h.root.is_dir()}):
+            base.ready(release, vm=vm)
         network.create(fleet)
         ssh.create_key(fleet)
         _each(hosts, lambda each: host.create(fleet, each, compile_once=options.compile_once))
         ssh.write_config(fleet)
+        if options.no_boot:
+            print(f"fleet {name}: {len(hosts)} created, not booted")
+            return 0
         changed = _each(hosts, lambda each: _ensure_running(fleet, each))
     done = f"{sum(changed)} booted" if any(changed) else "nothing to do"
     print(f"fleet {name}: {len(hosts)} up, {done} ({time.monotonic() - started:.1f} s)")
@@ -109,7 +112,8 @@ def status(options: argparse.Namespace) -> int:
             continue
         print(f"fleet {fleet.name}: {fleet.subnet}, files in {fleet.directory}")
         for each in fleet.hosts:
-            print(f"  {each.name:4} {each.address:15} {each.release:9} {host.condition(each)}")
+            system = f"{each.release} VM" if each.vm else each.release
+            print(f"  {each.name:4} {each.address:15} {system:11} {host.condition(each)}")
         print(f"  registry {registry.condition(fleet)}")
     return 0
 
@@ -119,7 +123,7 @@ def start(options: argparse.Namespace) -> int:
 
 
 def stop(options: argparse.Namespace) -> int:
-    return _on_host(options, lambda _, each: host.stop(each))
+    return _on_host(options, host.stop)
 
 
 def kill(options: argparse.Namespace) -> int:
@@ -188,7 +192,7 @@ def _claim(options: argparse.Namespace) -> tuple[Fleet, tuple[str, ...]]:
     with locks.held("subnets"):
         fleet = fleets.named(options.name, options.subnet)
         wanted = _wanted(options, fleet)
-        fleet = fleets.extend(fleet, wanted, options.release)
+        fleet = fleets.extend(fleet, wanted, options.release, vm=options.vm)
         network.refuse_overlap(fleet)
         fleets.save(fleet)
     return fleet, wanted
@@ -231,6 +235,10 @@ def _add_fleet_verbs(verbs: Verbs) -> None:
     verb.add_argument(
         "--compile-once", action="store_true", help="new hosts keep the bytecode of Ansible modules"
     )
+    verb.add_argument(
+        "--vm", action="store_true", help="new hosts are virtual machines with Debian's kernel"
+    )
+    verb.add_argument("--no-boot", action="store_true", help="create the hosts without booting")
     _verb(verbs, "down", down, "remove every trace of the fleet")
     verb = _verb(verbs, "status", status, "what there is, and whether it runs")
     verb.set_defaults(name=None)

@@ -29,6 +29,9 @@ PACKAGES = (
     "systemd-sysv",
 )
 
+# A VM also has Debian's kernel and AppArmor. The NFS server is installed for tests, and disabled.
+VM_PACKAGES = ("apparmor", "linux-image-cloud-amd64", "nfs-kernel-server")
+
 # Nspawn mounts the controllers of cgroup v1 read-only. They are the host's own, so it may write.
 CGROUP_UNIT = """\
 [Unit]
@@ -65,26 +68,51 @@ rm -rf /var/lib/apt/lists/* /var/cache/apt/archives/*.deb
 : > /etc/apt/sources.list
 """
 
+# Debian 13 compiles about a hundred AppArmor profiles of desktop programs at its first boot. Only
+# those that apply to programs on a node are kept. The stamps skip ldconfig and similar first-boot
+# jobs, and the timeout suits an emulated processor.
+VM_FINISH = """\
+systemctl disable nfs-server.service nfs-blkmap.service nfs-client.target rpcbind.service
+find /etc/apparmor.d -maxdepth 1 -type f ! -name crun ! -name runc ! -name busybox \\
+  ! -name unprivileged_userns -delete
+install -d /etc/systemd/system.conf.d
+printf '[Manager]\\nDefaultTimeoutStartSec=300\\n' > /etc/systemd/system.conf.d/fleet.conf
+touch /etc/.updated /var/.updated
+"""
+
 
 @dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
 class Image:
     """The base image of one Debian release."""
 
     release: str
+    vm: bool = False
+
+    @property
+    def name(self) -> str:
+        return f"vm-{self.release}" if self.vm else self.release
+
+    @property
+    def packages(self) -> tuple[str, ...]:
+        return (*PACKAGES, *VM_PACKAGES) if self.vm else PACKAGES
+
+    @property
+    def finish(self) -> str:
+        return FINISH + VM_FINISH if self.vm else FINISH
 
     @property
     def directory(self) -> Path:
-        recipe = "\n".join(("mmdebstrap", self.release, *PACKAGES, CGROUP_UNIT, FINISH))
-        return cache() / f"{self.release}-{hashlib.sha256(recipe.encode()).hexdigest()[:12]}"
+        recipe = "\n".join(("mmdebstrap", self.release, *self.packages, CGROUP_UNIT, self.finish))
+        return cache() / f"{self.name}-{hashlib.sha256(recipe.encode()).hexdigest()[:12]}"
 
 
 def cache() -> Path:
     return Path(os.environ.get("WARREN_CACHE", "/var/cache/warren")) / "fleet"
 
 
-def ready(release: str) -> Path:
+def ready(release: str, *, vm: bool = False) -> Path:
     """The root of the release's image, built now if it is not there."""
-    image = Image(release=release)
+    image = Image(release=release, vm=vm)
     if image.directory.is_dir():
         return image.directory
     with locks.held(f"base-{release}"):
@@ -102,26 +130,27 @@ def remove_all() -> None:
 
 
 def _build(image: Image) -> None:
-    print(f"building base {image.release} (about 30 s)", flush=True)
+    print(f"building base {image.name} (about a minute)", flush=True)
     started = time.monotonic()
     cache().mkdir(parents=True, exist_ok=True)
     cgroups.kill(_group(image.release))  # a build whose parent was killed goes on by itself
-    for leftover in cache().glob(f".{image.release}-*"):
+    for leftover in cache().glob(f".{image.name}-*"):
         mounts.remove_tree(leftover)
     part = cache() / f".{image.directory.name}.part"
-    _bootstrap(image.release, part)
+    _bootstrap(image, part)
     unit = part / "etc/systemd/system/fleet-cgroups.service"
     unit.write_text(CGROUP_UNIT, encoding="utf-8")
-    commands.run(["chroot", str(part), "/bin/sh", "-c", FINISH])
+    commands.run(["chroot", str(part), "/bin/sh", "-c", image.finish])
     part.rename(image.directory)
-    print(f"base {image.release} built in {time.monotonic() - started:.0f} s", flush=True)
+    print(f"base {image.name} built in {time.monotonic() - started:.0f} s", flush=True)
 
 
-def _bootstrap(release: str, target: Path) -> None:
+def _bootstrap(image: Image, target: Path) -> None:
+    release = image.release
     if not KEYRING.exists():
         raise FleetError(f"{KEYRING} is missing: install debian-archive-keyring")
     argv = ["mmdebstrap", "--variant=minbase", "--format=directory", f"--keyring={KEYRING}"]
-    argv += [f"--include={','.join(PACKAGES)}", release, str(target), mirror()]
+    argv += [f"--include={','.join(image.packages)}", release, str(target), mirror()]
     if release == "bookworm":  # /bin is a link into /usr, as on any Debian 12
         argv.insert(1, "--hook-dir=/usr/share/mmdebstrap/hooks/merged-usr")
     try:
@@ -154,6 +183,7 @@ def mirror() -> str:
 def _environment() -> dict[str, str]:
     """The environment for mmdebstrap: plain messages, and apt's proxy if apt has one."""
     environment = {**os.environ, "LC_ALL": "C", "DEBIAN_FRONTEND": "noninteractive"}
+    environment["INITRD"] = "No"  # VMs boot with the initrd of vm_disks.py
     proxy = commands.run(["apt-config", "shell", "PROXY", "Acquire::http::Proxy"])
     if proxy.startswith("PROXY=") and "http_proxy" not in environment:
         environment["http_proxy"] = proxy.removeprefix("PROXY=").strip().strip("'")

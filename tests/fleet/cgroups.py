@@ -69,6 +69,14 @@ def run(group: str, argv: Sequence[str], environment: Mapping[str, str]) -> str:
         kill(group)
 
 
+def prioritize(group: str) -> None:
+    """Give the group twenty times the default CPU weight, so that it keeps a core under load."""
+    for hierarchy in hierarchies():
+        for name, weight in (("cpu.shares", 20 * 1024), ("cpu.weight", 20 * 100)):
+            if (file := hierarchy / group / name).exists():
+                file.write_text(str(weight), encoding="ascii")
+
+
 def _create(group: str) -> None:
     for hierarchy in hierarchies():
         if hierarchy == MOUNT:

@@ -34,6 +34,8 @@ class Host:
     name: str
     address: str
     release: str
+    vm: bool = False
+    """Whether it boots Debian's kernel under qemu instead of sharing this machine's kernel."""
 
     @property
     def machine(self) -> str:
@@ -56,6 +58,19 @@ class Host:
     @property
     def console(self) -> Path:
         return self.directory / "console.log"
+
+    @property
+    def disk(self) -> Path:
+        """The root disk of a VM, copied from `root` at the first boot."""
+        return self.directory / "disk.raw"
+
+    @property
+    def swap(self) -> Path:
+        return self.directory / "swap.raw"
+
+    @property
+    def initrd(self) -> Path:
+        return self.directory / "initrd"
 
 
 @dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
@@ -127,7 +142,7 @@ def in_order(hosts: Sequence[Host]) -> tuple[Host, ...]:
     return tuple(sorted(hosts, key=lambda host: ipaddress.IPv4Address(host.address)))
 
 
-def extend(fleet: Fleet, names: Sequence[str], release: str | None) -> Fleet:
+def extend(fleet: Fleet, names: Sequence[str], release: str | None, *, vm: bool = False) -> Fleet:
     """The fleet with these hosts in it as well. Without a release, hosts stay what they are."""
     known = {host.name: host for host in fleet.hosts}
     for name in names:
@@ -138,6 +153,11 @@ def extend(fleet: Fleet, names: Sequence[str], release: str | None) -> Fleet:
                 name=name,
                 address=address_of(name, fleet.subnet),
                 release=release or DEFAULT_RELEASE,
+                vm=vm,
+            )
+        elif vm and not host.vm:
+            raise FleetError(
+                f"{name} of fleet {fleet.name} is a container, not a VM: take the fleet down first"
             )
         elif release not in (None, host.release):
             raise FleetError(
@@ -168,7 +188,7 @@ def existing(name: str) -> Fleet:
 def save(fleet: Fleet) -> None:
     fleet.directory.mkdir(parents=True, exist_ok=True)
     hosts = [
-        {"name": host.name, "address": host.address, "release": host.release}
+        {"name": host.name, "address": host.address, "release": host.release, "vm": host.vm}
         for host in fleet.hosts
     ]
     document = {"name": fleet.name, "subnet": fleet.subnet, "hosts": hosts}

@@ -1,6 +1,7 @@
 """The life of one host: made from a base image, booted, stopped, cut off, destroyed.
 
 A running host is a small shell that runs systemd-nspawn, and runs it again when the host reboots.
+For a VM, the shell runs qemu, which handles reboots itself.
 All of its processes are in control groups of its own. There is no PID file: these groups are the
 one truth about what runs, so every command works whatever state a crash left behind.
 """
@@ -12,12 +13,12 @@ import time
 import uuid
 from pathlib import Path
 
-from tests.fleet import base, cgroups, commands, mounts, network, ssh
+from tests.fleet import base, cgroups, commands, mounts, network, qemu, ssh, vm_disks
 from tests.fleet.errors import FleetError
 from tests.fleet.fleets import Fleet, Host
 
-BOOT_TIMEOUT_S = 60
-STOP_TIMEOUT_S = 60
+CONTAINER_TIMEOUT_S = 60
+VM_TIMEOUT_S = 400
 COMPILE_ONCE = Path(__file__).parents[1] / "speed/compile_once.py"
 
 POWER_OFF = signal.SIGRTMIN + 4  # what systemd takes from its container manager
@@ -40,7 +41,8 @@ def create(fleet: Fleet, host: Host, *, compile_once: bool = False) -> None:
     part = host.directory / "root.part"
     mounts.remove_tree(part)
     host.directory.mkdir(parents=True, exist_ok=True)
-    image = base.ready(host.release)
+    host.disk.unlink(missing_ok=True)  # it belonged to a root that has been removed
+    image = base.ready(host.release, vm=host.vm)
     commands.run(["cp", "--archive", "--no-target-directory", str(image), str(part)])
     _personalise(host, part)
     if compile_once:
@@ -81,7 +83,13 @@ def boot(fleet: Fleet, host: Host) -> None:
     if not host.root.is_dir():
         raise FleetError(f"{host.name}: it has no root directory; `up` makes one")
     network.unplug(fleet, host)  # a cable that a crash left behind
-    cgroups.start(host.cgroup, _nspawn(fleet, host), host.console)
+    if not host.vm:
+        cgroups.start(host.cgroup, _nspawn(fleet, host), host.console)
+        return
+    vm_disks.create(host)
+    network.create_tap(fleet, host)
+    cgroups.start(host.cgroup, qemu.argv(host), host.console)
+    cgroups.prioritize(host.cgroup)
 
 
 def _nspawn(fleet: Fleet, host: Host) -> list[str]:
@@ -106,30 +114,34 @@ def _nspawn(fleet: Fleet, host: Host) -> list[str]:
 
 def wait_ready(fleet: Fleet, host: Host) -> None:
     """Wait until ssh lets us in and systemd has settled; say so if a unit failed."""
-    deadline = time.monotonic() + BOOT_TIMEOUT_S
+    timeout_s = _timeout_s(host)
+    deadline = time.monotonic() + timeout_s
     while not ssh.answers(host):
         if not is_running(host):
             raise FleetError(f"{host.name}: ended while booting: {_last_line(host.console)}")
         if time.monotonic() > deadline:
             raise FleetError(
-                f"{host.name}: no ssh at {host.address} after {BOOT_TIMEOUT_S} s "
+                f"{host.name}: no ssh at {host.address} after {timeout_s} s "
                 f"(see {host.console}); `kill` and `start` it"
             )
         time.sleep(0.05)
     asked = "systemctl is-system-running --wait || systemctl --failed --plain --no-legend"
-    state = commands.run(ssh.argv(fleet, host, f"timeout {BOOT_TIMEOUT_S} sh -c '{asked}'"))
+    state = commands.run(ssh.argv(fleet, host, f"timeout {timeout_s} sh -c '{asked}'"))
     if state.split()[:1] != ["running"]:
         print(f"{host.name}: is up, but not all is well: {' '.join(state.split())}", flush=True)
 
 
-def stop(host: Host) -> None:
+def stop(fleet: Fleet, host: Host) -> None:
     """Power the host off cleanly, the way its power button would."""
-    inits = filter(cgroups.init_of_host, cgroups.processes(host.cgroup))
-    cgroups.signal_all(inits, POWER_OFF)
-    if not cgroups.wait_empty(host.cgroup, timeout_s=STOP_TIMEOUT_S):
-        raise FleetError(
-            f"{host.name}: still not off after {STOP_TIMEOUT_S} s; `kill` cuts its power"
-        )
+    if not host.vm:
+        inits = filter(cgroups.init_of_host, cgroups.processes(host.cgroup))
+        cgroups.signal_all(inits, POWER_OFF)
+    elif is_running(host):
+        # The shutdown may close the connection before the command returns, so ssh may fail.
+        commands.succeeds(ssh.argv(fleet, host, "systemctl start --no-block poweroff.target"))
+    timeout_s = _timeout_s(host)
+    if not cgroups.wait_empty(host.cgroup, timeout_s=timeout_s):
+        raise FleetError(f"{host.name}: still not off after {timeout_s} s; `kill` cuts its power")
     cgroups.remove(host.cgroup)
 
 
@@ -148,6 +160,11 @@ def clean_up(fleet: Fleet) -> None:
         identity = root.stat()
         lock = f"inode-{identity.st_dev}:{identity.st_ino}"
         (Path("/run/systemd/nspawn/locks") / lock).unlink(missing_ok=True)
+
+
+def _timeout_s(host: Host) -> int:
+    """How long the host may take to boot or to power off."""
+    return VM_TIMEOUT_S if host.vm else CONTAINER_TIMEOUT_S
 
 
 def _last_line(path: Path) -> str:

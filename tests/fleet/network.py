@@ -73,6 +73,20 @@ def remove(name: str, bridge: str) -> None:
         commands.run(["nft", "delete", "table", "inet", _table(name)])
 
 
+def tap(host: Host) -> str:
+    """The name of a VM's tap interface. The host's full name would exceed 15 characters."""
+    return f"vt-{int(ipaddress.IPv4Address(host.address)):08x}"
+
+
+def create_tap(fleet: Fleet, host: Host) -> None:
+    """Attach a VM's tap to the bridge, with the name that `unplug` and `remove` look for."""
+    name = tap(host)
+    _delete(name)
+    commands.run(["ip", "tuntap", "add", name, "mode", "tap"])
+    commands.run(["ip", "link", "property", "add", "dev", name, "altname", f"vb-{host.machine}"])
+    commands.run(["ip", "link", "set", name, "master", fleet.bridge, "up"])
+
+
 def unplug(fleet: Fleet, host: Host) -> None:
     """Take the host's cable away: what its kernel would still send does not get out.
 

@@ -12,6 +12,13 @@ from pathlib import Path
 from tests.fleet import commands, fleets
 from tests.fleet.fleets import Fleet, Host
 
+# An emulated host answers slowly, and the default key exchange alone takes it seconds.
+VM_OPTIONS = """\
+    ConnectTimeout 60
+    ServerAliveCountMax 18
+    KexAlgorithms curve25519-sha256
+"""
+
 
 def create_key(fleet: Fleet) -> None:
     if not fleet.key.with_suffix(".pub").exists():
@@ -40,7 +47,9 @@ def render_known_hosts(fleet: Fleet, keys: dict[str, str]) -> str:
 def render_config(fleet: Fleet) -> str:
     """An ssh_config for `ssh -F`. Sharing of connections is left to whoever asks for it."""
     hosts = "".join(
-        f"Host {host.name} {host.address}\n    HostName {host.address}\n" for host in fleet.hosts
+        f"Host {host.name} {host.address}\n    HostName {host.address}\n"
+        + (VM_OPTIONS if host.vm else "")
+        for host in fleet.hosts
     )
     return f"""{hosts}
 Host *
@@ -66,6 +75,7 @@ def answers(host: Host) -> bool:
     """Whether an ssh server greets at the host's address."""
     try:
         with socket.create_connection((host.address, 22), timeout=1) as connection:
+            connection.settimeout(30 if host.vm else 1)
             return connection.recv(4) == b"SSH-"
     except OSError:
         return False
