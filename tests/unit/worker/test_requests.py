@@ -116,7 +116,7 @@ async def test_the_worker_survives_an_empty_message_of_every_kind(
         await manager.wait_states({a_task().id: TaskState.RUNNING})
         await manager.send(empty)
         await manager.send(a_request("measure_volumes", 7))
-        await manager.wait(lambda m: 7 in errors_of(m) or m.sessions > 1)
+        await manager.wait(lambda m: 7 in errors_of(m) or m.ended > 0)
 
 
 async def test_an_unexpected_error_in_a_session_ends_only_that_session(
