@@ -539,6 +539,50 @@ NODE_STATE_READY: NodeState.ValueType  # 2
 NODE_STATE_DOWN: NodeState.ValueType  # 3
 Global___NodeState: _TypeAlias = NodeState  # noqa: Y015
 
+class _Subsystem:
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
+
+class _SubsystemEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_Subsystem.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
+    SUBSYSTEM_UNSPECIFIED: _Subsystem.ValueType  # 0
+    SUBSYSTEM_MESH: _Subsystem.ValueType  # 1
+    SUBSYSTEM_BALANCER: _Subsystem.ValueType  # 2
+    SUBSYSTEM_DNS: _Subsystem.ValueType  # 3
+    SUBSYSTEM_INGRESS: _Subsystem.ValueType  # 4
+    SUBSYSTEM_RUNTIME: _Subsystem.ValueType  # 5
+    SUBSYSTEM_DISK: _Subsystem.ValueType  # 6
+
+class Subsystem(_Subsystem, metaclass=_SubsystemEnumTypeWrapper): ...
+
+SUBSYSTEM_UNSPECIFIED: Subsystem.ValueType  # 0
+SUBSYSTEM_MESH: Subsystem.ValueType  # 1
+SUBSYSTEM_BALANCER: Subsystem.ValueType  # 2
+SUBSYSTEM_DNS: Subsystem.ValueType  # 3
+SUBSYSTEM_INGRESS: Subsystem.ValueType  # 4
+SUBSYSTEM_RUNTIME: Subsystem.ValueType  # 5
+SUBSYSTEM_DISK: Subsystem.ValueType  # 6
+Global___Subsystem: _TypeAlias = Subsystem  # noqa: Y015
+
+class _ConditionState:
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
+
+class _ConditionStateEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_ConditionState.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
+    CONDITION_STATE_UNSPECIFIED: _ConditionState.ValueType  # 0
+    CONDITION_STATE_STARTING: _ConditionState.ValueType  # 1
+    CONDITION_STATE_OK: _ConditionState.ValueType  # 2
+    CONDITION_STATE_FAILING: _ConditionState.ValueType  # 3
+
+class ConditionState(_ConditionState, metaclass=_ConditionStateEnumTypeWrapper): ...
+
+CONDITION_STATE_UNSPECIFIED: ConditionState.ValueType  # 0
+CONDITION_STATE_STARTING: ConditionState.ValueType  # 1
+CONDITION_STATE_OK: ConditionState.ValueType  # 2
+CONDITION_STATE_FAILING: ConditionState.ValueType  # 3
+Global___ConditionState: _TypeAlias = ConditionState  # noqa: Y015
+
 class _DefaultAccess:
     ValueType = _typing.NewType("ValueType", _builtins.int)
     V: _TypeAlias = ValueType  # noqa: Y015
@@ -685,6 +729,8 @@ class _EventKindEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_EventKind.V
     EVENT_KIND_CERTIFICATE_FAILED: _EventKind.ValueType  # 341
     EVENT_KIND_CERTIFICATE_EXPIRES: _EventKind.ValueType  # 342
     EVENT_KIND_ROUTE_PROBLEM: _EventKind.ValueType  # 450
+    EVENT_KIND_NODE_CONDITION_FAILING: _EventKind.ValueType  # 460
+    EVENT_KIND_NODE_CONDITION_RECOVERED: _EventKind.ValueType  # 461
 
 class EventKind(_EventKind, metaclass=_EventKindEnumTypeWrapper): ...
 
@@ -723,6 +769,8 @@ EVENT_KIND_CERTIFICATE_ISSUED: EventKind.ValueType  # 340
 EVENT_KIND_CERTIFICATE_FAILED: EventKind.ValueType  # 341
 EVENT_KIND_CERTIFICATE_EXPIRES: EventKind.ValueType  # 342
 EVENT_KIND_ROUTE_PROBLEM: EventKind.ValueType  # 450
+EVENT_KIND_NODE_CONDITION_FAILING: EventKind.ValueType  # 460
+EVENT_KIND_NODE_CONDITION_RECOVERED: EventKind.ValueType  # 461
 Global___EventKind: _TypeAlias = EventKind  # noqa: Y015
 
 @_typing.final
@@ -3687,6 +3735,7 @@ class Node(_message.Message):
     IMAGE_PRUNING_FIELD_NUMBER: _builtins.int
     DRAIN_DEADLINE_FIELD_NUMBER: _builtins.int
     PROVENANCE_FIELD_NUMBER: _builtins.int
+    CONDITIONS_FIELD_NUMBER: _builtins.int
     id: _builtins.str
     version: _builtins.int
     @_builtins.property
@@ -3707,6 +3756,8 @@ class Node(_message.Message):
     def drain_deadline(self) -> _timestamp_pb2.Timestamp: ...
     @_builtins.property
     def provenance(self) -> Global___Provenance: ...
+    @_builtins.property
+    def conditions(self) -> _containers.RepeatedCompositeFieldContainer[Global___NodeCondition]: ...
     def __init__(
         self,
         *,
@@ -3721,10 +3772,11 @@ class Node(_message.Message):
         image_pruning: Global___ImagePruning | None = ...,
         drain_deadline: _timestamp_pb2.Timestamp | None = ...,
         provenance: Global___Provenance | None = ...,
+        conditions: _abc.Iterable[Global___NodeCondition] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_drain_deadline", b"_drain_deadline", "_image_pruning", b"_image_pruning", "_provenance", b"_provenance", "description", b"description", "drain_deadline", b"drain_deadline", "image_pruning", b"image_pruning", "joined_at", b"joined_at", "mesh", b"mesh", "provenance", b"provenance", "spec", b"spec", "status", b"status"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_drain_deadline", b"_drain_deadline", "_image_pruning", b"_image_pruning", "_provenance", b"_provenance", "description", b"description", "drain_deadline", b"drain_deadline", "held_ports", b"held_ports", "id", b"id", "image_pruning", b"image_pruning", "joined_at", b"joined_at", "mesh", b"mesh", "provenance", b"provenance", "spec", b"spec", "status", b"status", "version", b"version"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_drain_deadline", b"_drain_deadline", "_image_pruning", b"_image_pruning", "_provenance", b"_provenance", "conditions", b"conditions", "description", b"description", "drain_deadline", b"drain_deadline", "held_ports", b"held_ports", "id", b"id", "image_pruning", b"image_pruning", "joined_at", b"joined_at", "mesh", b"mesh", "provenance", b"provenance", "spec", b"spec", "status", b"status", "version", b"version"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__drain_deadline: _TypeAlias = _typing.Literal["drain_deadline"]  # noqa: Y015
     _WhichOneofArgType__drain_deadline: _TypeAlias = _typing.Literal["_drain_deadline", b"_drain_deadline"]  # noqa: Y015
@@ -3740,6 +3792,35 @@ class Node(_message.Message):
     def WhichOneof(self, oneof_group: _WhichOneofArgType__provenance) -> _WhichOneofReturnType__provenance | None: ...
 
 Global___Node: _TypeAlias = Node  # noqa: Y015
+
+@_typing.final
+class NodeCondition(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUBSYSTEM_FIELD_NUMBER: _builtins.int
+    STATE_FIELD_NUMBER: _builtins.int
+    SINCE_FIELD_NUMBER: _builtins.int
+    MESSAGE_FIELD_NUMBER: _builtins.int
+    subsystem: Global___Subsystem.ValueType
+    state: Global___ConditionState.ValueType
+    message: _builtins.str
+    @_builtins.property
+    def since(self) -> _timestamp_pb2.Timestamp: ...
+    def __init__(
+        self,
+        *,
+        subsystem: Global___Subsystem.ValueType = ...,
+        state: Global___ConditionState.ValueType = ...,
+        since: _timestamp_pb2.Timestamp | None = ...,
+        message: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["since", b"since"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["message", b"message", "since", b"since", "state", b"state", "subsystem", b"subsystem"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___NodeCondition: _TypeAlias = NodeCondition  # noqa: Y015
 
 @_typing.final
 class ImagePruning(_message.Message):
@@ -5346,6 +5427,29 @@ class SetHeldPorts(_message.Message):
 Global___SetHeldPorts: _TypeAlias = SetHeldPorts  # noqa: Y015
 
 @_typing.final
+class SetNodeConditions(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NODE_ID_FIELD_NUMBER: _builtins.int
+    CONDITIONS_FIELD_NUMBER: _builtins.int
+    node_id: _builtins.str
+    @_builtins.property
+    def conditions(self) -> _containers.RepeatedCompositeFieldContainer[Global___NodeCondition]: ...
+    def __init__(
+        self,
+        *,
+        node_id: _builtins.str = ...,
+        conditions: _abc.Iterable[Global___NodeCondition] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["conditions", b"conditions", "node_id", b"node_id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___SetNodeConditions: _TypeAlias = SetNodeConditions  # noqa: Y015
+
+@_typing.final
 class SetImagePruning(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -6585,6 +6689,7 @@ class Command(_message.Message):
     FORGET_CERTIFICATE_FIELD_NUMBER: _builtins.int
     RENAME_NODE_FIELD_NUMBER: _builtins.int
     SET_EDGE_PROBLEMS_FIELD_NUMBER: _builtins.int
+    SET_NODE_CONDITIONS_FIELD_NUMBER: _builtins.int
     TRANSACTION_FIELD_NUMBER: _builtins.int
     @_builtins.property
     def create_cluster(self) -> Global___CreateCluster: ...
@@ -6709,6 +6814,8 @@ class Command(_message.Message):
     @_builtins.property
     def set_edge_problems(self) -> Global___SetEdgeProblems: ...
     @_builtins.property
+    def set_node_conditions(self) -> Global___SetNodeConditions: ...
+    @_builtins.property
     def transaction(self) -> Global___Transaction: ...
     def __init__(
         self,
@@ -6774,13 +6881,14 @@ class Command(_message.Message):
         forget_certificate: Global___ForgetCertificate | None = ...,
         rename_node: Global___RenameNode | None = ...,
         set_edge_problems: Global___SetEdgeProblems | None = ...,
+        set_node_conditions: Global___SetNodeConditions | None = ...,
         transaction: Global___Transaction | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["add_join_token", b"add_join_token", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "batch", b"batch", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_service", b"forget_service", "forget_volume", b"forget_volume", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_node_spec", b"put_node_spec", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "record_analysis", b"record_analysis", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_config", b"remove_config", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_edge_problems", b"set_edge_problems", "set_held_ports", b"set_held_ports", "set_image_pruning", b"set_image_pruning", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_preemption", b"set_preemption", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "start_rollout", b"start_rollout", "start_run", b"start_run", "take_lease", b"take_lease", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["add_join_token", b"add_join_token", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "batch", b"batch", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_service", b"forget_service", "forget_volume", b"forget_volume", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_node_spec", b"put_node_spec", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "record_analysis", b"record_analysis", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_config", b"remove_config", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_edge_problems", b"set_edge_problems", "set_held_ports", b"set_held_ports", "set_image_pruning", b"set_image_pruning", "set_node_conditions", b"set_node_conditions", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_preemption", b"set_preemption", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "start_rollout", b"start_rollout", "start_run", b"start_run", "take_lease", b"take_lease", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["add_join_token", b"add_join_token", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "batch", b"batch", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_service", b"forget_service", "forget_volume", b"forget_volume", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_node_spec", b"put_node_spec", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "record_analysis", b"record_analysis", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_config", b"remove_config", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_edge_problems", b"set_edge_problems", "set_held_ports", b"set_held_ports", "set_image_pruning", b"set_image_pruning", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_preemption", b"set_preemption", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "start_rollout", b"start_rollout", "start_run", b"start_run", "take_lease", b"take_lease", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["add_join_token", b"add_join_token", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "batch", b"batch", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_service", b"forget_service", "forget_volume", b"forget_volume", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_node_spec", b"put_node_spec", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "record_analysis", b"record_analysis", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_config", b"remove_config", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_edge_problems", b"set_edge_problems", "set_held_ports", b"set_held_ports", "set_image_pruning", b"set_image_pruning", "set_node_conditions", b"set_node_conditions", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_preemption", b"set_preemption", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "start_rollout", b"start_rollout", "start_run", b"start_run", "take_lease", b"take_lease", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    _WhichOneofReturnType_command: _TypeAlias = _typing.Literal["create_cluster", "put_cluster_spec", "put_service", "remove_service", "forget_service", "add_node", "put_node_spec", "set_node_description", "set_node_status", "set_node_public_key", "remove_node", "create_task", "assign_task", "set_task_desired", "set_task_status", "remove_task", "add_join_token", "remove_join_token", "batch", "withdraw_task", "set_service_vip", "set_node_seen_address", "request_key_rotation", "offer_node_key", "allow_key_switch", "finish_key_rotation", "set_held_ports", "replace_task", "start_rollout", "set_rollout", "record_analysis", "set_secret_keys", "put_secret", "remove_secret", "put_config", "remove_config", "add_secret_key", "reseal_secrets", "put_volume", "remove_volume", "forget_volume", "release_volume", "lock_secret_keys", "set_image_pruning", "put_access", "remove_access", "set_ca", "set_preemption", "start_run", "set_calendar", "add_run_tasks", "end_run", "take_lease", "renew_lease", "release_lease", "put_route", "remove_route", "put_certificate", "forget_certificate", "rename_node", "set_edge_problems", "transaction"]  # noqa: Y015
+    _WhichOneofReturnType_command: _TypeAlias = _typing.Literal["create_cluster", "put_cluster_spec", "put_service", "remove_service", "forget_service", "add_node", "put_node_spec", "set_node_description", "set_node_status", "set_node_public_key", "remove_node", "create_task", "assign_task", "set_task_desired", "set_task_status", "remove_task", "add_join_token", "remove_join_token", "batch", "withdraw_task", "set_service_vip", "set_node_seen_address", "request_key_rotation", "offer_node_key", "allow_key_switch", "finish_key_rotation", "set_held_ports", "replace_task", "start_rollout", "set_rollout", "record_analysis", "set_secret_keys", "put_secret", "remove_secret", "put_config", "remove_config", "add_secret_key", "reseal_secrets", "put_volume", "remove_volume", "forget_volume", "release_volume", "lock_secret_keys", "set_image_pruning", "put_access", "remove_access", "set_ca", "set_preemption", "start_run", "set_calendar", "add_run_tasks", "end_run", "take_lease", "renew_lease", "release_lease", "put_route", "remove_route", "put_certificate", "forget_certificate", "rename_node", "set_edge_problems", "set_node_conditions", "transaction"]  # noqa: Y015
     _WhichOneofArgType_command: _TypeAlias = _typing.Literal["command", b"command"]  # noqa: Y015
     def WhichOneof(self, oneof_group: _WhichOneofArgType_command) -> _WhichOneofReturnType_command | None: ...
 
@@ -7333,11 +7441,13 @@ class NodeView(_message.Message):
     RESERVED_MEMORY_FIELD_NUMBER: _builtins.int
     MEMBER_FIELD_NUMBER: _builtins.int
     DEPARTURES_FIELD_NUMBER: _builtins.int
+    CONDITIONS_STALE_FIELD_NUMBER: _builtins.int
     leader: _builtins.bool
     reachable: _builtins.bool
     tasks: _builtins.int
     reserved_cpus: _builtins.float
     reserved_memory: _builtins.int
+    conditions_stale: _builtins.bool
     @_builtins.property
     def node(self) -> Global___Node: ...
     @_builtins.property
@@ -7355,10 +7465,11 @@ class NodeView(_message.Message):
         reserved_memory: _builtins.int = ...,
         member: Global___MemberView | None = ...,
         departures: _abc.Iterable[Global___Departure] | None = ...,
+        conditions_stale: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_member", b"_member", "member", b"member", "node", b"node"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_member", b"_member", "departures", b"departures", "leader", b"leader", "member", b"member", "node", b"node", "reachable", b"reachable", "reserved_cpus", b"reserved_cpus", "reserved_memory", b"reserved_memory", "tasks", b"tasks"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_member", b"_member", "conditions_stale", b"conditions_stale", "departures", b"departures", "leader", b"leader", "member", b"member", "node", b"node", "reachable", b"reachable", "reserved_cpus", b"reserved_cpus", "reserved_memory", b"reserved_memory", "tasks", b"tasks"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__member: _TypeAlias = _typing.Literal["member"]  # noqa: Y015
     _WhichOneofArgType__member: _TypeAlias = _typing.Literal["_member", b"_member"]  # noqa: Y015
@@ -12763,6 +12874,7 @@ class Hello(_message.Message):
     GUARDS_FIELD_NUMBER: _builtins.int
     EXAMINES_IMAGES_FIELD_NUMBER: _builtins.int
     MEASURES_USAGE_FIELD_NUMBER: _builtins.int
+    CONDITIONS_FIELD_NUMBER: _builtins.int
     public_key: _builtins.str
     endpoint: _builtins.str
     next_public_key: _builtins.str
@@ -12781,6 +12893,10 @@ class Hello(_message.Message):
     """it answers UsageCommand"""
     @_builtins.property
     def description(self) -> Global___NodeDescription: ...
+    @_builtins.property
+    def conditions(self) -> _containers.RepeatedCompositeFieldContainer[Global___NodeCondition]:
+        """workers of older releases report none"""
+
     def __init__(
         self,
         *,
@@ -12794,10 +12910,11 @@ class Hello(_message.Message):
         guards: _builtins.bool = ...,
         examines_images: _builtins.bool = ...,
         measures_usage: _builtins.bool = ...,
+        conditions: _abc.Iterable[Global___NodeCondition] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["description", b"description"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["description", b"description", "endpoint", b"endpoint", "examines_images", b"examines_images", "follows_ca", b"follows_ca", "guards", b"guards", "measures_usage", b"measures_usage", "next_public_key", b"next_public_key", "public_key", b"public_key", "serves_images", b"serves_images", "takes_streams", b"takes_streams"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["conditions", b"conditions", "description", b"description", "endpoint", b"endpoint", "examines_images", b"examines_images", "follows_ca", b"follows_ca", "guards", b"guards", "measures_usage", b"measures_usage", "next_public_key", b"next_public_key", "public_key", b"public_key", "serves_images", b"serves_images", "takes_streams", b"takes_streams"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -13134,6 +13251,7 @@ class WorkerMessage(_message.Message):
     IMAGE_FETCHED_FIELD_NUMBER: _builtins.int
     EDGE_FIELD_NUMBER: _builtins.int
     USAGE_FIELD_NUMBER: _builtins.int
+    CONDITIONS_FIELD_NUMBER: _builtins.int
     @_builtins.property
     def hello(self) -> Global___Hello:
         """first"""
@@ -13174,6 +13292,8 @@ class WorkerMessage(_message.Message):
 
     @_builtins.property
     def usage(self) -> Global___UsageAnswer: ...
+    @_builtins.property
+    def conditions(self) -> Global___NodeConditions: ...
     def __init__(
         self,
         *,
@@ -13194,12 +13314,13 @@ class WorkerMessage(_message.Message):
         image_fetched: Global___ImageFetched | None = ...,
         edge: Global___EdgeReport | None = ...,
         usage: Global___UsageAnswer | None = ...,
+        conditions: Global___NodeConditions | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["away", b"away", "ca_followed", b"ca_followed", "carried", b"carried", "edge", b"edge", "exec", b"exec", "heartbeat", b"heartbeat", "held_ports", b"held_ports", "hello", b"hello", "image_examined", b"image_examined", "image_fetched", b"image_fetched", "images", b"images", "logs", b"logs", "measured", b"measured", "mesh_keys", b"mesh_keys", "message", b"message", "status", b"status", "usage", b"usage", "volumes", b"volumes"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["away", b"away", "ca_followed", b"ca_followed", "carried", b"carried", "conditions", b"conditions", "edge", b"edge", "exec", b"exec", "heartbeat", b"heartbeat", "held_ports", b"held_ports", "hello", b"hello", "image_examined", b"image_examined", "image_fetched", b"image_fetched", "images", b"images", "logs", b"logs", "measured", b"measured", "mesh_keys", b"mesh_keys", "message", b"message", "status", b"status", "usage", b"usage", "volumes", b"volumes"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["away", b"away", "ca_followed", b"ca_followed", "carried", b"carried", "edge", b"edge", "exec", b"exec", "heartbeat", b"heartbeat", "held_ports", b"held_ports", "hello", b"hello", "image_examined", b"image_examined", "image_fetched", b"image_fetched", "images", b"images", "logs", b"logs", "measured", b"measured", "mesh_keys", b"mesh_keys", "message", b"message", "status", b"status", "usage", b"usage", "volumes", b"volumes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["away", b"away", "ca_followed", b"ca_followed", "carried", b"carried", "conditions", b"conditions", "edge", b"edge", "exec", b"exec", "heartbeat", b"heartbeat", "held_ports", b"held_ports", "hello", b"hello", "image_examined", b"image_examined", "image_fetched", b"image_fetched", "images", b"images", "logs", b"logs", "measured", b"measured", "mesh_keys", b"mesh_keys", "message", b"message", "status", b"status", "usage", b"usage", "volumes", b"volumes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    _WhichOneofReturnType_message: _TypeAlias = _typing.Literal["hello", "heartbeat", "status", "logs", "exec", "carried", "mesh_keys", "measured", "held_ports", "away", "volumes", "images", "ca_followed", "image_examined", "image_fetched", "edge", "usage"]  # noqa: Y015
+    _WhichOneofReturnType_message: _TypeAlias = _typing.Literal["hello", "heartbeat", "status", "logs", "exec", "carried", "mesh_keys", "measured", "held_ports", "away", "volumes", "images", "ca_followed", "image_examined", "image_fetched", "edge", "usage", "conditions"]  # noqa: Y015
     _WhichOneofArgType_message: _TypeAlias = _typing.Literal["message", b"message"]  # noqa: Y015
     def WhichOneof(self, oneof_group: _WhichOneofArgType_message) -> _WhichOneofReturnType_message | None: ...
 
@@ -13352,6 +13473,28 @@ class HeldPorts(_message.Message):
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___HeldPorts: _TypeAlias = HeldPorts  # noqa: Y015
+
+@_typing.final
+class NodeConditions(_message.Message):
+    """All conditions of the node; sent when one of them changes."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    CONDITIONS_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def conditions(self) -> _containers.RepeatedCompositeFieldContainer[Global___NodeCondition]: ...
+    def __init__(
+        self,
+        *,
+        conditions: _abc.Iterable[Global___NodeCondition] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["conditions", b"conditions"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___NodeConditions: _TypeAlias = NodeConditions  # noqa: Y015
 
 @_typing.final
 class Carried(_message.Message):

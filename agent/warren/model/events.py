@@ -42,6 +42,8 @@ class EventKind(Enum):
     CERTIFICATE_FAILED = "certificate_failed"
     CERTIFICATE_EXPIRES = "certificate_expires"
     ROUTE_PROBLEM = "route_problem"
+    NODE_CONDITION_FAILING = "node_condition_failing"
+    NODE_CONDITION_RECOVERED = "node_condition_recovered"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -6,6 +6,7 @@ from datetime import datetime, timedelta
 from enum import Enum
 from typing import Annotated
 
+from warren.model.conditions import NodeCondition
 from warren.model.constraints import (
     DNS_LABEL,
     MESH_KEY,
@@ -168,3 +169,6 @@ class Node:
     """On DRAIN: when tasks that are left stop, whether or not others have taken over. None: they
     have all the time that they need. Written by users only."""
     provenance: Provenance | None = None
+    conditions: tuple[NodeCondition, ...] = ()
+    """One for each subsystem that the node has. Written by the dispatcher, for its worker. Workers
+    of older releases report none."""

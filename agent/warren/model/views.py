@@ -285,6 +285,8 @@ class NodeView:
     """Only of managers, and only when it was asked for (`GetClusterRequest.members`)."""
     departures: tuple[Departure, ...] = ()
     """Of a node that is drained: what is not gone yet, by service."""
+    conditions_stale: bool = False
+    """The node's worker is not connected, or its last report of conditions is not stored yet."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -101,6 +101,9 @@ def _apply(state: ClusterState, command: c.Command) -> ClusterState:  # noqa: C9
         case c.SetImagePruning():
             node = existing(state.nodes, command.node_id, "node")
             return _with_node(state, replace(node, image_pruning=command.pruning))
+        case c.SetNodeConditions():
+            node = existing(state.nodes, command.node_id, "node")
+            return _with_node(state, replace(node, conditions=command.conditions))
         case c.RemoveNode():
             return _remove_node(state, command)
         case (

@@ -11,7 +11,6 @@ from warren.model.accesses import Access
 from warren.model.clusters import CaRotation, Cluster, ClusterSpec, JoinToken
 from warren.model.leases import LeaseClaim
 from warren.model.nodes import (
-    HeldPort,
     ImagePruning,
     Node,
     NodeDescription,
@@ -43,6 +42,8 @@ from warren.state.lease_commands import ReleaseLease as ReleaseLease
 from warren.state.lease_commands import RenewLease as RenewLease
 from warren.state.lease_commands import TakeLease as TakeLease
 from warren.state.node_commands import RenameNode as RenameNode
+from warren.state.node_commands import SetHeldPorts as SetHeldPorts
+from warren.state.node_commands import SetNodeConditions as SetNodeConditions
 from warren.state.outcomes import Applied as Applied
 from warren.state.outcomes import Outcome as Outcome
 from warren.state.outcomes import Rejected as Rejected
@@ -176,14 +177,6 @@ class FinishKeyRotation:
     node_id: str
     public_key: str
     now: datetime
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class SetHeldPorts:
-    """Record which published ports a node leaves to its host. By the dispatcher, for its worker."""
-
-    node_id: str
-    ports: tuple[HeldPort, ...]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -595,5 +588,6 @@ Command = (
     | ForgetCertificate
     | RenameNode
     | SetEdgeProblems
+    | SetNodeConditions
     | Transaction
 )

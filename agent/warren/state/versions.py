@@ -17,6 +17,7 @@ from warren.model.accesses import Access
 from warren.model.audit import AuditLine
 from warren.model.certificates import Certificate
 from warren.model.clusters import CaRotation, Cluster, ClusterSpec
+from warren.model.conditions import NodeCondition
 from warren.model.jobs import Calendar, JobPolicy
 from warren.model.leases import Lease
 from warren.model.nodes import ImagePruning, Node, NodeDescription, NodeSpec
@@ -67,6 +68,7 @@ from warren.state.commands import (
     SetCalendar,
     SetEdgeProblems,
     SetImagePruning,
+    SetNodeConditions,
     SetPreemption,
     SetRollout,
     SetSecretKeys,
@@ -135,6 +137,8 @@ SINCE: Mapping[type, int] = {
     Transaction: 5,
     Provenance: 5,
     AuditLine: 5,
+    SetNodeConditions: 6,
+    NodeCondition: 6,
 }
 """Commands, and other types inside of them or of the state, that came after version 1."""
 FIELDS_SINCE: Mapping[tuple[type, str], int] = {
@@ -207,6 +211,7 @@ FIELDS_SINCE: Mapping[tuple[type, str], int] = {
     (ClusterState, "audit"): 5,
     (Security, "apparmor"): 6,
     (Allowances, "apparmor_profiles"): 6,
+    (Node, "conditions"): 6,
 }
 """Fields that came after their type; they count only where they are not at their default."""
 

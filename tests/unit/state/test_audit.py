@@ -181,6 +181,7 @@ BY_THE_CLUSTER = {
     "SetEdgeProblems",
     "SetHeldPorts",
     "SetImagePruning",
+    "SetNodeConditions",
     "SetNodeDescription",
     "SetNodePublicKey",
     "SetNodeSeenAddress",

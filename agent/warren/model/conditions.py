@@ -1,0 +1,42 @@
+"""Node conditions: whether each subsystem of a node works, and why not."""
+
+from dataclasses import dataclass
+from datetime import datetime
+from enum import Enum
+
+
+class Subsystem(Enum):
+    """A part of a node that can fail while the worker still sends heartbeats."""
+
+    MESH = "mesh"
+    BALANCER = "balancer"
+    DNS = "dns"
+    INGRESS = "ingress"
+    RUNTIME = "runtime"
+    DISK = "disk"
+
+
+class ConditionState(Enum):
+    """STARTING lasts from the start of the worker until the first success or a lasting failure."""
+
+    STARTING = "starting"
+    OK = "ok"
+    FAILING = "failing"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class NodeCondition:
+    """The state of one subsystem. Reported by the worker, stored by the leader."""
+
+    subsystem: Subsystem
+    state: ConditionState
+    since: datetime
+    """When the state last changed."""
+    message: str = ""
+    """The cause of a failure."""
+
+    @property
+    def summary(self) -> str:
+        """For example `mesh is failing: cannot create warren0`."""
+        cause = f": {self.message}" if self.message else ""
+        return f"{self.subsystem.value} is {self.state.value}{cause}"
