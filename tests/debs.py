@@ -27,14 +27,18 @@ def fetched(package: str) -> Path:
     return place
 
 
-def program(package: str, directory: Path) -> Path:
-    """A command in the directory that runs the package's program with its release's libraries."""
+def program(package: str, directory: Path, path: str = "") -> Path:
+    """A command in the directory that runs the package's program with its release's libraries.
+
+    `path` is that of the program in the package, if it is not usr/bin/PACKAGE.
+    """
     for deb in fetched(package).glob("*.deb"):
         commands.run(["dpkg-deb", "--extract", str(deb), str(directory)])
-    own, system = (next(root.glob("usr/lib/*-gnu")) for root in (directory, base.ready(RELEASE)))
+    system = next(base.ready(RELEASE).glob("usr/lib/*-gnu"))
+    own = directory / "usr/lib" / system.name
     (loader,) = system.glob("ld-linux*")
     command = directory / package
-    words = f"{loader} --library-path {own}:{system} {directory}/usr/bin/{package}"
+    words = f"{loader} --library-path {own}:{system} {directory}/{path or f'usr/bin/{package}'}"
     command.write_text(f'#!/bin/sh\nexec {words} "$@"\n')
     command.chmod(0o755)
     return command

@@ -152,6 +152,7 @@ from ansible_collections.warren.core.plugins.module_utils.warren import (
 try:
     from warren.client import Client, commands
     from warren.client.answers import Executed
+    from warren.model import exit_codes
     from warren.model.errors import FailedPrecondition, InvalidInput, NotFound
 except ImportError as error:
     imports.failed(error)
@@ -279,7 +280,7 @@ def complaint(done: Executed) -> str:
     """Exit code, and the last line of what it said."""
     said = done.stderr.decode(errors="replace").split("\n")
     last = next((line.strip() for line in reversed(said) if line.strip()), "")
-    return f"exit code {done.exit_code}{': ' if last else ''}{last}"
+    return f"{exit_codes.describe(done.exit_code)}{': ' if last else ''}{last}"
 
 
 if __name__ == "__main__":

@@ -122,7 +122,7 @@ from pathlib import Path
 from typing import IO, Any
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.warren.core.plugins.module_utils import dpkg, installed
+from ansible_collections.warren.core.plugins.module_utils import apparmor, dpkg, installed
 
 ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
 OLDEST_CONTAINERD = "1.6"
@@ -205,7 +205,7 @@ def main() -> None:
     else:
         for line in firewalls:
             module.warn(line)
-    for line in podman_problems(module.params["networks"]):
+    for line in (*podman_problems(module.params["networks"]), *apparmor.warnings(host["apparmor"])):
         module.warn(line)
     module.exit_json(
         changed=False,
@@ -227,6 +227,7 @@ def describe(advertise: str) -> dict[str, Any]:
         "address": own_address(advertise),
         "cgroup": cgroup_version(),
         "cgroup_mixed": cgroup_mixed(),
+        "apparmor": apparmor.describe(),
         "cap_sys_resource": has_capability(CAP_SYS_RESOURCE),
         "wireguard": wireguard_driver(),
         "memory_mb": memory_mb(),

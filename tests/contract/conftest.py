@@ -111,7 +111,8 @@ def each_oci_runtime(
     request: pytest.FixtureRequest, containerd: PrivateContainerd, crun: Path
 ) -> Iterator[str]:
     """For tests of what the program does that makes containers. Others have runc."""
-    containerd.use(crun if request.param == "crun" else "runc")
+    if request.param == "crun":
+        containerd.use_crun(crun)
     yield request.param
     containerd.use("runc")
 

@@ -17,7 +17,8 @@ from pathlib import Path
 from tests.contract import images, namespaces
 
 _CAP_SYS_RESOURCE = 24
-_RUNC_WITH_ULIMITS = Path(__file__).parents[2] / "roles/containerd/files/runc-with-ulimits"
+_ROLE_FILES = Path(__file__).parents[2] / "roles/containerd/files"
+_RUNC_WITH_ULIMITS = _ROLE_FILES / "runc-with-ulimits"
 _PLUGINS_OFF = ("aufs", "btrfs", "devmapper", "zfs", "native")
 
 
@@ -52,8 +53,15 @@ class PrivateContainerd:
     def oci_runtime(self) -> Path:
         return self.directory / "oci-runtime"
 
+    def use_crun(self, program: Path) -> None:
+        """Runs this crun through the role's wrapper, which finds it on containerd's PATH."""
+        link = self.directory / "crun"
+        link.unlink(missing_ok=True)
+        link.symlink_to(program)
+        self.use(_ROLE_FILES / "crun-with-oom-score")
+
     def use(self, program: str | Path) -> None:
-        """From now on, containers are made by runc or by crun. There must be none."""
+        """From now on, containers are made by this program. There must be none."""
         self.oci_runtime.unlink(missing_ok=True)
         self.oci_runtime.symlink_to(str(shutil.which(program)))
 
@@ -76,6 +84,7 @@ def running(directory: Path) -> Iterator[PrivateContainerd]:
                 " mkdir -p /run/containerd && mount -t tmpfs tmpfs /run/containerd"
                 f" && exec containerd --config {directory}/config.toml",
             ],
+            env=os.environ | {"PATH": f"{directory}:{os.environ['PATH']}"},
             stdout=log,
             stderr=log,
         )

@@ -11,6 +11,7 @@ from warren.drivers.ports import CommandOrder, Commands, Instance, RunningComman
 from warren.drivers.runtime.containerd import Containerd
 from warren.drivers.runtime.containerd_commands import ContainerdCommand, ContainerdCommands
 from warren.model.errors import DriverError
+from warren.model.services import ResourceLimits, Resources
 from warren.testing.fake_commands import FakeCommands
 
 from tests.contract.namespaces import processes_with
@@ -142,6 +143,35 @@ async def test_a_command_that_is_not_there_is_named(commands: Commands, instance
     with pytest.raises(DriverError, match="cannot run nonsense: "):
         async with commands.run(instance, an_input("nonsense")):
             pass
+
+
+@pytest.mark.parametrize("commands", ["real"], indirect=True)
+async def test_a_command_has_the_oom_score_of_its_task(
+    commands: Commands, real_runtime: Containerd, log_dir: Path
+) -> None:
+    decoy = {"SETTINGS": '{"oomScoreAdj":7}'}
+    task = await real_runtime.start(an_order(log_dir, oom_score_adj=500, env=decoy))
+    order = CommandOrder(command=("cat", "/proc/self/oom_score_adj"))
+
+    async with commands.run(task, order) as command:
+        assert (await read_all(command), await command.wait()) == (b"500\n", 0)
+
+
+@pytest.mark.parametrize("commands", ["real"], indirect=True)
+async def test_a_command_that_exceeds_the_memory_limit_is_killed_instead_of_its_task(
+    commands: Commands, real_runtime: Containerd, log_dir: Path
+) -> None:
+    resources = Resources(limits=ResourceLimits(memory=32 * 2**20))
+    task = await real_runtime.start(an_order(log_dir, oom_score_adj=1000, resources=resources))
+    order = CommandOrder(
+        command=("busybox", "dd", "if=/dev/zero", "of=/dev/null", "bs=100M", "count=1")
+    )
+
+    async with commands.run(task, order) as command:
+        code = await command.wait()
+
+    async with commands.run(task, CommandOrder(command=("true",))) as later:
+        assert (code, await later.wait()) == (137, 0)
 
 
 async def test_a_terminal_has_a_size_and_another(commands: Commands, instance: Instance) -> None:

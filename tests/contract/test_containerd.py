@@ -137,15 +137,14 @@ async def test_shared_memory_may_be_given(
 
 
 async def test_the_kernel_knows_which_tasks_to_end_first(
-    real_runtime: Containerd, log_dir: Path, each_oci_runtime: str
+    real_runtime: Containerd, log_dir: Path
 ) -> None:
     order = an_order(log_dir, oom_score_adj=500)
 
     started = await real_runtime.start(order)
 
     assert await output_of(real_runtime, started, "cat /proc/1/oom_score_adj") == "500"
-    if each_oci_runtime == "runc":  # crun does not hand it on to commands beside the task
-        assert await output_of(real_runtime, started, "cat /proc/self/oom_score_adj") == "500"
+    assert await output_of(real_runtime, started, "cat /proc/self/oom_score_adj") == "500"
 
 
 async def test_a_service_may_have_the_longest_name(real_runtime: Containerd, log_dir: Path) -> None:

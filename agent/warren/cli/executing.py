@@ -20,6 +20,7 @@ from typing import TYPE_CHECKING, Any
 
 from warren.cli import common
 from warren.cli.common import Nouns, Options
+from warren.model import exit_codes
 from warren.model.errors import InvalidInput, Unsupported
 
 if TYPE_CHECKING:
@@ -84,7 +85,14 @@ def execute(options: Options) -> int:
             if has_input:
                 feeder = threading.Thread(target=_feed, args=(running, interrupted), daemon=True)
                 feeder.start()
-            return _print(running)
+            code = _print(running)
+    return _report_kill(code)
+
+
+def _report_kill(code: int) -> int:
+    if code == exit_codes.KILLED:
+        common.say(f"warren: the command ended with {exit_codes.describe(code)}")
+    return code
 
 
 def _is_readable() -> bool:
@@ -193,4 +201,4 @@ def _without_input(client: "Client", task: str, command: list[str], timeout: tim
     for stream, data in ((sys.stdout, done.stdout), (sys.stderr, done.stderr)):
         stream.buffer.write(data)
         stream.flush()
-    return done.exit_code
+    return _report_kill(done.exit_code)

@@ -6,6 +6,7 @@ characters: it travels with the task's status to every manager.
 
 from datetime import timedelta
 
+from warren.model import exit_codes
 from warren.model.services import HealthCheck
 from warren.model.units import format_duration
 
@@ -38,7 +39,7 @@ def status(number: int, body: str) -> str:
 def exit_code(number: int, stdout: bytes, stderr: bytes) -> str:
     """`exit code 2: could not connect`: the last line that the command wrote."""
     lines = [*_lines(stdout), *_lines(stderr)]
-    return f"exit code {number}: {lines[-1]}" if lines else f"exit code {number}"
+    return ": ".join((exit_codes.describe(number), *lines[-1:]))
 
 
 def first_line(body: bytes) -> str:

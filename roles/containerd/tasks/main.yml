@@ -13,10 +13,16 @@
   register: __containerd_installed
   when: __containerd_packages | warren.core.missing_packages(__containerd_host, warren_bundle) | length > 0
 
-- name: Containerd can set ulimits
+- name: Install the wrappers of runc and crun
   warren.core.warren_files:
-    files: "{{ {__containerd_ulimits: lookup('ansible.builtin.file', 'runc-with-ulimits')} }}"
+    files: >-
+      {{ {__containerd_ulimits: lookup('ansible.builtin.file', 'runc-with-ulimits'),
+          __containerd_crun_wrapper: lookup('ansible.builtin.file', 'crun-with-oom-score')} }}
     mode: "0755"
+
+- name: Set up AppArmor for tasks
+  ansible.builtin.import_tasks: apparmor.yml
+  when: __containerd_host.apparmor.usable
 
 - name: Containerd is configured
   warren.core.warren_files:

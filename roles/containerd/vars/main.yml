@@ -19,6 +19,8 @@ __containerd_sandbox_image: >-
      else warren_containerd_sandbox_image }}
 # What containerd runs for tasks with ulimits.
 __containerd_ulimits: /opt/warren/runc-with-ulimits
+# What containerd runs in place of crun.
+__containerd_crun_wrapper: /opt/warren/crun-with-oom-score
 # Of our own: of all files in one directory containerd takes the first, whoever made it.
 __containerd_cni_dir: /etc/cni/warren
 __containerd_cni_file: "{{ __containerd_cni_dir }}/10-warren.conflist"

@@ -5,6 +5,14 @@
     swept: {directory: /etc/containerd/certs.d, mark: "# Written by Warren"}
   notify: Restart containerd
 
+- name: Unload the AppArmor profile of tasks
+  ansible.builtin.command:
+    argv: [/sbin/apparmor_parser, --remove, /etc/apparmor.d/warren-default]
+    removes: /etc/apparmor.d/warren-default
+  vars:
+    __reset_apparmor: "{{ __reset_answer.ansible_facts.warren_host.apparmor | default({}) }}"
+  when: __reset_apparmor.usable | default(false) and __reset_apparmor.loaded
+
 # The role agent kept what they were. Where there is another bridge or tunnel, somebody else needs
 # packets to be forwarded.
 - name: Kernel settings are as before

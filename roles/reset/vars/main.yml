@@ -2,6 +2,8 @@
 __reset_dns_address: 169.254.86.53
 __reset_paths:
   - /etc/systemd/system/containerd.service.d/warren.conf
+  - /etc/systemd/system/containerd.service.d/warren-apparmor.conf
+  - /etc/apparmor.d/warren-default
   - /etc/systemd/system/warren-worker.service
   - /etc/systemd/system/warren-manager.service
   - /etc/systemd/system/warren-wireguard.service

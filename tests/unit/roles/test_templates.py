@@ -50,6 +50,7 @@ def test_containerds_configuration_takes_any_text(version: str, plugin: str, key
         __containerd_sandbox_image=ODD,
         __containerd_cni_dir="/etc/cni/warren",
         __containerd_ulimits="/opt/warren/runc-with-ulimits",
+        __containerd_crun_wrapper="/opt/warren/crun-with-oom-score",
     )
 
     assert found["root"] == ODD

@@ -118,6 +118,11 @@ def _security_options(value: Any, path: str, subject: Subject) -> Manifest:
         elif name == "seccomp":
             text = "write a profile without Docker's conditions, as docs/security-options.md says"
             subject.remarks.refused(where, f"Docker's profiles have conditions: {text}")
+        elif (name, setting) == ("apparmor", "docker-default"):
+            found["apparmor"] = "default"
+        elif name == "apparmor" and setting:
+            found["apparmor"] = setting
+            _ask_for_consent(subject, where, f"warren_allow_apparmor_profiles: [{setting}]")
         elif name in ("apparmor", "label"):
             subject.remarks.ignored(where, f"Warren sets no {name} for tasks")
         else:

@@ -130,7 +130,7 @@ SERVICE: Mapping[str, Key] = {
     "runtime": _refused("Warren has one runtime: take it out", "runc", "io.containerd.runc.v2"),
     "scale": _rule("`replicas`"),
     "secrets": _rule("`secrets`, readable by the service's user"),
-    "security_opt": _rule("`security.no_new_privileges`, `security.seccomp`"),
+    "security_opt": _rule("`security.no_new_privileges`, `security.seccomp`, `security.apparmor`"),
     "shm_size": _rule("`shm_size`"),
     "stdin_open": _ignored(_NO_TERMINAL),
     "stop_grace_period": _taken("stop_grace_period"),

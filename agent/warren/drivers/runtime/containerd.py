@@ -25,6 +25,7 @@ import grpc
 from warren.drivers.host_mounts import SystemMounts
 from warren.drivers.ports import ExecOutput, HostMounts, Instance, InstanceState, StartOrder
 from warren.drivers.runtime import (
+    apparmor,
     cgroups,
     containerd_events,
     cri_errors,
@@ -261,6 +262,7 @@ class Containerd:
             cgroup_parent=self._cgroups.name(task.id),
             unified=self._cgroups.unified(task.template.resources),
             seccomp=self._seccomp,
+            apparmor_profiles=apparmor.loaded_profiles(),
         )
         try:
             with (

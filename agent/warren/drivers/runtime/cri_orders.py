@@ -12,10 +12,11 @@ from pathlib import Path
 
 from warren.drivers.ports import Mount, StartOrder
 from warren.drivers.runtime import cri_pb2 as cri
+from warren.drivers.runtime.apparmor import DEFAULT_PROFILE
 from warren.drivers.runtime.cgroups import shares_of
 from warren.model import capabilities, stacks, ulimits
 from warren.model.errors import DriverError
-from warren.model.security import UNCONFINED, Device, Security
+from warren.model.security import DEFAULT, UNCONFINED, Device, Security
 from warren.model.services import TaskTemplate
 
 CLUSTER = "warren.cluster"
@@ -65,6 +66,8 @@ class HostFacts:
     unified: Mapping[str, str]
     seccomp: bool
     """The kernel can filter system calls; without it a runtime refuses to try."""
+    apparmor_profiles: frozenset[str] = frozenset()
+    """The loaded profiles that the runtime can apply."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -283,6 +286,7 @@ def _security(
         masked_paths=() if security.privileged else _MASKED_PATHS,
         readonly_paths=() if security.privileged else _READONLY_PATHS,
         seccomp=_seccomp(security, host, files),
+        apparmor=_apparmor(security, host),
     )
     user, _, group = template.user.partition(":")
     if group and not user:  # a runtime would take root
@@ -305,6 +309,21 @@ def _namespaces(template: TaskTemplate) -> cri.NamespaceOption:
     """The process is number 1 of its own, as images that bring an init expect. With `init` that is
     the sandbox's, which reaps whatever has lost its parent."""
     return cri.NamespaceOption(pid=cri.POD if template.init else cri.CONTAINER)
+
+
+def _apparmor(security: Security, host: HostFacts) -> cri.SecurityProfile | None:
+    """None leaves the choice to the runtime, which applies its own profile if AppArmor is on."""
+    name = "" if security.apparmor == DEFAULT else security.apparmor
+    if name == UNCONFINED or (security.privileged and not name):
+        return cri.SecurityProfile(profile_type=cri.SecurityProfile.Unconfined)
+    profile = name or DEFAULT_PROFILE
+    if profile in host.apparmor_profiles:
+        return cri.SecurityProfile(
+            profile_type=cri.SecurityProfile.Localhost, localhost_ref=profile
+        )
+    if name:
+        raise DriverError(f"the AppArmor profile {name} is not loaded on this node")
+    return None
 
 
 def _seccomp(security: Security, host: HostFacts, files: ContainerFiles) -> cri.SecurityProfile:

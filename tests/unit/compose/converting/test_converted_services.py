@@ -127,6 +127,27 @@ def test_rights_are_taken_and_the_consent_that_they_need_is_told() -> None:
     ]
 
 
+@pytest.mark.parametrize(
+    ("option", "profile"),
+    [
+        ("apparmor:unconfined", "unconfined"),
+        ("apparmor=unconfined", "unconfined"),
+        ("apparmor=site-web", "site-web"),
+    ],
+)
+def test_an_apparmor_profile_is_kept_and_needs_consent(option: str, profile: str) -> None:
+    manifest, (note,) = convert_web(security_opt=[option])
+
+    assert manifest["security"]["apparmor"] == profile
+    assert note.endswith(f"inventory has warren_allow_apparmor_profiles: [{profile}]")
+
+
+def test_the_default_apparmor_profile_of_docker_becomes_that_of_warren() -> None:
+    manifest, notes = convert_web(security_opt=["apparmor=docker-default"])
+
+    assert (manifest["security"]["apparmor"], notes) == ("default", [])
+
+
 def test_a_deployment_is_taken_in_the_words_of_warren() -> None:
     manifest, notes = convert_web(
         deploy={

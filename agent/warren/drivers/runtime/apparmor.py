@@ -1,0 +1,20 @@
+"""Reads which AppArmor profiles containerd can apply on this host.
+
+The role `containerd` loads Warren's profile. `cri_orders.py` chooses one for each container.
+"""
+
+from pathlib import Path
+
+DEFAULT_PROFILE = "warren-default"
+"""Defined in roles/containerd/files/warren-default.apparmor."""
+
+
+def loaded_profiles(root: Path = Path("/")) -> frozenset[str]:
+    """Empty if AppArmor is off or its parser is missing: containerd then rejects every profile."""
+    if not (root / "sbin/apparmor_parser").exists():
+        return frozenset()
+    try:
+        listing = (root / "sys/kernel/security/apparmor/profiles").read_text(errors="replace")
+    except OSError:
+        return frozenset()
+    return frozenset(line.rpartition(" (")[0] for line in listing.splitlines())
