@@ -16,7 +16,7 @@ from warren.model.errors import FailedPrecondition, Unavailable, WarrenError
 from warren.model.nodes import NodeRole, NodeSpec
 from warren.model.services import ServiceSpec
 
-from tests.contract.manager_processes import Host, form, hosts, members, wait_until
+from tests.contract.manager_processes import DEADLINE, Host, form, hosts, members, wait_until
 
 EVERYONE = ["m1", "m2", "m3"]
 
@@ -136,6 +136,9 @@ def test_a_demoted_leader_hands_over_and_stops(three: list[Host]) -> None:
     assert leader.name not in [manager.node.spec.name for manager in view.managers]
     assert view.leader not in ("", leader.name)
     wait_until(lambda: "a manager no longer: stopping" in leader.log, "its daemon has noticed")
+    assert leader.process is not None
+    assert leader.process.wait(timeout=DEADLINE) == 0
+    assert list(leader.config.state_dir.glob("raft*")) == []
 
 
 def test_a_manager_that_would_be_missed_is_not_removed(three: list[Host]) -> None:

@@ -3,7 +3,7 @@
 import shutil
 
 from warren.bootstrap import node_files
-from warren.bootstrap.node_files import RESTORED_MARK
+from warren.bootstrap.node_files import DEMOTED_LOG, RESTORED_MARK
 from warren.config import Config
 
 
@@ -17,7 +17,7 @@ def leave(config: Config) -> bool:
     was_member = path.exists()
     path.unlink(missing_ok=True)
     (config.state_dir / RESTORED_MARK).unlink(missing_ok=True)
-    for name in (".joining", "pki", "raft", "worker"):
+    for name in (".joining", "pki", "raft", DEMOTED_LOG, "worker"):
         shutil.rmtree(config.state_dir / name, ignore_errors=True)
     for name in ("files", "tasks"):
         shutil.rmtree(config.run_dir / name, ignore_errors=True)

@@ -8,6 +8,7 @@ import json
 import shutil
 from collections.abc import Iterable
 from dataclasses import asdict, dataclass, fields, replace
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
@@ -21,6 +22,8 @@ from warren.model.services import Secret
 
 RESTORED_MARK = "restored"
 """File in the state directory: which backup this host's cluster was restored from, here."""
+DEMOTED_LOG = "raft.demoted"
+"""Directory in the state directory: the log of a demoted manager while it is being deleted."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -131,7 +134,7 @@ def install(
     credentials: Credentials,
     raft_files: dict[str, bytes] | None = None,
 ) -> None:
-    """Make this host a member: all files, node.json last. What a crash leaves is overwritten."""
+    """Make this host a member: all files, node.json last. A log that is already there is kept."""
     staging = config.state_dir / ".joining"
     config.state_dir.mkdir(mode=0o700, parents=True, exist_ok=True)
     shutil.rmtree(staging, ignore_errors=True)
@@ -142,6 +145,7 @@ def install(
     write_whole(staging / "pki/node.key", credentials.key.encode())
     for name, data in (raft_files or {}).items():
         write_whole(staging / "raft" / name, data)
+    _keep_earlier_log(config)
     for name in ("pki", "raft"):
         shutil.rmtree(config.state_dir / name, ignore_errors=True)
         (staging / name).rename(config.state_dir / name)
@@ -160,13 +164,29 @@ def pki_path(config: Config) -> Path:
 
 
 def forget_log(config: Config) -> None:
-    """Remove the log of a host that is no manager any more: there is the CA's key in it."""
-    shutil.rmtree(raft_path(config), ignore_errors=True)
+    """Remove the log of a demoted manager with `demotion.remove_log`. Kept as a released name."""
+    from warren.bootstrap import demotion  # it imports this module
+
+    if (membership := read_membership(config)) is not None:
+        demotion.remove_log(config, membership)
 
 
 def raft_path(config: Config) -> Path:
     """Directory of the replicated log, on managers."""
     return config.state_dir / "raft"
+
+
+def kept_as(directory: Path, now: datetime) -> Path:
+    """The name under which a replaced directory is kept for the operator."""
+    return directory.with_name(f"{directory.name}.before-{now:%Y%m%dT%H%M%S.%fZ}")
+
+
+def _keep_earlier_log(config: Config) -> None:
+    """A missing node.json does not prove that the log is obsolete: it may be the only copy."""
+    raft, now = raft_path(config), datetime.now(UTC)
+    if any(raft.glob("journal-*")) or any(raft.glob("snapshot-*")):
+        for directory in filter(Path.exists, (pki_path(config), raft)):
+            directory.rename(kept_as(directory, now))
 
 
 def _membership_from(values: dict[str, Any]) -> Membership:

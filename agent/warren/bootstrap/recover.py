@@ -120,7 +120,7 @@ def stand_alone(config: Config, removed: Sequence[str], now: datetime) -> bool:
     try:
         _write(source, found.log, unfinished, membership, removed)
         _rename(unfinished, new)
-        _rename(directory, _kept_as(directory, now))
+        _rename(directory, node_files.kept_as(directory, now))
     finally:
         source.close()
     _rename(new, directory)
@@ -137,7 +137,7 @@ def set_aside(config: Config, now: datetime) -> bool:
     try:
         if not inspection.has_log(disk):
             return False
-        _rename(directory, _kept_as(directory, now))
+        _rename(directory, node_files.kept_as(directory, now))
     finally:
         disk.close()
     return True
@@ -176,10 +176,6 @@ def _manager(config: Config) -> Membership:
 
 def _identity(membership: Membership) -> Identity:
     return Identity(cluster_id=membership.cluster_id, node_id=membership.node_id)
-
-
-def _kept_as(directory: Path, now: datetime) -> Path:
-    return directory.with_name(f"{directory.name}.before-{now:%Y%m%dT%H%M%S.%fZ}")
 
 
 def _rename(old: Path, new: Path) -> None:

@@ -16,7 +16,7 @@ from pathlib import Path
 from warren import config as configuration
 from warren import crashes, daemon_log
 from warren.api import certificates, debugging
-from warren.bootstrap import node_files, recover
+from warren.bootstrap import demotion, node_files, recover
 from warren.bootstrap.create import BOOTSTRAP_FILE
 from warren.bootstrap.node_files import Membership
 from warren.config import Config
@@ -74,16 +74,26 @@ def run(config_path: Path) -> int:
     if membership is None:
         return _complain("this host is not a member of a cluster yet")
     if NodeRole.MANAGER not in membership.roles:
-        node_files.forget_log(config)
-        return _complain(f"node {membership.name} is a worker of cluster {membership.cluster}")
+        return _end_as_worker(config, membership)
     who = f"manager {membership.name}"
     daemon_log.begin(config.log_level, who, log_format=config.log_format)
     try:
+        demotion.finish_removal(config)
         _check_clock(config)
         return asyncio.run(_serve(config, membership))
     except WarrenError as error:
         logger.error("%s", error)
         return EX_CONFIG if isinstance(error, FailedPrecondition) else 1
+
+
+def _end_as_worker(config: Config, membership: Membership) -> int:
+    """The worker writes these roles only after the leader has signed a certificate for them."""
+    message = f"node {membership.name} is a worker of cluster {membership.cluster}"
+    try:
+        demotion.remove_log(config, membership)
+    except WarrenError as error:
+        message = f"{message}; {error}"
+    return _complain(message)
 
 
 def _check_clock(config: Config) -> None:

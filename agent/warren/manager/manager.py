@@ -9,7 +9,7 @@ from datetime import timedelta
 import warren
 from warren.api import certificates, exposition
 from warren.api.metrics_server import MetricsServer
-from warren.bootstrap import node_files
+from warren.bootstrap import demotion, node_files
 from warren.drivers.examinations import Examinations
 from warren.drivers.ports import Examiner
 from warren.manager import metrics
@@ -117,7 +117,7 @@ class Manager:
             if self._tracing is not None:
                 await asyncio.to_thread(self._tracing.close)
         if self._is_demoted:
-            node_files.forget_log(self._context.config)
+            demotion.remove_log(self._context.config, self._context.membership)
 
     async def _run_loops(self, stop: asyncio.Event, ready: Callable[[], None]) -> None:
         async with asyncio.TaskGroup() as group:

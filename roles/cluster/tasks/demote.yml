@@ -25,9 +25,9 @@
     absent: [/etc/systemd/system/warren-manager.service]
   when: not ansible_check_mode
 
-# There is the key of the cluster's CA in it. A manager that runs removes it by itself.
-- name: Log of the manager is gone
-  ansible.builtin.file:
-    path: /var/lib/warren/raft
-    state: absent
+# The log holds the key of the cluster's CA. A running manager has already removed it.
+- name: Remove the log of the demoted manager
+  ansible.builtin.command:
+    argv: ["{{ __cluster_agent_python }}", -m, warren.bootstrap.demotion]
+  changed_when: true
   when: not ansible_check_mode

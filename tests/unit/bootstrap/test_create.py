@@ -215,3 +215,19 @@ def test_reads_the_networks_of_the_host(tmp_path: Path) -> None:
         Route(network=IPv4Network("0.0.0.0/0"), interface="eth0", direct=False),
         Route(network=IPv4Network("10.92.3.0/24"), interface="docker0", direct=True),
     )
+
+
+def test_a_host_that_lost_node_json_keeps_its_old_log_and_keys(config: Config) -> None:
+    create.create_cluster(config, ClusterSpec(name="old"), NODE, "key")
+    (node_files.raft_path(config) / "journal-00000001").write_text("the old cluster")
+    old_key = node_files.read_credentials(config).key
+    node_files.membership_path(config).unlink()
+
+    create.create_cluster(config, ClusterSpec(name="new"), NODE, "key")
+
+    journals = config.state_dir.glob("raft.before-*/journal-*")
+    assert [path.read_text() for path in journals] == ["the old cluster"]
+    assert [path.read_text() for path in config.state_dir.glob("pki.before-*/node.key")] == [
+        old_key
+    ]
+    assert [path.name for path in node_files.raft_path(config).iterdir()] == [create.BOOTSTRAP_FILE]

@@ -12,9 +12,10 @@ from warren.manager import joining
 from warren.model.errors import PermissionDenied, Unavailable, WarrenError
 from warren.model.nodes import NodeRole
 from warren.model.services import Secret
-from warren.state.commands import PutNodeSpec
+from warren.state.commands import PutNodeSpec, RemoveNode
+from warren.testing.builders import NOON, a_node
 
-from tests.unit.manager.manager_kit import BOTH, a_kit
+from tests.unit.manager.manager_kit import BOTH, M1, a_cluster_state, a_kit
 from tests.unit.worker.virtual_time import in_virtual_time
 
 NOBODY = Credentials(ca_certificate="", certificate="", key=Secret(""))
@@ -60,6 +61,25 @@ async def test_a_manager_that_was_demoted_while_it_was_off_asks_no_more(
         )
 
         assert not await joining.join_members(context, lambda: NOBODY)
+
+
+@in_virtual_time
+async def test_a_manager_that_is_missing_from_the_state_is_not_demoted(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    async def ask(*_: object) -> WarrenError | None:
+        return PermissionDenied("m1 is not a node of this cluster")
+
+    monkeypatch.setattr(joining, "_ask", ask)
+    async with a_kit(a_cluster_state(nodes=[M1, a_node("m2", roles=BOTH)])) as kit:
+        waiting = asyncio.create_task(joining.wait_demoted(kit.context, lambda: NOBODY))
+        await asyncio.sleep(1)
+
+        await kit.context.store.commit(RemoveNode(node_id="m1", now=NOON))
+        await asyncio.sleep(60)
+
+        assert not waiting.done()
+        waiting.cancel()
 
 
 @in_virtual_time

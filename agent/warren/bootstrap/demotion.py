@@ -1,0 +1,106 @@
+"""Removes the log of a demoted manager, because it holds the CA's key and the keys of secrets.
+
+The caller must have evidence of the demotion. The log is first moved aside in one step and then
+deleted, so a crash leaves either the whole log or a directory whose name marks it for deletion,
+never part of a log that a manager would open. Every start of the manager finishes such a deletion.
+
+The `cluster` role runs `python -m warren.bootstrap.demotion` after it has demoted the node.
+"""
+
+import errno
+import shutil
+import sys
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
+from pathlib import Path
+
+from warren import config as configuration
+from warren import files
+from warren.bootstrap import node_files
+from warren.bootstrap.node_files import DEMOTED_LOG, Membership
+from warren.config import Config
+from warren.model.errors import FailedPrecondition, Unavailable, WarrenError
+from warren.store.raft import inspection
+from warren.store.raft.disks import RealDisk
+from warren.store.raft.journal import Identity
+
+
+def remove_log(config: Config, membership: Membership) -> None:
+    """Move the log aside and delete it.
+
+    FailedPrecondition: the log stays, because this node is its only voter or it cannot be read.
+    Unavailable: a manager is using it, or the disk refuses the change.
+    """
+    finish_removal(config)
+    directory = node_files.raft_path(config)
+    if not directory.is_dir():
+        return
+    with _disk_errors(directory), closing(RealDisk(directory)) as disk:
+        _require_other_voters(disk, membership, directory)
+        _move_aside(directory)
+    finish_removal(config)
+
+
+def finish_removal(config: Config) -> None:
+    """Delete a log that was moved aside. Unavailable: the disk refuses."""
+    directory = node_files.raft_path(config)
+    beside, inside = config.state_dir / DEMOTED_LOG, directory / DEMOTED_LOG
+    with _disk_errors(directory):
+        if beside.exists():
+            shutil.rmtree(beside)
+        if inside.exists():
+            for path in filter(Path.is_file, list(directory.iterdir())):
+                path.rename(inside / path.name)
+            files.sync_directory(directory)
+            shutil.rmtree(inside)
+
+
+def _require_other_voters(disk: RealDisk, membership: Membership, directory: Path) -> None:
+    identity = Identity(cluster_id=membership.cluster_id, node_id=membership.node_id)
+    try:
+        log = inspection.read(disk, identity)
+    except FailedPrecondition as error:
+        raise FailedPrecondition(
+            f"keeping the log in {directory}, because it cannot be read and may be the only copy; "
+            f"delete it if the cluster has other managers ({error})"
+        ) from error
+    if log is not None and log.configuration.voters == {membership.node_id}:
+        raise FailedPrecondition(
+            f"keeping the log in {directory}, because {membership.name} is its only voter"
+        )
+
+
+def _move_aside(directory: Path) -> None:
+    try:
+        directory.rename(directory.with_name(DEMOTED_LOG))
+    except OSError as error:
+        if error.errno != errno.EBUSY:
+            raise
+        # A mount point cannot be renamed. Creating the subdirectory is the one step instead.
+        (directory / DEMOTED_LOG).mkdir(mode=0o700)
+        files.sync_directory(directory)
+    else:
+        files.sync_directory(directory.parent)
+
+
+@contextmanager
+def _disk_errors(directory: Path) -> Iterator[None]:
+    try:
+        yield
+    except OSError as error:
+        raise Unavailable(f"cannot remove the log in {directory}: {error.strerror}") from error
+
+
+def _main() -> None:
+    config = configuration.load(configuration.DEFAULT_PATH)
+    membership = node_files.read_membership(config)
+    if membership is None:
+        raise FailedPrecondition("this host is not a member of a cluster")
+    remove_log(config, membership)
+
+
+if __name__ == "__main__":
+    try:
+        _main()
+    except WarrenError as refusal:
+        sys.exit(str(refusal))
