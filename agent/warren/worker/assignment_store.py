@@ -2,8 +2,8 @@
 
 A small database rather than a file: a change writes what it changes, not all that the node knows.
 Each save is one transaction; a crash in the middle leaves the state before it. A power cut may
-also cost the last moments, as commits do not wait for the disk: managers tell them again. What
-cannot be read is thrown away as a whole. Holds secrets, hence the mode.
+also cost the last moments, as commits do not wait for the disk: managers tell them again. A file
+that is proved to be damaged is thrown away as a whole. Holds secrets, hence the mode.
 """
 
 import logging
@@ -60,6 +60,9 @@ class AssignmentStore:
         try:
             self._saved = self._read()
         except (_Damaged, sqlite3.Error, OSError) as error:
+            if not _is_damage(error):
+                log.warning("cannot read %s, waiting for a manager: %s", self._path, error)
+                return None
             log.warning(
                 "%s is damaged, starting afresh: %s. Until a manager answers, what runs goes on, "
                 "but no task is checked or restarted, and addresses and names stay as they are",
@@ -75,13 +78,11 @@ class AssignmentStore:
             return
         try:
             self._write(assignment)
-        except (sqlite3.Error, OSError) as error:
+        except (_Damaged, sqlite3.Error, OSError) as error:
             if not self._refused:
                 log.warning("cannot keep the assignment: %s", error)
             self._refused = True
-            if isinstance(error, sqlite3.DatabaseError) and not isinstance(
-                error, sqlite3.OperationalError
-            ):
+            if _is_damage(error):
                 self._begin_afresh()
         else:
             self._saved = assignment
@@ -159,6 +160,13 @@ class AssignmentStore:
             if database.in_transaction:
                 database.execute("ROLLBACK")
             raise
+
+
+def _is_damage(error: Exception) -> bool:
+    """The content of the file is wrong. A full, read-only or failing disk does not prove that."""
+    if isinstance(error, sqlite3.OperationalError):
+        return getattr(error, "sqlite_errorcode", None) == sqlite3.SQLITE_ERROR  # a missing table
+    return isinstance(error, _Damaged | sqlite3.DatabaseError)
 
 
 def _put_together(pieces: Mapping[str, Mapping[str, bytes]]) -> Assignment:

@@ -1,8 +1,9 @@
 """All tasks of this host: one runner each, started, told and ended as assignments come.
 
 Nothing is done before both an assignment and a first look at the runtime are there: until then a
-container could be taken for a stray. From then on every container, log directory and kept progress
-belongs to an assigned task or is removed. Ending the executor touches no container.
+container could be taken for a stray. Once a manager has sent the assignment, every container, log
+directory and kept progress belongs to an assigned task or is removed. The assignment from the disk
+may be outdated, so nothing is removed because of it. Ending the executor touches no container.
 """
 
 import asyncio
@@ -90,17 +91,28 @@ class Executor:
         )
         self._tasks: dict[str, Task] = {}
         self._services: Mapping[str, ServiceTraffic] = {}
+        self._is_stale = True
         self._runners: dict[str, Runner] = {}
         self._assigned = asyncio.Event()
         self._group: asyncio.TaskGroup | None = None
 
     def assign(
-        self, tasks: Sequence[Task], services: Mapping[str, ServiceTraffic] | None = None
+        self,
+        tasks: Sequence[Task],
+        services: Mapping[str, ServiceTraffic] | None = None,
+        *,
+        stale: bool = False,
     ) -> None:
-        """These are the tasks of this node, and no others; services by name, for their ports."""
+        """These are the tasks of this node; services by name, for their ports.
+
+        `stale`: the node may have other tasks as well, which are left alone.
+        """
+        was_stale, self._is_stale = self._is_stale, stale
         self._tasks = {task.id: task for task in tasks}
         self._services = services or {}
         self._assigned.set()
+        if was_stale and self._group is not None:
+            self._adopt_leftovers()
         self._tell_runners()
 
     async def run(self) -> None:
@@ -110,12 +122,7 @@ class Executor:
             await self._observer.wait_look(0)
             await self._assigned.wait()
             self._group = group
-            found = self._context.progress_file.task_ids() | task_logs.task_ids(
-                self._context.log_dir
-            )
-            found |= self._context.files.task_ids() | self._context.volumes.task_ids()
-            for task_id in sorted(found):
-                self._ensure_runner(task_id)
+            self._adopt_leftovers()
             self._tell_runners()
 
     @property
@@ -147,6 +154,13 @@ class Executor:
             raise FailedPrecondition(f"task {task_id} is not running")
         return instance
 
+    def _adopt_leftovers(self) -> None:
+        """Start a runner for each task that has files on this host."""
+        context = self._context
+        found = context.progress_file.task_ids() | task_logs.task_ids(context.log_dir)
+        for task_id in sorted(found | context.files.task_ids() | context.volumes.task_ids()):
+            self._ensure_runner(task_id)
+
     def _on_look(self) -> None:
         if self._group is None:
             return
@@ -169,6 +183,8 @@ class Executor:
         assert self._group is not None
         task = self._tasks.get(task_id)
         if task is None:
+            if self._is_stale:
+                return
             log.info("task %s is not assigned to this node, removing what is left of it", task_id)
         self._runners[task_id] = self._runner(task_id)
         self._group.create_task(self._run(task_id), name=f"task {task_id}")

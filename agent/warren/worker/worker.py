@@ -222,7 +222,7 @@ class Worker:
             log.info("going on with assignment %d from disk", kept.index)
             living = (task.id for task in kept.tasks if not task.status.state.terminal)
             self._reporter.expect(living)
-            self._distribute(kept)
+            self._distribute(kept, stale=True)
         await self._start_metrics()
         async with asyncio.TaskGroup() as group:
             session_task = group.create_task(self._session.run())
@@ -294,12 +294,14 @@ class Worker:
         self._renewal.want(assignment.roles)
         self._unsaved.set()
 
-    def _distribute(self, assignment: Assignment) -> None:
+    def _distribute(self, assignment: Assignment, *, stale: bool = False) -> None:
+        """`stale`: it was read from the disk, and may lack tasks that were assigned since."""
         self._assignment = assignment
         edge_secrets = assignment.edge.secrets if assignment.edge is not None else {}
-        self._files.retain(assignment.tasks, edge_secrets)
+        if not stale:
+            self._files.retain(assignment.tasks, edge_secrets)
         self._volumes.learn(assignment.volumes)
-        self._executor.assign(assignment.tasks, assignment.services)
+        self._executor.assign(assignment.tasks, assignment.services, stale=stale)
         self._traffic.assign(assignment)
         self._network.assign(assignment)
         if self._reserve is not None:

@@ -1,5 +1,6 @@
 """The assignment on disk: changes are cheap, crashes harmless, and damage is found."""
 
+import resource
 import sqlite3
 from collections.abc import Callable
 from dataclasses import replace
@@ -206,3 +207,19 @@ def test_a_disk_that_refuses_is_told_once_and_tried_again(
     assert [message for message in caplog.messages if "cannot keep" in message] == caplog.messages
     assert len(caplog.messages) == 1
     assert loaded(blocked / "assignment.db") == replace(assigned(), index=3)
+
+
+def test_a_file_that_cannot_be_opened_now_is_not_deleted(tmp_path: Path) -> None:
+    path = tmp_path / "assignment.db"
+    saved(path, assigned())
+    soft, hard = resource.getrlimit(resource.RLIMIT_FSIZE)
+
+    # As on a full disk, SQLite cannot create the index of its write-ahead log.
+    resource.setrlimit(resource.RLIMIT_FSIZE, (0, hard))
+    try:
+        meanwhile = loaded(path)
+    finally:
+        resource.setrlimit(resource.RLIMIT_FSIZE, (soft, hard))
+
+    assert meanwhile is None
+    assert loaded(path) == assigned()

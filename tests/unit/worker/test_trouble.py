@@ -67,8 +67,8 @@ async def inline(function: Callable[..., Any], *args: Any) -> Any:
 
 
 class Host:
-    """A worker without managers, of whose tasks one is to start, one to stop, and one is a stray
-    that has ended."""
+    """A worker that has lost its managers just after their last assignment. Of its tasks one is to
+    start, one to stop, and one is a stray that has ended."""
 
     def __init__(self, directory: Path, *managers: str) -> None:
         self.kit = RunningWorker(directory, *managers)
@@ -93,8 +93,9 @@ class Host:
             log = self.kit.config.log_dir / task.id / "0.log"
             await self.runtime.start(StartOrder(task=task, attempt=0, node_name="w1", log_path=log))
         self.runtime.exit(stray.id, 1)
+        self.assignment = an_assignment(starting, stopped(stopping))
         kept = AssignmentStore(self.kit.config.state_dir / "worker" / "assignment.db")
-        kept.save(an_assignment(starting, stopped(stopping)))
+        kept.save(self.assignment)
         kept.close()
         holds = {stray.id: {"has": [""], "writes": [""]}}
         (self.kit.config.state_dir / "worker" / "volumes.json").write_text(json.dumps(holds))
@@ -118,6 +119,7 @@ class Host:
             self.kit.config, self.kit.member, drivers, connect=connect, host_ends=_stays
         )
         running = asyncio.create_task(worker.run(stop))
+        asyncio.get_running_loop().call_soon(worker._assigned, self.assignment)
         await asyncio.sleep(seconds)
         stop.set()
         await running
