@@ -38,8 +38,10 @@ class Order:
     """What is packed; or, made anew, where is unpacked."""
     key: str = field(repr=False)
     """Of the archive, in base64."""
+    unpacks: bool = False
+    """An archive is read, and `directory` is a temporary one that may be deleted."""
     header: str = ""
-    """Of the archive that is written, in base64; empty: one is read."""
+    """Of the archive that is written, in base64."""
     may_change: bool = False
     """What is packed may change meanwhile."""
 
@@ -49,14 +51,14 @@ def main() -> None:
     order = Order(**json.loads(sys.stdin.buffer.read()))
     spool = Spool(Path(order.spool), piece_bytes=order.piece_bytes)
     try:
-        end = _pack(order, spool) if order.header else _unpack(order, spool)
+        end = _unpack(order, spool) if order.unpacks else _pack(order, spool)
     except Gone:
         end = None
     except (WarrenError, OSError) as error:
         end = End(error=str(error))
     if end is not None:
         spool.tell_end(end)
-    if not order.header:
+    if order.unpacks:
         shutil.rmtree(order.directory, ignore_errors=True)
     spool.leave()
 

@@ -62,6 +62,7 @@ def begin_unpacking(spool: Spool, directory: Path, key: bytes) -> None:
             spool=str(spool.directory),
             piece_bytes=spool.piece_bytes,
             directory=str(beside(directory)),
+            unpacks=True,
             key=base64.b64encode(key).decode(),
         ),
     )

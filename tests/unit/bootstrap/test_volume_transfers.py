@@ -8,6 +8,7 @@ import shutil
 import socket
 import subprocess
 from collections.abc import Iterator
+from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
 
@@ -329,3 +330,13 @@ def test_the_key_is_that_of_the_archive_alone() -> None:
         ).seal(PASSPHRASE)
         == other
     )
+
+
+def test_a_backup_without_a_header_is_not_taken_for_a_restore(spool: Spool, volume: Path) -> None:
+    before = description(volume)
+
+    volume_transfers.begin_packing(spool, volume, replace(SEAL, header=b""), may_change=False)
+    with pytest.raises(FailedPrecondition):
+        fetched(spool)
+
+    assert description(volume) == before
