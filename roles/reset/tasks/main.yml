@@ -124,4 +124,5 @@
   vars:
     ansible_connection: warren.core.control_node
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
-  when: __reset_left | length == 0
+  # An inventory that lists no managers does not prove that the cluster has none.
+  when: groups['warren_managers'] | default([]) | length > 0 and __reset_left | length == 0

@@ -55,3 +55,24 @@ def test_containerds_configuration_takes_any_text(version: str, plugin: str, key
 
     assert found["root"] == ODD
     assert found["plugins"][plugin][key] in (ODD, {"sandbox": ODD})
+
+
+@pytest.mark.parametrize(
+    ("groups", "is_deleted"),
+    [
+        ({"warren_managers": ["m1"]}, True),
+        ({"warren_managers": ["m1", "m2"]}, False),
+        ({"warren_managers": []}, False),
+        ({}, False),
+    ],
+)
+def test_reset_deletes_the_context_only_after_it_has_reset_every_manager(
+    groups: dict[str, list[str]], is_deleted: bool
+) -> None:
+    loader = DataLoader()
+    tasks = loader.load_from_file(str(ROLES / "reset/tasks/main.yml"), trusted_as_template=True)
+    variables = loader.load_from_file(str(ROLES / "reset/vars/main.yml"), trusted_as_template=True)
+    (task,) = (task for task in tasks if "warren.core.warren_context" in task)
+    templar = Templar(loader, {**variables, "groups": groups, "ansible_play_hosts": ["m1", "w1"]})
+
+    assert templar.evaluate_conditional(task["when"]) is is_deleted
