@@ -11,6 +11,8 @@ import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
+import deletions
+
 ROOT = Path(__file__).resolve().parent.parent
 LINES_MAX = 600
 KEEP_TIME = (
@@ -44,6 +46,7 @@ def main() -> int:
         *unfinished(),
         *own_channels(),
         *own_pauses(),
+        *deletions.unlisted(ROOT),
         *dead_links(),
         *stale_figures(),
     ]
