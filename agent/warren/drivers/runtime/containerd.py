@@ -37,6 +37,7 @@ from warren.drivers.runtime import (
     registry_hosts,
     reserve,
     stopping,
+    unrecorded_exits,
     usages,
 )
 from warren.drivers.runtime import cri_pb2 as cri
@@ -52,6 +53,8 @@ _CALL = 10.0
 """Seconds for calls that only read."""
 _CHANGE = 60.0
 """Seconds for calls that start or remove processes, on a host that is busy."""
+_STOP_CHECK = 1.0
+"""Seconds between checks whether a stop waits for an exit that cannot be recorded."""
 _PULL = 1800.0
 _PULL_TRIES = 3
 _PULL_AGAIN = Pause(first=timedelta(seconds=0.5))
@@ -110,6 +113,7 @@ class Containerd:
         )
         self._ends = containerd_events.Ends(self._open)
         self._stopping = stopping.Stopping(self._runtime, self._cgroups)
+        self._unrecorded = unrecorded_exits.UnrecordedExits(self._open)
         self._changes = asyncio.Semaphore(_CONCURRENT_CHANGES)
         self._image_files = image_files.ImageFiles(mounts or SystemMounts(), mounts_dir / "image")
 
@@ -132,7 +136,7 @@ class Containerd:
             cri_instances.as_starting(instance)
             if (instance.task_id, instance.attempt) in starting | self._starting
             else instance
-            for instance in found
+            for instance in self._unrecorded.corrected(found)
         )
 
     async def wait_end(self) -> None:
@@ -192,16 +196,33 @@ class Containerd:
             self._starting.discard(key)
 
     async def stop(self, instance: Instance, *, signal: str, grace: timedelta) -> None:
-        if instance.container_id:
-            await self._stopping.stop(instance, signal, grace)
+        if not instance.container_id:
+            return
+        stop = asyncio.create_task(self._stopping.stop(instance, signal, grace))
+        try:
+            while True:
+                done, _ = await asyncio.wait([stop], timeout=_STOP_CHECK)
+                if await self._unrecorded.recover(instance):
+                    return
+                if done:
+                    stop.result()
+                    return
+        finally:
+            stop.cancel()
+            await asyncio.gather(stop, return_exceptions=True)
 
     async def remove(self, instance: Instance) -> None:
-        async with self._changes:
-            with cri_errors.translated(f"remove {instance.task_id}"):
-                if await self._is_shared(instance):
-                    await self._remove_container(instance.container_id)
-                else:
-                    await self._remove(instance.sandbox_id, instance.container_id)
+        try:
+            async with self._changes:
+                with cri_errors.translated(f"remove {instance.task_id}"):
+                    if await self._is_shared(instance):
+                        await self._remove_container(instance.container_id)
+                    else:
+                        await self._remove(instance.sandbox_id, instance.container_id)
+        except DriverError:
+            # The removal itself needs disk space, so the next try may depend on this.
+            await self._unrecorded.free_layer(instance)
+            raise
         self._cgroups.clean(instance.task_id)
 
     async def execute(

@@ -67,22 +67,29 @@ def _is_wanting(mount: Mount) -> bool:
 async def _layers(channel: grpc.aio.Channel, container_id: str) -> Sequence[str]:
     """Directories of the image, the uppermost first."""
     try:
-        request = own.GetContainerRequest(id=container_id)
-        answer = await ask(channel, "containers.v1.Containers/Get", request)
-        container = own.GetContainerResponse.FromString(answer).container
-        key = own.SnapshotRequest(
-            snapshotter=container.snapshotter, key=container.snapshot_key or container_id
-        )
-        answer = await ask(channel, "snapshots.v1.Snapshots/Mounts", key)
+        found = await snapshot_mounts(channel, container_id)
     except grpc.aio.AioRpcError as error:
         if error.code() is not grpc.StatusCode.UNIMPLEMENTED:
             raise
         log.warning("the container runtime does not show images: new volumes begin empty")
         return ()
-    found = own.SnapshotMounts.FromString(answer).mounts
     return [
         layer for mount in found for layer in layers_of(mount.type, mount.source, mount.options)
     ]
+
+
+async def snapshot_mounts(
+    channel: grpc.aio.Channel, container_id: str
+) -> Sequence[own.SnapshotMount]:
+    """Returns the mounts that make up the container's root file system. Errors are gRPC's."""
+    request = own.GetContainerRequest(id=container_id)
+    answer = await ask(channel, "containers.v1.Containers/Get", request)
+    container = own.GetContainerResponse.FromString(answer).container
+    key = own.SnapshotRequest(
+        snapshotter=container.snapshotter, key=container.snapshot_key or container_id
+    )
+    answer = await ask(channel, "snapshots.v1.Snapshots/Mounts", key)
+    return own.SnapshotMounts.FromString(answer).mounts
 
 
 def layers_of(kind: str, source: str, options: Sequence[str]) -> Sequence[str]:
