@@ -4,6 +4,8 @@ The kernel of the test machine may have no NFS: the driver is tried with a `moun
 directory in the place of each export, and the command that would have been run is compared.
 """
 
+import errno
+import os
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from dataclasses import replace
 from datetime import timedelta
@@ -14,7 +16,7 @@ from warren.drivers import commands
 from warren.drivers.host_mounts import SystemMounts, is_mounted, mounted
 from warren.drivers.ports import Instance, Mount
 from warren.drivers.runtime.containerd import Containerd
-from warren.drivers.volumes import LocalVolumes, NfsVolumes
+from warren.drivers.volumes import GROUP, LocalVolumes, NfsVolumes, of_host
 from warren.model.errors import DriverError
 from warren.testing import volume_contract
 from warren.testing.builders import a_volume
@@ -112,6 +114,34 @@ async def test_a_server_that_refuses_is_named_with_its_reason(tmp_path: Path) ->
     assert str(caught.value) == (
         "cannot mount 192.0.2.30:/export/data: mount.nfs: access denied by server"
     )
+
+
+async def test_a_mounted_export_that_does_not_answer_is_an_error(
+    tmp_path: Path, exports: Exports, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def stale(_: Path) -> None:
+        raise OSError(errno.ESTALE, os.strerror(errno.ESTALE))
+
+    driver, volume = nfs(tmp_path, exports), a_volume(driver="nfs", options=EXPORTS["options"])
+    await driver.mount(volume)
+    monkeypatch.setattr(os, "statvfs", stale)
+
+    with pytest.raises(DriverError, match="cannot use volume data: Stale file handle"):
+        await driver.mount(volume)
+
+
+def test_a_driver_that_cannot_be_imported_is_left_out(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    package = tmp_path / "broken-1.dist-info"
+    package.mkdir()
+    (package / "METADATA").write_text("Name: broken\n")
+    (package / "entry_points.txt").write_text(f"[{GROUP}]\nbroken = no_such_module:Driver\n")
+    monkeypatch.syspath_prepend(tmp_path)
+
+    drivers = of_host(tmp_path, tmp_path, SystemMounts(systemd=False))
+
+    assert drivers.keys() - {"nfs"} == {"local"}
 
 
 async def test_a_host_with_systemd_lets_it_mount(tmp_path: Path) -> None:

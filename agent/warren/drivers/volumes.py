@@ -9,16 +9,20 @@ as it is.
 """
 
 import asyncio
+import logging
 import os
 import shutil
 from collections.abc import Callable, Iterator, Mapping
 from importlib.metadata import entry_points
 from pathlib import Path
 
+from warren.drivers.host_errors import translated
 from warren.drivers.ports import HostMounts, VolumeDriver
 from warren.model import nfs
 from warren.model.errors import DriverError, InvalidInput
 from warren.model.volumes import LOCAL, NFS, Volume, VolumeUsage
+
+log = logging.getLogger(__name__)
 
 GROUP = "warren.volume_drivers"
 _BLOCK = 512
@@ -88,6 +92,9 @@ class NfsVolumes:
         path = self._path(volume)
         # A server that is away is tried again with the next start of the task.
         await self._mounts.mount(NFS, export.source, path, (*export.options, "retry=0"))
+        # An existing mount blocks if its server has gone away. Wait here, not inside the runtime.
+        with translated(f"use volume {volume.spec.name}"):
+            await asyncio.to_thread(os.statvfs, path)
         return path
 
     async def unmount(self, volume: Volume) -> None:
@@ -110,9 +117,13 @@ def of_host(volumes_dir: Path, mounts_dir: Path, mounts: HostMounts) -> Mapping[
     if any(path.exists() for path in _MOUNT_NFS):
         drivers[NFS] = NfsVolumes(mounts_dir / "volumes", mounts)
     for point in entry_points(group=GROUP):
-        if point.name not in (LOCAL, NFS):
+        if point.name in (LOCAL, NFS):
+            continue
+        try:
             make: Callable[[Path], VolumeDriver] = point.load()
             drivers[point.name] = make(mounts_dir / point.name)
+        except Exception:
+            log.exception("volume driver %s cannot be loaded, so this node lacks it", point.name)
     return drivers
 
 

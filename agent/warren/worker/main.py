@@ -9,6 +9,7 @@ import asyncio
 import logging
 import signal
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from warren import config as configuration
@@ -26,6 +27,9 @@ log = logging.getLogger("warren.worker")
 
 EDGE_RUN_DIR = Path("/run/warren-edge")
 """Made by the unit of the ingress."""
+THREADS_MAX = 256
+"""Each volume that hangs can block a thread, and Python's default on a small host is five or six.
+Threads are created only when they are needed."""
 
 
 def main() -> None:
@@ -61,6 +65,7 @@ async def _serve(config: Config, member: Membership) -> None:
         stop.set()
 
     loop = asyncio.get_running_loop()
+    loop.set_default_executor(ThreadPoolExecutor(THREADS_MAX))
     for number in (signal.SIGTERM, signal.SIGINT):
         loop.add_signal_handler(number, begin_stop)
     worker = Worker(config, member, _drivers(config, member))

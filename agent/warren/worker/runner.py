@@ -288,6 +288,9 @@ class Runner:
                 await self._context.runtime.stop(instance, signal=action.signal, grace=action.grace)
                 await self._look_again()
             case law.Remove():
+                if not self._assigned and self.running_instance is None:
+                    # The runtime needs disk space for the removal, and the logs may have taken it.
+                    task_logs.remove(self._context.log_dir, self._task_id)
                 ended = self._progress.status.state.terminal
                 if ended or not self._wanted:  # else it makes room for the next attempt
                     await self._context.starts.wait_none()
@@ -346,6 +349,8 @@ class Runner:
                 await files.wait(template, self._say_waiting)
                 await volumes.wait(task, self._say_waiting)
                 await self._context.network_ready.wait()
+                # A mount may hang, so it must not hold one of the few turns.
+                placed = await volumes.place(task, action.attempt, self._say_waiting)
                 await self._context.starts.begin()
         except TimeoutError:
             if self._wanted:
@@ -355,7 +360,6 @@ class Runner:
             self._patience = None
         names = self._context.name_servers()
         try:
-            placed = await volumes.place(task, action.attempt)
             mounts = _outer_first((*placed, *files.place(task)))
             instance = await self._context.runtime.start(
                 StartOrder(

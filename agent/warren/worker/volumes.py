@@ -11,9 +11,11 @@ import json
 import logging
 import os
 import time
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Sequence
 from datetime import timedelta
+from functools import partial
 from pathlib import Path
+from typing import TypeVar
 
 from warren.core.placement import volume_filters
 from warren.drivers.ports import Mount, MountDrivers, VolumeDriver
@@ -24,14 +26,19 @@ from warren.model.tasks import Task
 from warren.model.volumes import MountKind, MountSpec, Volume, VolumeUsage
 from warren.state import mounts
 from warren.worker.news import News
+from warren.worker.volume_calls import DEADLINE, VolumeCalls
 
 log = logging.getLogger(__name__)
 
 MEASURE_PATIENCE = timedelta(seconds=2)
 MEASURE_INTERVAL = timedelta(minutes=5)
+_UNMOUNT_WAIT = timedelta(seconds=5)
+"""How long the removal of a task waits for its unmounts, which then continue without it."""
 _SHARED_MEMORY = "/dev/shm"
 _MEASURE_SHARE = 20
 """A measurement is followed by so many times its own length without one."""
+
+T = TypeVar("T")
 
 
 class Volumes:
@@ -43,6 +50,7 @@ class Volumes:
         self._known: dict[str, Volume] = {}
         self._holds = _Holds(holds)
         self._news = News()
+        self._calls = VolumeCalls()
         self._usages: dict[str, VolumeUsage] = {}
         """What was measured last, by the volume's id."""
         self._measuring: dict[str, asyncio.Task[VolumeUsage | None]] = {}
@@ -82,11 +90,16 @@ class Volumes:
             written = {volume.directory for volume in self._alone(task.template)}
             self._holds.put(task.id, self._directories(task.template), written)
 
-    async def place(self, task: Task, attempt: int) -> tuple[Mount, ...]:
-        """Have what the attempt mounts. FailedPrecondition, DriverError: it cannot be had."""
+    async def place(
+        self, task: Task, attempt: int, say: Callable[[str], None] = lambda _: None
+    ) -> tuple[Mount, ...]:
+        """Mounts what the attempt needs, and says which mount takes long.
+
+        Raises FailedPrecondition or DriverError if a mount fails or misses its deadline.
+        """
         found = []
         for place, mount in enumerate(_mounts(task.template)):
-            source = await self._source(task, mount, f"{attempt}.{place}")
+            source = await self._source(task, mount, f"{attempt}.{place}", say)
             found.append(
                 Mount(
                     source=source,
@@ -95,29 +108,42 @@ class Volumes:
                     from_image=mount.from_image and self._is_local(mount),
                 )
             )
-        await self._leave_memory(task.id, but=f"{attempt}.")
+        if found:
+            leave = partial(self._leave_memory, task.id, but=f"{attempt}.")
+            await self._calls.run(task.id, "the unmount of earlier tmpfs mounts", leave, say)
         return tuple(found)
 
     async def remove(self, task_id: str) -> None:
         """Nothing of the task runs any more."""
         if task_id not in self._holds.task_ids():
             return
+        release = self._calls.submit(task_id, "the release", partial(self._release, task_id))
+        await asyncio.wait([release], timeout=_UNMOUNT_WAIT.total_seconds())
+        if release.done():
+            release.result()
+
+    async def _release(self, task_id: str) -> None:
         try:
             await self._leave_memory(task_id)
-            held = self._holds.of(task_id)
-            self._holds.drop(task_id)
-            for volume in self._known.values():
-                if volume.directory in held and not self._holds.holders(volume.directory):
-                    await self._let_go(volume)
         except WarrenError as error:
             log.warning("%s", error)
-        finally:
-            self._news.tell()
+            return
+        held = self._holds.of(task_id)
+        self._holds.drop(task_id)
+        self._news.tell()
+        unmounts = [
+            self._calls.submit(volume.directory, "the unmount", partial(self._unmount, volume))
+            for volume in self._known.values()
+            if volume.directory in held
+        ]
+        await asyncio.gather(*unmounts)
 
-    async def _let_go(self, volume: Volume) -> None:
-        """What keeps one mounted keeps no other."""
+    async def _unmount(self, volume: Volume) -> None:
+        """Holders are checked here, because a task may take the volume while this is queued."""
+        if self._holds.holders(volume.directory):
+            return
         try:
-            await self._driver(volume).unmount(volume)
+            await self._call_driver(volume, lambda driver: driver.unmount(volume))
         except WarrenError as error:
             log.warning("volume %s stays mounted: %s", volume.spec.name, error)
 
@@ -130,23 +156,35 @@ class Volumes:
         named = (self._known.get(mount.source) for mount in mounts.of_volumes(template))
         return {volume.directory for volume in named if volume is not None}
 
-    async def _source(self, task: Task, mount: MountSpec, place: str) -> Path:
+    async def _source(
+        self, task: Task, mount: MountSpec, place: str, say: Callable[[str], None]
+    ) -> Path:
         match mount.type:
             case MountKind.VOLUME:
                 volume = self._known.get(mount.source)
                 if volume is None:
                     message = f"volume {mount.source} is not on {self._node_name}"
                     raise FailedPrecondition(message)
-                return await self._driver(volume).mount(volume)
+                return await self._calls.run(
+                    volume.directory,
+                    f"the mount of volume {volume.spec.name}",
+                    lambda: self._call_driver(volume, lambda driver: driver.mount(volume)),
+                    say,
+                )
             case MountKind.BIND:
-                return self._bind(mount.source)
+                path = mount.source
+                if not volume_filters.is_below(path, self.bind_paths):
+                    raise self._not_allowed(path)
+                check = partial(asyncio.to_thread, self._bind, path)
+                return await self._calls.run(path, f"the check of host path {path}", check, say)
             case MountKind.TMPFS:
                 target = self._memory(task.id) / place
                 size = (f"size={mount.size}",) if mount.size else ()
                 options = (*size, f"mode={mount.mode or '1777'}", "nosuid", "nodev")
                 if mount.target == _SHARED_MEMORY:
                     options = (*options, "noexec")  # as runtimes mount it
-                await self._drivers.mounts.mount("tmpfs", "tmpfs", target, options)
+                call = partial(self._drivers.mounts.mount, "tmpfs", "tmpfs", target, options)
+                await self._calls.run(task.id, f"the mount of {target}", call, say)
                 return target
 
     def _is_local(self, mount: MountSpec) -> bool:
@@ -154,25 +192,38 @@ class Volumes:
         return volume is not None and volume.is_local
 
     def _bind(self, path: str) -> Path:
-        """What it leads to counts, not what it is called: links could lead anywhere."""
-        allowed = [os.path.realpath(each) for each in self.bind_paths]
+        """Resolves a host path, whose links could lead anywhere. Blocks if its file system does."""
         real = os.path.realpath(path)
-        if not volume_filters.is_below(path, self.bind_paths) or not volume_filters.is_below(
-            real, allowed
-        ):
-            leads = f" (it leads to {real})" if real != path else ""
-            message = f"{self._node_name} does not let tasks mount {path}{leads}: see bind_paths"
-            raise FailedPrecondition(message)
-        if not os.path.exists(real):  # noqa: PTH110 - as the rest of this function
+        # Resolve the allowed paths that contain this one first: the others may hang.
+        allowed = sorted(
+            self.bind_paths, key=lambda each: not volume_filters.is_below(path, [each])
+        )
+        if not any(volume_filters.is_below(real, [os.path.realpath(each)]) for each in allowed):
+            raise self._not_allowed(f"{path} (it leads to {real})")
+        try:
+            os.statvfs(real)  # Unlike stat, this is never answered from a cache.
+        except OSError as error:
             hidden = "or hidden from its agent, as /home, /root and /tmp are"
-            raise FailedPrecondition(f"{path} is not there on {self._node_name}, {hidden}")
+            message = f"{path} is not there on {self._node_name}, {hidden}"
+            raise FailedPrecondition(message) from error
         return Path(real)
 
-    def _driver(self, volume: Volume) -> VolumeDriver:
-        driver = self._drivers.volumes.get(volume.spec.driver)
+    def _not_allowed(self, path: str) -> FailedPrecondition:
+        message = f"{self._node_name} does not let tasks mount {path}: see bind_paths"
+        return FailedPrecondition(message)
+
+    async def _call_driver(self, volume: Volume, call: Callable[[VolumeDriver], Awaitable[T]]) -> T:
+        """Raises only WarrenError, whatever a third-party driver raises."""
+        name = volume.spec.driver
+        driver = self._drivers.volumes.get(name)
         if driver is None:
-            raise DriverError(f"{self._node_name} has no volume driver {volume.spec.driver}")
-        return driver
+            raise DriverError(f"{self._node_name} has no volume driver {name}")
+        try:
+            return await call(driver)
+        except WarrenError:
+            raise
+        except Exception as error:
+            raise DriverError(f"volume driver {name} has a defect: {error!r}") from error
 
     def _memory(self, task_id: str) -> Path:
         return self._drivers.mounts_dir / "tasks" / task_id
@@ -193,14 +244,11 @@ class Volumes:
         holders = self._holds.holders(volume.directory)
         if holders:
             raise FailedPrecondition(f"{', '.join(holders)} still has it")
-        driver = self._driver(volume)
-        try:
-            await driver.delete(volume)
-        except WarrenError:
-            raise
-        except Exception as error:
-            message = f"volume driver {volume.spec.driver} has a defect: {error!r}"
-            raise DriverError(message) from error
+        await self._calls.run(
+            volume.directory,
+            f"the deletion of volume {volume.spec.name}",
+            lambda: self._call_driver(volume, lambda driver: driver.delete(volume)),
+        )
         self._usages.pop(volume.id, None)
         log.info("the data of volume %s (%s) is deleted", volume.spec.name, volume.id)
 
@@ -221,12 +269,12 @@ class Volumes:
             begun = time.monotonic()
             here = [v for v in self._known.values() if v.is_local and v.node_id]
             for volume in here:
-                await asyncio.wait([self._measure(volume)])
+                await asyncio.wait([self._measure(volume)], timeout=DEADLINE.total_seconds())
             lasted = timedelta(seconds=time.monotonic() - begun)
             await asyncio.sleep(max(MEASURE_INTERVAL, lasted * _MEASURE_SHARE).total_seconds())
 
     def _measure(self, volume: Volume) -> "asyncio.Task[VolumeUsage | None]":
-        """One measurement at a time of each."""
+        """One at a time for each volume. It has its own queue, so that it delays no mount."""
         job = self._measuring.get(volume.id)
         if job is None or job.done():
             job = self._measuring[volume.id] = asyncio.create_task(self._measured(volume))
@@ -234,7 +282,7 @@ class Volumes:
 
     async def _measured(self, volume: Volume) -> VolumeUsage | None:
         try:
-            usage = await self._driver(volume).measure(volume)
+            usage = await self._call_driver(volume, lambda driver: driver.measure(volume))
         except WarrenError as error:
             log.warning("volume %s cannot be measured: %s", volume.spec.name, error)
             return None
@@ -278,12 +326,16 @@ class _Holds:
     def put(self, task_id: str, has: set[str], writes: set[str]) -> None:
         held = {"has": sorted(has), "writes": sorted(writes)}
         if self._kept.get(task_id) != held:
+            self._save({**self._kept, task_id: held})
             self._kept[task_id] = held
-            self._save()
 
     def drop(self, task_id: str) -> None:
+        """Works on a full disk too. A stale entry in the file is dropped by the next agent."""
         if self._kept.pop(task_id, None) is not None:
-            self._save()
+            try:
+                self._save(self._kept)
+            except DriverError as error:
+                log.warning("%s", error)
 
     def _load(self) -> dict[str, dict[str, list[str]]]:
         """What cannot be read is forgotten: containers that run are found by their labels, and end
@@ -297,9 +349,9 @@ class _Holds:
             return {}
         return kept
 
-    def _save(self) -> None:
+    def _save(self, kept: dict[str, dict[str, list[str]]]) -> None:
         try:
             self._path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-            write_whole(self._path, json.dumps(self._kept, sort_keys=True).encode())
+            write_whole(self._path, json.dumps(kept, sort_keys=True).encode())
         except OSError as error:
             raise DriverError(f"cannot write {self._path}: {error.strerror}") from error
