@@ -75,6 +75,27 @@ options:
     type: str
     choices: [refuse, warn, ignore]
     default: refuse
+  ufw:
+    description:
+      - What an active ufw must allow besides O(udp_ports) and the ports of O(edge).
+      - Missing rules are handled as O(foreign_firewalls) says. Without this option, ufw is treated
+        like any other packet filter.
+    type: dict
+    version_added: 0.2.0
+    suboptions:
+      tcp_ports:
+        description: TCP ports that other nodes connect to outside the mesh.
+        type: list
+        elements: int
+        default: []
+      task_network:
+        description: Network of the cluster's tasks.
+        type: str
+        required: true
+      mesh_interface:
+        description: Name of the mesh interface.
+        type: str
+        default: warren0
 attributes:
   check_mode:
     description: Changes nothing, so check mode is no different.
@@ -114,15 +135,20 @@ import re
 import shutil
 import socket
 import struct
-import subprocess
 import sys
 import time
 from collections.abc import Iterable
 from pathlib import Path
-from typing import IO, Any
+from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.warren.core.plugins.module_utils import apparmor, dpkg, installed
+from ansible_collections.warren.core.plugins.module_utils import (
+    apparmor,
+    dpkg,
+    firewalls,
+    installed,
+)
+from ansible_collections.warren.core.plugins.module_utils.programs import output
 
 ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
 OLDEST_CONTAINERD = "1.6"
@@ -184,11 +210,20 @@ def main() -> None:
                 "choices": ["refuse", "warn", "ignore"],
                 "default": "refuse",
             },
+            "ufw": {
+                "type": "dict",
+                "options": {
+                    "tcp_ports": {"type": "list", "elements": "int", "default": []},
+                    "task_network": {"type": "str", "required": True},
+                    "mesh_interface": {"type": "str", "default": MESH_INTERFACE},
+                },
+            },
         },
         supports_check_mode=True,
     )
     packages = dpkg.packages()
     host = describe(module.params["advertise_address"]) | installed.describe(packages)
+    edge_ports = EDGE_PORTS if module.params["edge"] else []
     problems = [
         *system_problems(host, module.params),
         *kernel_problems(host),
@@ -196,14 +231,14 @@ def main() -> None:
         *package_problems(module.params["packages"], packages),
         *port_problems("tcp", module.params["tcp_ports"]),
         *port_problems("udp", module.params["udp_ports"]),
-        *port_problems("tcp", EDGE_PORTS if module.params["edge"] else [], EDGE_NEED),
+        *port_problems("tcp", edge_ports, EDGE_NEED),
         *network_problems(module.params["networks"], Path("/proc/net/route").read_text()),
     ]
-    firewalls = [] if module.params["foreign_firewalls"] == "ignore" else foreign_firewalls()
+    filters = firewalls.problems(host["address"], module.params, edge_ports)
     if module.params["foreign_firewalls"] == "refuse":
-        problems += firewalls
+        problems += filters
     else:
-        for line in firewalls:
+        for line in filters:
             module.warn(line)
     for line in (*podman_problems(module.params["networks"]), *apparmor.warnings(host["apparmor"])):
         module.warn(line)
@@ -398,34 +433,6 @@ def dotted(address: str) -> str:
     return socket.inet_ntoa(bytes.fromhex(address)[::-1])
 
 
-def foreign_firewalls() -> list[str]:
-    """Chains of others that drop forwarded packets, and so packets between tasks."""
-    chains = set()
-    for command in ("iptables", "iptables-legacy"):
-        if "-P FORWARD DROP" in output([command, "-S", "FORWARD"]):
-            chains.add("ip filter FORWARD")
-    with contextlib.suppress(ValueError, KeyError):
-        for entry in json.loads(output(["nft", "-j", "list", "chains"]))["nftables"]:
-            chain = entry.get("chain", {})
-            # firewalld's own accepts, after a rule that refuses what no zone allows.
-            drops = chain.get("hook") == "forward" and (
-                chain.get("policy") == "drop" or chain["table"] == "firewalld"
-            )
-            if drops and chain["family"] in ("ip", "inet") and chain["table"] != "warren":
-                chains.add(f"{chain['family']} {chain['table']} {chain['name']}")
-    services = [name for name in ("docker", "ufw", "firewalld") if is_active(name)]
-    by = f" (active here: {', '.join(services)})" if services else ""
-    return [
-        f"the packet filter of somebody else drops what is forwarded: chain {chain}{by}; let it "
-        "accept forwarded packets, or set warren_preflight_foreign_firewalls to warn"
-        for chain in sorted(chains)
-    ]
-
-
-def is_active(service: str) -> bool:
-    return output(["systemctl", "is-active", f"{service}.service"]).strip() == "active"
-
-
 def own_address(advertise: str) -> str:
     """The IPv4 address by which others reach this host; empty text if there is none."""
     advertise = advertise.rpartition("@")[2]  # the name of a host may begin with its user
@@ -577,16 +584,6 @@ def os_release() -> dict[str, str]:
     with contextlib.suppress(OSError):
         return dict(platform.freedesktop_os_release())
     return {}
-
-
-def output(argv: list[str], stdin: IO[str] | None = None) -> str:
-    """What a program prints; nothing if it is not there or fails."""
-    with contextlib.suppress(OSError, subprocess.TimeoutExpired):
-        done = subprocess.run(
-            argv, stdin=stdin, capture_output=True, text=True, check=False, timeout=20
-        )
-        return done.stdout
-    return ""
 
 
 if __name__ == "__main__":

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 import pytest
-from ansible_collections.warren.core.plugins.modules import warren_preflight
+from ansible_collections.warren.core.plugins.module_utils import firewalls
 from warren.drivers.guard import NftablesGuard
 from warren.drivers.ports import GuardConfig
 from warren.model.callers import Callers
@@ -38,7 +38,7 @@ def a_chain(family: str, table: str, chain: str, policy: str, hook: str = "forwa
 def test_a_chain_that_drops_what_is_forwarded_is_named(host: None, rules: str, named: str) -> None:
     run("nft -f -", text=rules)
 
-    (problem,) = warren_preflight.foreign_firewalls()
+    (problem,) = firewalls.foreign_firewalls()
 
     assert named in problem
 
@@ -55,7 +55,7 @@ def test_a_chain_that_drops_what_is_forwarded_is_named(host: None, rules: str, n
 def test_chains_that_are_no_matter_are_not(host: None, rules: str) -> None:
     run("nft -f -", text=rules)
 
-    assert warren_preflight.foreign_firewalls() == []
+    assert firewalls.foreign_firewalls() == []
 
 
 async def test_rules_that_guard_tasks_are_our_own(host: None) -> None:
@@ -68,4 +68,4 @@ async def test_rules_that_guard_tasks_are_our_own(host: None) -> None:
 
     await NftablesGuard().apply(config, Callers())
 
-    assert warren_preflight.foreign_firewalls() == []
+    assert firewalls.foreign_firewalls() == []

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from warren.drivers import probe_texts
 from warren.drivers.ports import ExecOutput, Instance, InstanceState, Prober, ProbeResult
 from warren.drivers.probes import Probes
 from warren.drivers.runtime.containerd import Containerd
@@ -265,6 +266,12 @@ async def test_a_command_that_fails_is_told_with_its_last_line(inside: Inside) -
         healthy=False,
         output=r"exec sh -c echo one; printf 'two\nthree\n\n' >&2; exit 2: exit code 2: three",
     )
+
+
+def test_a_command_that_was_killed_is_reported_as_killed() -> None:
+    text = probe_texts.exit_code(137, b"", b"")
+
+    assert text == "exit code 137 (killed, possibly at the task's memory limit)"
 
 
 async def test_a_command_that_is_not_there_is_told(inside: Inside) -> None:

@@ -5,8 +5,8 @@ warren_preflight_max_clock_skew: 5
 warren_preflight_min_memory_mb: 512
 # Space that must be free in /var/lib of a host that is no node yet, in MiB.
 warren_preflight_min_disk_mb: 2048
-# Packet filters of others (docker, ufw, firewalld) that drop forwarded packets also drop those
-# between tasks on different hosts: `refuse` such hosts, `warn`, or `ignore` it.
+# What to do if ufw lacks rules that Warren needs, or another packet filter (Docker, firewalld) drops
+# forwarded packets: `refuse` such hosts, `warn`, or `ignore` it.
 warren_preflight_foreign_firewalls: refuse
 # What to do when nodes of the cluster, if there is one, do not reach each other through the mesh:
 # `refuse` to go on, `warn`, or `ignore` it.

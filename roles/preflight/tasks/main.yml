@@ -20,6 +20,10 @@
     min_disk_mb: "{{ warren_preflight_min_disk_mb }}"
     max_clock_skew: "{{ warren_preflight_max_clock_skew }}"
     foreign_firewalls: "{{ warren_preflight_foreign_firewalls }}"
+    ufw:
+      tcp_ports: "{{ [warren_cluster_api_port, warren_cluster_join_port] if 'warren_managers' in group_names else [] }}"
+      task_network: "{{ warren_cluster_task_network }}"
+      mesh_interface: "{{ warren_wireguard_interface | default('warren0') }}"
   register: __preflight_answer
 
 # Only a cluster that answers can be asked, and one that does not is another task's business.

@@ -87,10 +87,12 @@ class Unbound:
         *,
         restart: Callable[[], Awaitable[None]] | None = None,
         resolv_conf: Path = Path("/etc/resolv.conf"),
+        resolved_servers: Path = Path("/run/systemd/resolve/resolv.conf"),
     ) -> None:
         self._directory = directory
         self._restart = restart or _restart_unit
         self._resolv_conf = resolv_conf
+        self._resolved_servers = resolved_servers
         self._lock = asyncio.Lock()
         self._local_data: _LocalData | None = None
         """None: to be found out from the files."""
@@ -189,9 +191,12 @@ class Unbound:
         refusals = [refusal for each in config.forwarders if (refusal := _ADDRESS.check(each))]
         given = tuple(each for each in config.forwarders if not _ADDRESS.check(each))
         pieces = [self._directory / _piece_name(number) for number in range(PIECES)]
-        settings = unbound_settings.text(
-            config, given or self._forwarders_of_host(config.listen), self._directory, pieces
+        forwarders = unbound_settings.without_loops(
+            given or _name_servers(self._resolv_conf),
+            own=config.listen,
+            of_resolved=_name_servers(self._resolved_servers),
         )
+        settings = unbound_settings.text(config, forwarders, self._directory, pieces)
         objections = tuple(f"cluster.dns_forwarders: {refusal}" for refusal in refusals)
         current = self._read("unbound.conf")
         if settings == current or not (refusal := await self._refusal(settings)):
@@ -214,15 +219,6 @@ class Unbound:
             said = _LOG_PREFIX.sub("", complaint)
             self._refused = settings, f"unbound refuses its new settings: {said}" if code else ""
         return self._refused[1]
-
-    def _forwarders_of_host(self, own: tuple[str, ...]) -> tuple[str, ...]:
-        try:
-            text = self._resolv_conf.read_text(errors="replace")
-        except OSError:
-            return ()
-        return tuple(
-            address for address in unbound_settings.name_servers(text) if address not in own
-        )
 
     def _read_local_data(self, domain: str) -> _LocalData | None:
         """What the files say, if they say what unbound knows."""
@@ -306,6 +302,13 @@ class Unbound:
         except (OSError, TimeoutError) as error:
             raise DriverError(f"unbound does not answer: {error}") from error
         return answer.decode(errors="replace").strip().rpartition("\n")[2]
+
+
+def _name_servers(resolv_conf: Path) -> tuple[str, ...]:
+    try:
+        return unbound_settings.name_servers(resolv_conf.read_text(errors="replace"))
+    except OSError:
+        return ()
 
 
 def _piece(service: str) -> int:

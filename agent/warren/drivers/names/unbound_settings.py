@@ -16,6 +16,7 @@ from warren.drivers.ports import ResolverConfig
 
 _OF_THE_SITE = ("home.arpa", "service.arpa", "test")
 """Which of them unbound answers by itself depends on its version."""
+_RESOLVED_STUBS = ("127.0.0.53", "127.0.0.54")
 
 
 def text(
@@ -70,6 +71,22 @@ def name_servers(resolv_conf: str) -> tuple[str, ...]:
     return tuple(dict.fromkeys(address for address in named if _is_address(address)))
 
 
+def without_loops(
+    servers: Iterable[str], *, own: tuple[str, ...], of_resolved: tuple[str, ...]
+) -> tuple[str, ...]:
+    """Returns forwarders that do not send queries back to unbound, which listens on `own`.
+
+    systemd-resolved sends every query to its global servers, whatever `Domains=` says. If unbound
+    is one of them, the stub of systemd-resolved is replaced by its other servers.
+    """
+    asks_unbound = any(address in own for address in of_resolved)
+    found: list[str] = []
+    for server in servers:
+        is_stub = server.removesuffix("@53") in _RESOLVED_STUBS
+        found.extend(of_resolved if is_stub and asks_unbound else (server,))
+    return tuple(each for each in dict.fromkeys(found) if each.removesuffix("@53") not in own)
+
+
 def _is_address(text: str) -> bool:
     try:
         ip_address(text)
@@ -95,7 +112,7 @@ server:
   ip-freebind: yes
   do-not-query-localhost: no
   so-rcvbuf: 4m
-  so-sndbuf: 4m
+  so-sndbuf: 0
   msg-cache-size: 4m
   rrset-cache-size: 8m
   edns-buffer-size: 1232

@@ -1,0 +1,63 @@
+# Copyright (c) The Warren authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Finds packet filters of a host that would block Warren's traffic, for `warren_preflight`."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+from collections.abc import Iterable
+from typing import Any
+
+from ansible_collections.warren.core.plugins.module_utils import ufw
+from ansible_collections.warren.core.plugins.module_utils.programs import output
+
+IPTABLES_FORWARD = "ip filter FORWARD"
+
+
+def problems(address: str, wanted: dict[str, Any], edge_ports: list[int]) -> list[str]:
+    """Rules that an active ufw lacks, and other packet filters that drop forwarded packets."""
+    if wanted["foreign_firewalls"] == "ignore":
+        return []
+    listing = output(["iptables", "-S"])
+    if not wanted["ufw"] or not ufw.is_active(listing):
+        return foreign_firewalls()
+    tcp_ports = [*wanted["ufw"]["tcp_ports"], *edge_ports]
+    needed = ufw.required(
+        [*((port, "tcp") for port in tcp_ports), *((port, "udp") for port in wanted["udp_ports"])],
+        address=address,
+        task_network=wanted["ufw"]["task_network"],
+        mesh_interface=wanted["ufw"]["mesh_interface"],
+    )
+    commands = "; ".join(ufw.missing_commands(listing, needed))
+    found = [f"ufw blocks traffic that Warren needs. Run: {commands}"] if commands else []
+    return found + foreign_firewalls(checked=(IPTABLES_FORWARD,))
+
+
+def foreign_firewalls(checked: Iterable[str] = ()) -> list[str]:
+    """Chains of others that drop forwarded packets, and so packets between tasks."""
+    chains = set()
+    for command in ("iptables", "iptables-legacy"):
+        if "-P FORWARD DROP" in output([command, "-S", "FORWARD"]):
+            chains.add(IPTABLES_FORWARD)
+    with contextlib.suppress(ValueError, KeyError):
+        for entry in json.loads(output(["nft", "-j", "list", "chains"]))["nftables"]:
+            chain = entry.get("chain", {})
+            # firewalld's own accepts, after a rule that refuses what no zone allows.
+            drops = chain.get("hook") == "forward" and (
+                chain.get("policy") == "drop" or chain["table"] == "firewalld"
+            )
+            if drops and chain["family"] in ("ip", "inet") and chain["table"] != "warren":
+                chains.add(f"{chain['family']} {chain['table']} {chain['name']}")
+    services = [name for name in ("docker", "ufw", "firewalld") if is_active(name)]
+    by = f" (active here: {', '.join(services)})" if services else ""
+    return [
+        f"the packet filter of somebody else drops what is forwarded: chain {chain}{by}; let it "
+        "accept forwarded packets, or set warren_preflight_foreign_firewalls to warn"
+        for chain in sorted(chains.difference(checked))
+    ]
+
+
+def is_active(service: str) -> bool:
+    return output(["systemctl", "is-active", f"{service}.service"]).strip() == "active"

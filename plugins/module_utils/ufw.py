@@ -1,0 +1,99 @@
+# Copyright (c) The Warren authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Finds the rules that an active ufw lacks for a node, from the output of `iptables -S`.
+
+Rules are compared by what they allow, so a wider rule or an application profile counts. Rules that
+deny are not evaluated.
+"""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Iterable, Iterator
+from ipaddress import IPv4Network
+from typing import NamedTuple
+
+ANYWHERE = "0.0.0.0/0"
+ACCEPTING = ("ACCEPT", "ufw-user-limit-accept")
+
+
+class Traffic(NamedTuple):
+    """Packets that ufw must accept, and the command that makes it do so."""
+
+    command: str
+    chain: str = "INPUT"
+    protocol: str = ""
+    port: int = 0
+    interface: str = ""
+    source: str = ANYWHERE
+    destination: str = ANYWHERE
+    is_external: bool = False
+    """It arrives at the host's own address, from other hosts whose addresses are unknown here."""
+
+
+def is_active(listing: str) -> bool:
+    """A disabled ufw leaves some chains behind, but does not jump to the user's rules."""
+    return "-A ufw-before-input -j ufw-user-input" in listing.splitlines()
+
+
+def required(
+    ports: Iterable[tuple[int, str]], *, address: str, task_network: str, mesh_interface: str
+) -> Iterator[Traffic]:
+    """The traffic of a node that listens on these ports, each with its protocol."""
+    for port, protocol in ports:
+        command = f"ufw allow {port}/{protocol}"
+        own = address or ANYWHERE
+        yield Traffic(command, "INPUT", protocol, port, "", own, own, is_external=True)
+    yield Traffic(f"ufw allow in on {mesh_interface}", interface=mesh_interface)
+    names = f"ufw allow from {task_network} to any port 53"
+    for protocol in ("udp", "tcp"):
+        yield Traffic(names, "INPUT", protocol, 53, source=task_network, destination=task_network)
+    yield Traffic(f"ufw route allow from {task_network}", "FORWARD", source=task_network)
+    yield Traffic(f"ufw route allow to {task_network}", "FORWARD", destination=task_network)
+
+
+def missing_commands(listing: str, needed: Iterable[Traffic]) -> list[str]:
+    """The commands for the traffic that neither a policy nor a rule accepts."""
+    lines = listing.splitlines()
+    rules = [dict(itertools.pairwise(line.split())) for line in lines]
+    missing = (
+        traffic.command
+        for traffic in needed
+        if f"-P {traffic.chain} DROP" in lines
+        and not any(_accepts(rule, traffic) for rule in rules)
+    )
+    return list(dict.fromkeys(missing))
+
+
+def _accepts(rule: dict[str, str], traffic: Traffic) -> bool:
+    if rule.get("-A") != f"ufw-user-{traffic.chain.lower()}" or rule.get("-j") not in ACCEPTING:
+        return False
+    ports = rule.get("--dport") or rule.get("--dports")
+    if ports and not _has_port(ports, traffic.port):
+        return False
+    # Whoever opens one of Warren's ports for certain sources or interfaces knows the other hosts.
+    is_deliberate = traffic.is_external and bool(ports)
+    return (
+        rule.get("-p", traffic.protocol) == traffic.protocol
+        and not {"-o", "--sport", "--sports"} & rule.keys()
+        and _contains(rule.get("-d", ANYWHERE), traffic.destination)
+        and (is_deliberate or _accepts_origin(rule, traffic))
+    )
+
+
+def _accepts_origin(rule: dict[str, str], traffic: Traffic) -> bool:
+    is_interface = rule.get("-i", traffic.interface) == traffic.interface
+    return is_interface and _contains(rule.get("-s", ANYWHERE), traffic.source)
+
+
+def _has_port(ports: str, port: int) -> bool:
+    ranges = (each.split(":") for each in ports.split(","))
+    return any(int(bounds[0]) <= port <= int(bounds[-1]) for bounds in ranges)
+
+
+def _contains(outer: str, inner: str) -> bool:
+    try:
+        return IPv4Network(inner).subnet_of(IPv4Network(outer))
+    except ValueError:  # Preflight reports an invalid network by itself.
+        return False
