@@ -109,6 +109,27 @@ async def test_hosts_and_paths_lead_to_services(either: Edge, asked: Ask) -> Non
     }
 
 
+async def test_the_next_agent_learns_the_pools_but_not_the_sites(
+    either: Edge, request: pytest.FixtureRequest
+) -> None:
+    await either.serve(a_route(), a_service(FIRST, SECOND))
+    is_fake = isinstance(either.ingress, FakeIngress)
+    ingress = either.ingress if is_fake else request.getfixturevalue("process").driver()
+
+    kept = await ingress.kept()
+
+    assert (kept.pools, kept.sites) == (either.served.pools, {})
+
+
+async def test_each_route_has_metrics(either: Edge, asked: Ask) -> None:
+    await either.serve(a_route(), a_service(FIRST))
+    await asked("shop.example")
+
+    figures = await either.ingress.figures()
+
+    assert list(figures.routes) == [site.route.id for site in either.served.sites.values()]
+
+
 async def test_doors_open_and_close(either: Edge, asked: Ask) -> None:
     await either.serve(a_route(), a_service(FIRST))
     assert await asked("shop.example") == FakeAnswer(status=200, task=FIRST)

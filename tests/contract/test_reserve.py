@@ -12,6 +12,7 @@ from warren.drivers.runtime.containerd import Containerd
 from warren.model.errors import DriverError
 from warren.model.security import Security
 from warren.model.services import ResourceLimits, Resources
+from warren.testing.fake_reserve import FakeReserve
 
 from tests.contract import namespaces
 from tests.contract.conftest import CLUSTER
@@ -174,3 +175,47 @@ async def test_tasks_that_start_together_get_one_each(runtime, containerd, log_d
     sandboxes = {each.sandbox_id for each in started}
     assert (len(sandboxes), sandboxes >= ready) == (3, True)
     assert await runtime.instances() == tuple(started)
+
+
+@pytest.fixture(params=["fake", "real"])
+def either(request):
+    """A reserve, and a function that lists its sandboxes after a new look at the runtime."""
+    if request.param == "fake":
+        fake = FakeReserve()
+
+        async def of_fake():
+            return set(fake.sandboxes)
+
+        return fake, of_fake
+    real, containerd = request.getfixturevalue("runtime"), request.getfixturevalue("containerd")
+
+    async def of_real():
+        await real.instances()
+        return of_reserve(containerd)
+
+    return real.reserve, of_real
+
+
+async def steps(either, size):
+    """The sandboxes before the first step towards `size`, and after each step."""
+    reserve, sandboxes = either
+    found = [await sandboxes()]
+    while await reserve.adjust(size):
+        found.append(await sandboxes())
+    return found
+
+
+async def test_each_step_makes_or_removes_one_sandbox(either):
+    up, down = await steps(either, 2), await steps(either, 0)
+
+    assert [len(each) for each in up + down] == [0, 1, 2, 2, 1, 0]
+
+
+async def test_discarded_sandboxes_are_removed_before_new_ones_are_made(either):
+    old = (await steps(either, 1))[-1]
+
+    either[0].discard()
+    found = await steps(either, 1)
+
+    assert [len(each) for each in found] == [1, 0, 1]
+    assert found[-1] != old

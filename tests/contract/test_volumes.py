@@ -60,28 +60,37 @@ def nfs(directory: Path, exports: Exports) -> NfsVolumes:
     return NfsVolumes(directory / "volumes", SystemMounts(exports, systemd=False))
 
 
-@pytest.mark.parametrize("law", volume_contract.LAWS, ids=lambda law: law.__name__)
-async def test_local_volumes_keep_the_contract(law: Law, tmp_path: Path) -> None:
-    await law(Subject(make=lambda: LocalVolumes(tmp_path / "volumes")))
-
-
-@pytest.mark.parametrize("law", volume_contract.LAWS, ids=lambda law: law.__name__)
-async def test_fake_volumes_keep_the_contract(law: Law, tmp_path: Path) -> None:
-    await law(Subject(make=lambda: FakeVolumes(tmp_path)))
-
-
-@pytest.mark.parametrize("law", volume_contract.LAWS, ids=lambda law: law.__name__)
-async def test_nfs_volumes_keep_the_contract(law: Law, tmp_path: Path, exports: Exports) -> None:
-    await law(
-        Subject(
-            make=lambda: nfs(tmp_path, exports),
-            driver="nfs",
-            deletes=False,
-            measures=False,
-            options=EXPORTS["options"],
-            other_options=EXPORTS["other_options"],
-        )
+@pytest.fixture(params=["fake", "local", "nfs"])
+def subject(request: pytest.FixtureRequest, tmp_path: Path, exports: Exports) -> Subject:
+    if request.param == "fake":
+        return Subject(make=lambda: FakeVolumes(tmp_path))
+    if request.param == "local":
+        return Subject(make=lambda: LocalVolumes(tmp_path / "volumes"))
+    return Subject(
+        make=lambda: nfs(tmp_path, exports),
+        driver="nfs",
+        deletes=False,
+        measures=False,
+        options=EXPORTS["options"],
+        other_options=EXPORTS["other_options"],
     )
+
+
+@pytest.mark.parametrize("law", volume_contract.LAWS, ids=lambda law: law.__name__)
+async def test_volume_drivers_keep_the_contract(law: Law, subject: Subject) -> None:
+    await law(subject)
+
+
+async def test_deleting_a_volume_follows_no_link(subject: Subject, tmp_path: Path) -> None:
+    driver, volume = subject.make(), a_volume(driver=subject.driver, options=subject.options)
+    outside = tmp_path / "outside"
+    outside.mkdir()
+    (outside / "row").write_text("1")
+    (await driver.mount(volume) / "link").symlink_to(outside)
+
+    await driver.delete(volume)
+
+    assert (outside / "row").read_text() == "1"
 
 
 async def test_an_export_is_mounted_once_and_unmounted_with_the_last_task(
@@ -208,15 +217,6 @@ async def test_memory_is_mounted_with_its_size_and_mode_and_is_gone_after(tmp_pa
         (target / "file").write_bytes(b"x" * 200_000)
     await mounts.unmount(target)
     assert not target.exists()
-
-
-async def test_a_directory_with_something_in_it_is_never_removed(tmp_path: Path) -> None:
-    (tmp_path / "data").mkdir()
-    (tmp_path / "data" / "row").write_text("1")
-
-    await SystemMounts(systemd=False).unmount(tmp_path / "data")
-
-    assert (tmp_path / "data" / "row").read_text() == "1"
 
 
 async def said(runtime: Containerd, instance: Instance, command: str) -> tuple[int, str]:

@@ -1,9 +1,12 @@
 """Volumes and mounts of a host, in this process. Pass the contracts of `ports.VolumeDriver` and
 `ports.HostMounts`."""
 
+import shutil
 from collections.abc import Sequence
+from contextlib import suppress
 from pathlib import Path
 
+from warren.drivers.host_errors import translated
 from warren.drivers.ports import MountDrivers, VolumeDriver
 from warren.model.volumes import LOCAL, Volume, VolumeUsage
 
@@ -27,10 +30,9 @@ class FakeVolumes:
 
     async def delete(self, volume: Volume) -> None:
         path = self._directory / volume.directory
-        for each in sorted(path.rglob("*"), reverse=True):
-            each.rmdir() if each.is_dir() else each.unlink()
         if path.exists():
-            path.rmdir()
+            shutil.rmtree(path)
+        self.mounted.discard(volume.directory)
 
     async def measure(self, volume: Volume) -> VolumeUsage | None:
         path = self._directory / volume.directory
@@ -45,22 +47,50 @@ class FakeMounts:
 
     def __init__(self) -> None:
         self.mounted: dict[Path, tuple[str, str, tuple[str, ...]]] = {}
+        self._covered: dict[Path, frozenset[str]] = {}
+        """The entries that each mount point had before the mount. They survive the unmount."""
 
     async def mount(self, kind: str, source: str, target: Path, options: Sequence[str]) -> None:
+        if target in self.mounted:
+            return
         _make(target)
-        self.mounted.setdefault(target, (kind, source, tuple(options)))
+        self.mounted[target] = (kind, source, tuple(options))
+        self._covered[target] = _names_in(target)
+        if kind == "overlay":
+            _copy_layers(options, target)
 
     async def unmount(self, target: Path) -> None:
-        self.mounted.pop(target, None)
-        _remove(target)
+        if self.mounted.pop(target, None) is not None:
+            _remove_all_but(self._covered.pop(target), target)
+        _remove_if_empty(target)
 
 
 def _make(target: Path) -> None:
-    target.mkdir(parents=True, exist_ok=True)
+    with translated(f"make {target}"):
+        target.mkdir(parents=True, exist_ok=True)
 
 
-def _remove(target: Path) -> None:
-    if target.exists():
+def _names_in(directory: Path) -> frozenset[str]:
+    return frozenset(path.name for path in directory.iterdir())
+
+
+def _copy_layers(options: Sequence[str], target: Path) -> None:
+    """`lowerdir` lists the uppermost layer first."""
+    layers = next(each for each in options if each.startswith("lowerdir="))
+    for layer in reversed(layers.removeprefix("lowerdir=").split(":")):
+        shutil.copytree(layer, target, symlinks=True, dirs_exist_ok=True)
+
+
+def _remove_all_but(names: frozenset[str], directory: Path) -> None:
+    for path in (directory / name for name in _names_in(directory) - names):
+        if path.is_dir() and not path.is_symlink():
+            shutil.rmtree(path)
+        else:
+            path.unlink()
+
+
+def _remove_if_empty(target: Path) -> None:
+    with suppress(OSError):
         target.rmdir()
 
 

@@ -1,8 +1,7 @@
 """What an empty volume gets out of the image."""
 
 import os
-import shutil
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable
 from pathlib import Path
 from typing import Any, cast
 
@@ -12,6 +11,7 @@ from warren.drivers.ports import Mount
 from warren.drivers.runtime import containerd_pb2 as own
 from warren.drivers.runtime.image_files import ImageFiles, copy, inside, layers_of
 from warren.model.errors import DriverError
+from warren.testing.fake_volumes import FakeMounts
 
 
 async def test_a_volume_gets_the_files_with_their_modes(tmp_path: Path) -> None:
@@ -57,18 +57,6 @@ def test_layers_are_those_below_what_the_container_writes() -> None:
 # ------------------------------------------------------------------ a container that is to start
 
 
-class Overlays:
-    """Layers as the kernel would show them, the uppermost first."""
-
-    async def mount(self, kind: str, _source: str, target: Path, options: Sequence[str]) -> None:
-        assert kind == "overlay"
-        for layer in reversed(layers_of(kind, "", options)):
-            shutil.copytree(layer, target, dirs_exist_ok=True)
-
-    async def unmount(self, target: Path) -> None:
-        shutil.rmtree(target, ignore_errors=True)
-
-
 class Channel:
     """To a containerd that has one container, made from these layers."""
 
@@ -107,7 +95,7 @@ async def test_only_empty_volumes_that_want_it_are_filled(tmp_path: Path) -> Non
     ]
 
     channel = cast(grpc.aio.Channel, Channel(upper, lower))
-    await ImageFiles(Overlays(), tmp_path / "image").fill(channel, "c1", mounts)
+    await ImageFiles(FakeMounts(), tmp_path / "image").fill(channel, "c1", mounts)
 
     found = {
         name: {file.name: file.read_text() for file in path.iterdir()}

@@ -5,7 +5,7 @@ from contextlib import asynccontextmanager
 from dataclasses import replace
 
 import pytest
-from warren.model.errors import RuntimeUnavailable
+from warren.testing.fake_reserve import FakeReserve
 from warren.worker.reserve import ReserveUpkeep
 from warren.worker.starts import Starts
 
@@ -13,33 +13,9 @@ from tests.unit.worker.virtual_time import in_virtual_time
 from tests.unit.worker.worker_kit import MESH, FakeManager, RunningWorker, a_task, an_assignment
 
 
-class Counted:
-    """Takes a tenth of a second for each sandbox."""
-
-    def __init__(self):
-        self.size = self.made = 0
-        self.is_away = False
-        self.full = asyncio.Event()
-
-    async def adjust(self, size):
-        if self.is_away:
-            raise RuntimeUnavailable("away")
-        if self.size == size:
-            return False
-        await asyncio.sleep(0.1)
-        self.made += self.size < size
-        self.size += 1 if self.size < size else -1
-        if self.size == 4:
-            self.full.set()
-        return True
-
-    def discard(self):
-        self.size = 0
-
-
 @asynccontextmanager
 async def keeping():
-    reserve, starts = Counted(), Starts()
+    reserve, starts = FakeReserve(seconds=0.1), Starts()
     upkeep = ReserveUpkeep(reserve, starts, 4)
     ready = asyncio.Event()
     ready.set()
@@ -76,7 +52,7 @@ async def test_none_is_made_from_the_begin_of_a_start_until_a_second_after_it():
 
 
 async def test_a_worker_makes_all_anew_for_another_mtu(tmp_path):
-    reserve, manager = Counted(), FakeManager()
+    reserve, manager = FakeReserve(seconds=0.1), FakeManager()
     first = manager.assignment = replace(an_assignment(a_task(1)), mtu=1420)
     await manager.start()
     async with RunningWorker(tmp_path, manager.address, reserve=reserve), asyncio.timeout(30):

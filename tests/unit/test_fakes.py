@@ -1,0 +1,78 @@
+"""Every fake in `warren.testing` runs through the same contract test as the real part."""
+
+import ast
+from pathlib import Path
+
+import pytest
+import warren.testing
+
+TESTS = Path(__file__).parents[1]
+CONTRACTS = {
+    "FakeAuthority": ("contract/test_acme.py", "authority"),
+    "FakeBalancer": ("contract/test_balancer.py", "balanced"),
+    "FakeCommands": ("contract/test_commands.py", "commands"),
+    "FakeGuard": ("contract/test_guard.py", "host"),
+    "FakeImages": ("contract/test_images.py", "host"),
+    "FakeIngress": ("contract/test_edge.py", "either"),
+    "FakeLog": ("contract/test_log.py", "make"),
+    "FakeMesh": ("contract/test_mesh.py", "mesh"),
+    "FakeMounts": ("contract/test_host_mounts.py", "mounts"),
+    "FakeProber": ("contract/test_probes.py", "stage"),
+    "FakeReserve": ("contract/test_reserve.py", "either"),
+    "FakeResolver": ("contract/test_resolver.py", "resolver"),
+    "FakeRuntime": ("contract/test_runtime.py", "runtime"),
+    "FakeTaskFiles": ("contract/test_task_files.py", "open_files"),
+    "FakeTaskNetwork": ("contract/test_task_network.py", "configured"),
+    "FakeVolumes": ("contract/test_volumes.py", "subject"),
+}
+"""The test file of each fake, and the fixture that yields the fake and the real part in turn."""
+NO_CONTRACT_OF_THEIR_OWN = {
+    "FakeCommand",  # FakeCommands returns it, and its contract covers it.
+    "ManualClock",  # It only holds a time.
+    "Subject",  # It describes the driver that the volume contract tests.
+}
+
+Function = ast.FunctionDef | ast.AsyncFunctionDef
+
+
+def functions_of(path: Path) -> dict[str, Function]:
+    body = ast.parse(path.read_text()).body
+    return {node.name: node for node in body if isinstance(node, Function)}
+
+
+def arguments_of(function: Function) -> list[str]:
+    return [argument.arg for argument in function.args.args]
+
+
+def parameters_of(fixture: Function, functions: dict[str, Function]) -> set[str]:
+    """Its own `params`, and those of the fixtures that it takes."""
+    calls = (node for node in fixture.decorator_list if isinstance(node, ast.Call))
+    lists = (keyword for call in calls for keyword in call.keywords if keyword.arg == "params")
+    own = {value for keyword in lists for value in ast.literal_eval(keyword.value)}
+    taken = (functions[name] for name in arguments_of(fixture) if name in functions)
+    return own.union(*(parameters_of(each, functions) for each in taken if each is not fixture))
+
+
+def test_every_shipped_fake_has_a_contract_test() -> None:
+    """A fake is any public class that has methods."""
+    shipped = {
+        node.name
+        for path in Path(warren.testing.__file__).parent.rglob("*.py")
+        for node in ast.parse(path.read_text()).body
+        if isinstance(node, ast.ClassDef)
+        and not node.name.startswith("_")
+        and any(isinstance(each, Function) for each in node.body)
+    }
+
+    assert shipped == CONTRACTS.keys() | NO_CONTRACT_OF_THEIR_OWN
+
+
+@pytest.mark.parametrize("fake", CONTRACTS)
+def test_the_contract_test_runs_the_fake_and_a_real_part(fake: str) -> None:
+    file, name = CONTRACTS[fake]
+    functions = functions_of(TESTS / "contract/conftest.py") | functions_of(TESTS / file)
+    tests = (function for key, function in functions.items() if key.startswith("test_"))
+
+    assert f"{fake}(" in ast.unparse(functions[name])
+    assert parameters_of(functions[name], functions) > {"fake"}
+    assert any(name in arguments_of(test) for test in tests)
