@@ -142,7 +142,7 @@ def cluster(hosts: Path) -> None:
             "image": images.BUSYBOX,
             "command": ["sh", "-c", f"echo {host} > index.html; exec busybox httpd -f -p 80"],
             "ports": [{"name": "http", "target": 80, "published": 8080 + number}],
-            "health": {"tcp": {"port": "http"}, "interval": "1s"},
+            "health": {"tcp": {"port": 80}, "interval": "1s"},
             "resources": {"limits": {"memory": "32MiB"}},
             "oom_score_adj": 1000,
             "placement": {"constraints": [f"node.name == {host}"]},

@@ -12,6 +12,7 @@ from warren.drivers.runtime.containerd import Containerd
 from warren.drivers.runtime.containerd_commands import ContainerdCommand, ContainerdCommands
 from warren.model.errors import DriverError
 from warren.model.services import ResourceLimits, Resources
+from warren.model.units import Bytes
 from warren.testing.fake_commands import FakeCommands
 
 from tests.contract.namespaces import processes_with
@@ -161,7 +162,7 @@ async def test_a_command_has_the_oom_score_of_its_task(
 async def test_a_command_that_exceeds_the_memory_limit_is_killed_instead_of_its_task(
     commands: Commands, real_runtime: Containerd, log_dir: Path
 ) -> None:
-    resources = Resources(limits=ResourceLimits(memory=32 * 2**20))
+    resources = Resources(limits=ResourceLimits(memory=Bytes(32 * 2**20)))
     task = await real_runtime.start(an_order(log_dir, oom_score_adj=1000, resources=resources))
     order = CommandOrder(
         command=("busybox", "dd", "if=/dev/zero", "of=/dev/null", "bs=100M", "count=1")

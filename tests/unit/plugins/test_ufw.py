@@ -14,7 +14,7 @@ def missing(listing: str) -> list[str]:
     needed = ufw.required(
         [(7443, "tcp")], address="192.0.2.11", task_network="10.88.0.0/14", mesh_interface="warren0"
     )
-    return ufw.missing_commands(listing, needed)
+    return list(ufw.missing_commands(listing, needed))
 
 
 @pytest.mark.parametrize(
