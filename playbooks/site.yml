@@ -63,6 +63,12 @@
         tasks_from: node
       tags: [ingress]
 
+    - name: Wait for the conditions of the node
+      ansible.builtin.import_role:
+        name: warren.core.cluster
+        tasks_from: conditions
+      tags: [cluster]
+
     - name: Hosts that were left out are named
       ansible.builtin.debug:
         msg: >-

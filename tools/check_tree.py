@@ -16,6 +16,8 @@ import deletions
 ROOT = Path(__file__).resolve().parent.parent
 LINES_MAX = 600
 KEEP_TIME = (
+    "conditions",
+    "disk_check",
     "acme",
     "contacts",
     "edge_watch",

@@ -58,6 +58,14 @@ groups:
           summary: "{{ $value }} nodes are down."
           description: "warren node ls says which."
           runbook_url: https://github.com/cuemby/warren-ansible/blob/HEAD/docs/troubleshooting.md
+      - alert: WarrenNodeConditionFailing
+        expr: max by (node, subsystem) (warren_node_condition_failing) == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.subsystem }} of node {{ $labels.node }} is failing."
+          description: "warren node ls shows the cause."
+          runbook_url: https://github.com/cuemby/warren-ansible/blob/HEAD/docs/node-conditions.md
       - alert: WarrenNodeUnreached
         expr: count(warren_mesh_peers_answering < warren_mesh_peers) > 0
         for: 5m

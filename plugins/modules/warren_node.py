@@ -88,6 +88,14 @@ options:
         the node stays drained; make it V(active) again in C(rescue).
     type: bool
     default: false
+  wait_conditions:
+    description:
+      - With O(state=present), wait until the node is ready and all of its conditions are V(ok).
+        If that takes too long, the module fails with the subsystem and the cause.
+      - A node whose agent is too old to report conditions only has to be ready.
+    type: bool
+    default: false
+    version_added: 0.2.0
   wait_timeout:
     description:
       - Seconds after which waiting has failed, or until a manager must have answered a join.
@@ -199,16 +207,10 @@ from ansible_collections.warren.core.plugins.module_utils.warren import WarrenMo
 try:
     from datetime import timedelta
 
-    from warren.client import drains, reports
-    from warren.model.errors import (
-        AlreadyExists,
-        DeadlineExceeded,
-        NotFound,
-        Unavailable,
-        WaitFailed,
-    )
+    from warren.client import drains, node_readiness, reports
+    from warren.model.errors import AlreadyExists, NotFound, WaitFailed
     from warren.model.manifest import parse_node, to_dict
-    from warren.model.nodes import Availability, NodeState
+    from warren.model.nodes import Availability
 except ImportError as error:
     imports.failed(error)
 
@@ -233,6 +235,7 @@ def main() -> None:
             "lease": {"type": "str"},
             "force": {"type": "bool", "default": False},
             "wait": {"type": "bool", "default": False},
+            "wait_conditions": {"type": "bool", "default": False},
             "wait_timeout": {"type": "float", "default": 60.0},
             "token": {"type": "str", "no_log": True},
             "manager_endpoints": {"type": "list", "elements": "str"},
@@ -266,11 +269,12 @@ def present(module: WarrenModule) -> dict[str, Any]:
             lease=lease,
             drain_deadline=module.duration("drain_deadline") if has_deadline else None,
         )
-        if module.params["wait"] and not module.check_mode:
-            timeout = module.params["wait_timeout"]
-            if applied.after.availability is Availability.DRAIN:
-                drains.wait_drained(client, name, timeout=timedelta(seconds=timeout), lease=lease)
-            view = _wait_ready(client, name, timeout)
+        wait, conditions = module.params["wait"], module.params["wait_conditions"]
+        if (wait or conditions) and not module.check_mode:
+            timeout = timedelta(seconds=module.params["wait_timeout"])
+            if wait and applied.after.availability is Availability.DRAIN:
+                drains.wait_drained(client, name, timeout=timeout, lease=lease)
+            view = node_readiness.wait_ready(client, name, timeout=timeout, conditions=conditions)
         else:
             view = client.get_node(name)
     before, after = changed_lines(applied.changes)
@@ -357,25 +361,6 @@ def _wait_roles(module: WarrenModule, before: dict[str, Any]) -> dict[str, Any]:
                 "does warren-worker run, and has the cluster given it these roles?"
             )
         time.sleep(0.2)
-
-
-def _wait_ready(client: Any, name: str, timeout: float) -> Any:
-    deadline = time.monotonic() + timeout
-    reason = "no manager answered"
-    while True:
-        try:
-            view = client.get_node(name)
-        except (Unavailable, DeadlineExceeded) as error:
-            reason = error.message
-        else:
-            reason = f"it is {view.node.status.state.value}"
-            if view.node.status.message:
-                reason += f" ({view.node.status.message})"
-            if view.node.status.state is NodeState.READY:
-                return view
-        if time.monotonic() > deadline:
-            raise WaitFailed(f"node {name}: not ready after {timeout:g} s: {reason}")
-        time.sleep(0.3)
 
 
 def _manifest(params: dict[str, Any]) -> dict[str, Any]:

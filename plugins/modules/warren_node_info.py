@@ -57,6 +57,8 @@ exists:
 nodes:
   description:
     - The nodes. Empty when there is no node of that name.
+    - C(conditions) of a node says for each subsystem whether it is V(starting), V(ok) or
+      V(failing), and why. It is empty if the agent is too old to report conditions.
     - With O(images=true), C(images) of a node is what M(warren.core.warren_prune) returns of one.
   returned: success
   type: list
@@ -68,6 +70,8 @@ nodes:
       labels: {zone: north}
       availability: active
       state: ready
+      conditions:
+        - {subsystem: mesh, state: ok, since: "2026-06-01T12:00:00Z", message: ""}
       leader: true
       reachable: true
       tasks: 3

@@ -7,9 +7,10 @@ from typing import TYPE_CHECKING, Any
 from warren.cli import common, leases, listing, node_images
 from warren.cli.common import Nouns, Options
 from warren.model import units
+from warren.model.conditions import ConditionState
 from warren.model.errors import InvalidInput, NotFound
 from warren.model.manifest import parse_node
-from warren.model.nodes import Availability, HeldPort, NodeRole
+from warren.model.nodes import Availability, HeldPort, NodeRole, NodeState
 from warren.model.views import NodeView
 
 if TYPE_CHECKING:
@@ -289,6 +290,9 @@ def _row(view: NodeView) -> tuple[str, ...]:
     roles = ",".join(role.value for role in node.spec.roles)
     memory = units.format_bytes_short
     disk = node.image_pruning.trouble if node.image_pruning is not None else ""
+    current = node.conditions if node.status.state is NodeState.READY else ()
+    problems = [each.summary for each in current if each.state is not ConditionState.OK]
+    messages = (node.status.message, *problems, disk, *map(_held, node.held_ports))
     return (
         node.spec.name,
         f"{roles} (leader)" if view.leader else roles,
@@ -298,7 +302,7 @@ def _row(view: NodeView) -> tuple[str, ...]:
         f"{view.reserved_cpus:g}/{node.description.cpus:g}",
         f"{memory(view.reserved_memory)}/{memory(node.description.memory)}",
         node.description.address or node.mesh.endpoint.rpartition(":")[0],
-        "; ".join((*filter(None, (node.status.message, disk)), *map(_held, node.held_ports))),
+        "; ".join(filter(None, messages)),
     )
 
 

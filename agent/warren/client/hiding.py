@@ -12,33 +12,33 @@ LENGTH_MIN = 8
 """Of a text that is taken out elsewhere: shorter ones are words such as `true`, or ports."""
 _SHOWN = """
 acme action add address affinity aliases allow_from allows analyses answered apart_from api_port
-apparmor apparmor_profiles
-applied_index architecture architectures at autolock availability available_bytes backoff bad
-bind_paths blocks broke budget ca ca_digest ca_rotation capabilities certificate checked_at
-commit_index complete completed_at condition configs constraints converged cpus created_at current
-deadline decided default_access delay departures description desired devices disk disk_trouble
-dns_domain dns_forwarders drain_deadline drain_delay drain_timeout driver drop edge elections_won
-enabled ended ended_at endpoint enough exec exit_code expected_version expired expires_at failed
-failing failures freed_bytes from_node from_revision good handshake_age_s hardened hardening
-health heartbeat_interval held_ports holder host hostname hosts http id image image_after
-image_before image_digest images index init interval issued_at issued_by job job_after job_before
-join_port joined_at journal_bytes kept_for kernel key_since kind lag last_index last_used
-latency_ms leader leaders left limits links locked log lowest managers max_attempts max_delay
-max_failure_ratio max_per_node members memory memory_bytes mesh mesh_address mesh_keepalive
-mesh_mtu mesh_network mesh_port message min_healthy mode monitor mounts moves mtu name names
-no_new_privileges node node_down_after nodes nodes_left nodes_ready on_failure oom_score_adj
-open_ports order os owner pack parallelism pause phase pids pinned placement port ports preempts
-priority privileged problems progress_at protocol public_key published pull raft_port reachable
-read_only ready_new ready_old reason received_bytes registry_secret removing renews_at replicas
-reservations reserved resolve resources restart retries revision revisions revoked role roles
-rollback rollouts room rotating routes running runtime schedule seccomp secret secrets security
-seen_address sent_bytes served service services shared shm_size since size size_bytes slot
-snapshot_bytes snapshot_index source spread stack start_period started_at started_by state status
-step steps stop_grace_period stop_signal strategy stream subnet taken_at target task task_history
-task_network task_subnet_prefix tasks tasks_new tasks_old tasks_running tcp term timeout tls
-to_revision total_bytes trouble trusted_proxies type ulimits unfinished until up_to_date update
-updated_at usage user users_left users_until version versions vip vip_network volume_drivers voter
-waiting waiting_for waits_for warnings warren weight window with working_dir
+apparmor apparmor_profiles applied_index architecture architectures at autolock availability
+available_bytes backoff bad bind_paths blocks broke budget ca ca_digest ca_rotation capabilities
+certificate checked_at commit_index complete completed_at condition conditions configs constraints
+converged cpus created_at current deadline decided default_access delay departures description
+desired devices disk disk_trouble dns_domain dns_forwarders drain_deadline drain_delay
+drain_timeout driver drop edge elections_won enabled ended ended_at endpoint enough exec exit_code
+expected_version expired expires_at failed failing failures freed_bytes from_node from_revision
+good handshake_age_s hardened hardening health heartbeat_interval held_ports holder host hostname
+hosts http id image image_after image_before image_digest images index init interval issued_at
+issued_by job job_after job_before join_port joined_at journal_bytes kept_for kernel key_since kind
+lag last_index last_used latency_ms leader leaders left limits links locked log lowest managers
+max_attempts max_delay max_failure_ratio max_per_node members memory memory_bytes mesh mesh_address
+mesh_keepalive mesh_mtu mesh_network mesh_port message min_healthy mode monitor mounts moves mtu
+name names no_new_privileges node node_down_after nodes nodes_left nodes_ready on_failure
+oom_score_adj open_ports order os owner pack parallelism pause phase pids pinned placement port
+ports preempts priority privileged problems progress_at protocol public_key published pull
+raft_port reachable read_only ready_new ready_old reason received_bytes registry_secret removing
+renews_at replicas reservations reserved resolve resources restart retries revision revisions
+revoked role roles rollback rollouts room rotating routes running runtime schedule seccomp secret
+secrets security seen_address sent_bytes served service services shared shm_size since size
+size_bytes slot snapshot_bytes snapshot_index source spread stack start_period started_at
+started_by state status step steps stop_grace_period stop_signal strategy stream subnet subsystem
+taken_at target task task_history task_network task_subnet_prefix tasks tasks_new tasks_old
+tasks_running tcp term timeout tls to_revision total_bytes trouble trusted_proxies type ulimits
+unfinished until up_to_date update updated_at usage user users_left users_until version versions
+vip vip_network volume_drivers voter waiting waiting_for waits_for warnings warren weight window
+with working_dir
 """
 SHOWN = frozenset(_SHOWN.split())
 """Keys with what is below them."""

@@ -396,6 +396,15 @@ def node(view: NodeView) -> dict[str, Any]:
         "state": value.status.state.value,
         "since": time_text(value.status.since),
         "message": value.status.message,
+        "conditions": [
+            {
+                "subsystem": each.subsystem.value,
+                "state": each.state.value,
+                "since": time_text(each.since),
+                "message": each.message,
+            }
+            for each in value.conditions
+        ],
         "held_ports": [manifest.to_dict(held) for held in value.held_ports],
         "drain_deadline": time_text(value.drain_deadline) if value.drain_deadline else None,
         "disk_trouble": value.image_pruning.trouble if value.image_pruning else "",

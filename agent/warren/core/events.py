@@ -12,6 +12,7 @@ from warren.core.certificates import views as certificate_views
 from warren.core.jobs import views as job_views
 from warren.core.plans import services
 from warren.model import units
+from warren.model.conditions import ConditionState
 from warren.model.events import Event, EventKind
 from warren.model.nodes import Availability, Node, NodeState
 from warren.model.rollouts import Rollout
@@ -144,7 +145,7 @@ def _of_nodes(before: ClusterState, after: ClusterState, now: datetime) -> Itera
         old, new = before.nodes.get(node_id), after.nodes.get(node_id)
         node = new or old
         assert node is not None
-        for kind, message in (*_node(old, new), *_images(old, new)):
+        for kind, message in (*_node(old, new), *_conditions(old, new), *_images(old, new)):
             yield _node_event(after, now, node, kind, message)
     touched = {
         after.tasks[key].node_id
@@ -170,6 +171,18 @@ def _node(old: Node | None, new: Node | None) -> Iterator[tuple[EventKind, str]]
         yield EventKind.NODE_READY, "is ready"
     if state is NodeState.DOWN and known is not NodeState.DOWN:
         yield EventKind.NODE_DOWN, _with_reason("is down", new.status.message)
+
+
+def _conditions(old: Node | None, new: Node | None) -> Iterator[tuple[EventKind, str]]:
+    """The start and the end of a failure. A new message during one is not an event."""
+    before = old.conditions if old is not None else ()
+    failed = {each.subsystem for each in before if each.state is ConditionState.FAILING}
+    for condition in new.conditions if new is not None else ():
+        name, has_failed = condition.subsystem.value, condition.subsystem in failed
+        if condition.state is ConditionState.FAILING and not has_failed:
+            yield EventKind.NODE_CONDITION_FAILING, f"reports that its {condition.summary}"
+        elif condition.state is ConditionState.OK and has_failed:
+            yield EventKind.NODE_CONDITION_RECOVERED, f"reports that its {name} has recovered"
 
 
 def _images(old: Node | None, new: Node | None) -> Iterator[tuple[EventKind, str]]:

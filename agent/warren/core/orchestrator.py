@@ -171,7 +171,9 @@ class _Keeper:
         elif fresh is not None or found.failed:
             self._wait(fresh, old)
         elif desired.stop_first and self._stops_first(slot, old, desired.revision):
-            self._make_way(old)
+            # A task that serves is not given up while no node could start its replacement.
+            if not (slot.served and self.room.blocked(slot)):
+                self._make_way(old)
         else:
             if old is not None and self.room.frees(old):
                 self._make_way(old)

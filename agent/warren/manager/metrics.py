@@ -6,6 +6,7 @@ from datetime import datetime, timedelta
 
 from warren.api import exposition
 from warren.api.exposition import Metric, Sample, count, many, one
+from warren.model.conditions import ConditionState
 from warren.model.nodes import NodeState
 from warren.model.tasks import DesiredState, TaskState
 from warren.state.cluster import ClusterState
@@ -60,6 +61,7 @@ def of_manager(
             [Sample(labels={}, value=backup_at.timestamp())] if backup_at is not None else (),
         ),
         *_objects(state),
+        _conditions(state),
         *of_services(state),
     )
 
@@ -128,6 +130,20 @@ def _objects(state: ClusterState) -> tuple[Metric, ...]:
             ],
         ),
     )
+
+
+def _conditions(state: ClusterState) -> Metric:
+    """Leaves out nodes that are not ready: their last report may be out of date."""
+    samples = [
+        Sample(
+            labels={"node": node.spec.name, "subsystem": condition.subsystem.value},
+            value=condition.state is ConditionState.FAILING,
+        )
+        for node in sorted(state.nodes.values(), key=lambda node: node.spec.name)
+        if node.status.state is NodeState.READY
+        for condition in node.conditions
+    ]
+    return many("node_condition_failing", "1 while a subsystem of a ready node fails.", samples)
 
 
 def of_services(state: ClusterState) -> tuple[Metric, ...]:

@@ -63,7 +63,7 @@ def all_routes(
 ) -> dict[str, RpcRoute]:
     """By full method name."""
     services = ServicesApi(context, following, ImageExaminer(sessions, context.now))
-    nodes = NodesApi(context)
+    nodes = NodesApi(context, sessions)
     cluster, tokens = ClusterApi(context, ask_member, sessions.ca_followed), TokensApi(context)
     tasks = TasksApi(context, sessions)
     certificates, membership = CertificatesApi(context), MembershipApi(context)

@@ -15,6 +15,7 @@
      │   └─ OutcomeUnknown      … of a change, which may have been made or may be made yet
      ├─ WaitFailed              the object will not become what was waited for; carries the object
      └─ DriverError             a technology under a driver failed
+         ├─ PartlyApplied       it works, but without some items that it refused
          ├─ RuntimeUnavailable  the container runtime does not answer         (transient)
          └─ ImageUnavailable    an image cannot be had: not found, refused, or registry down
              └─ CredentialsRefused  … as its registry does not take what it was given
@@ -95,6 +96,10 @@ class WaitFailed(WarrenError):
 
 class DriverError(WarrenError):
     """A technology under a driver failed."""
+
+
+class PartlyApplied(DriverError):
+    """The driver left out what it refused, such as one peer, and applied everything else."""
 
 
 class RuntimeUnavailable(DriverError):

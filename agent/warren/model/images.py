@@ -22,12 +22,17 @@ class HostImage:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DiskSpace:
-    """Of the file system that images are on, in bytes."""
+    """Of a file system, such as the one that images are on. Sizes are in bytes."""
 
     total: int
     available: int
     """What is kept for root alone is neither available nor used."""
     used: int
+    path: str = ""
+    """The directory that was measured."""
+    inodes_available: int | None = None
+    """None if the file system has no fixed number of inodes."""
+    read_only: bool = False
 
     @property
     def used_percent(self) -> int:

@@ -15,6 +15,7 @@ from warren.core.certificates.needs import secret_of
 from warren.model.accesses import Access, AccessRole
 from warren.model.certificates import Certificate, CertificateFacts
 from warren.model.clusters import Cluster, ClusterSpec, JoinToken
+from warren.model.conditions import ConditionState, NodeCondition, Subsystem
 from warren.model.jobs import Calendar, JobPolicy, RunState
 from warren.model.leases import Lease
 from warren.model.nodes import (
@@ -88,6 +89,13 @@ def a_cluster(**settings: Any) -> Cluster:
 def a_mesh_key(seed: str) -> str:
     """A public key, the same for the same seed; nobody has its private half."""
     return base64.b64encode(hashlib.sha256(seed.encode()).digest()).decode()
+
+
+def a_condition(subsystem: str, state: str = "ok", message: str = "") -> NodeCondition:
+    """A condition of a node that has been so since noon."""
+    return NodeCondition(
+        subsystem=Subsystem(subsystem), state=ConditionState(state), since=NOON, message=message
+    )
 
 
 def a_node(

@@ -55,7 +55,7 @@ class FakeImages:
     async def disk(self) -> DiskSpace:
         used = self.other_files + sum(image.size for image in await self.images())
         available = max(0, self.disk_size - used)
-        return DiskSpace(total=self.disk_size, available=available, used=used)
+        return DiskSpace(total=self.disk_size, available=available, used=used, path="/images")
 
     async def misfit(self, image: str) -> str:
         architecture = self.architectures.get(image)

@@ -18,6 +18,7 @@ from warren.model.edges import EdgeReport, EdgeTable, ServedCertificate
 from warren.model.ingress import Certificate, Served, Users
 from warren.model.tasks import Task
 from warren.worker import edge_secrets
+from warren.worker.conditions import Check, ignore
 from warren.worker.keeper import Keeper
 
 log = logging.getLogger(__name__)
@@ -48,6 +49,7 @@ class Edge:
         secret: Callable[[str, int], bytes | None],
         carried: Callable[[], None],
         told: Callable[[EdgeReport], None],
+        checked: Check = ignore,
     ) -> None:
         """`secret`: the value of a version, if it is known. `carried`: that `index` is another."""
         self._ingress = ingress
@@ -71,7 +73,11 @@ class Edge:
         self._alarm: asyncio.TimerHandle | None = None
         """For what had to wait."""
         self._keeper = Keeper(
-            "routes", self._serve, applied=self._note_served, same=_Desired.asks_same
+            "routes",
+            self._serve,
+            applied=self._note_served,
+            same=_Desired.asks_same,
+            checked=lambda problem: checked(problem or self._down),
         )
 
     @property

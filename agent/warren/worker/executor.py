@@ -21,6 +21,7 @@ from warren.model.security import Allowances
 from warren.model.tasks import Task
 from warren.retrying import Retrying
 from warren.worker import task_logs
+from warren.worker.conditions import Check, ignore
 from warren.worker.consent import Consent
 from warren.worker.images import PULLS_AT_ONCE, Images
 from warren.worker.local_store import ProgressFile
@@ -59,13 +60,15 @@ class ExecutorContext:
     consent: Consent | None = None
     """None: the host's owner allows nothing that needs it."""
     pulls_at_once: int = PULLS_AT_ONCE
+    runtime_checked: Check = ignore
+    """Gets the result of each attempt to list the containers."""
 
 
 class Executor:
     """Runs what is assigned and removes what is not."""
 
     def __init__(self, context: ExecutorContext) -> None:
-        self._observer = Observer(context.runtime, self._on_look)
+        self._observer = Observer(context.runtime, self._on_look, context.runtime_checked)
         self._context = RunnerContext(
             node_name=context.node_name,
             log_dir=context.log_dir,

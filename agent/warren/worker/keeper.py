@@ -14,9 +14,10 @@ from contextlib import suppress
 from datetime import timedelta
 from typing import Generic, TypeVar
 
-from warren.model.errors import WarrenError
+from warren.model.errors import PartlyApplied, WarrenError
 from warren.model.pauses import Pause
 from warren.retrying import Retrying
+from warren.worker.conditions import Check, ignore
 
 log = logging.getLogger(__name__)
 
@@ -40,10 +41,12 @@ class Keeper(Generic[D]):
         *,
         applied: Callable[[D], None] = lambda _: None,
         same: Callable[[D, D], bool] = lambda _, __: False,
+        checked: Check = ignore,
     ) -> None:
         """`applied` is told each desired state that the part has reached; `same`: whether two ask
-        for the same."""
+        for the same. `checked` gets the result of each attempt."""
         self._part = part
+        self._checked = checked
         self._apply = apply
         self._applied = applied
         self._same = same
@@ -113,15 +116,22 @@ class Keeper(Generic[D]):
             await self._apply(desired)
             if looks_too:
                 await self._apply(desired)
+        except PartlyApplied as error:
+            # Every node refuses the same item, and that must not stop placement everywhere.
+            self._note_trouble(str(error))
+            self._checked("")
         except WarrenError as error:
             self._note_trouble(str(error))
+            self._checked(self._trouble)
         except Exception as error:
             log.exception("a bug in the driver of the %s", self._part)
             self._note_trouble(f"internal error: {error}")
+            self._checked(self._trouble)
         else:
             if self._trouble:
                 log.info("%s: set up", self._part)
             self._trouble = ""
+            self._checked("")
             self._applied(desired)
 
     def _note_trouble(self, trouble: str) -> None:

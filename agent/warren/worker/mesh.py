@@ -17,6 +17,7 @@ from warren.drivers.ports import Mesh, MeshConfig
 from warren.model.assignments import Assignment
 from warren.model.nodes import NodeMesh
 from warren.worker import links
+from warren.worker.conditions import Check, ignore
 from warren.worker.keeper import CHECK_SECONDS, Keeper
 
 log = logging.getLogger(__name__)
@@ -89,6 +90,7 @@ class MeshUpkeep:
         interface: str,
         made: Callable[[], None] = lambda: None,
         index_of: Callable[[str], int | None] = interface_index,
+        checked: Check = ignore,
     ) -> None:
         """`made` is called when the interface was set up after it had been made anew."""
         self._mesh = mesh
@@ -97,7 +99,7 @@ class MeshUpkeep:
         self._index_of = index_of
         self._index: int | None = None
         """Of the interface that was set up last."""
-        self._keeper = Keeper("mesh", self._apply)
+        self._keeper = Keeper("mesh", self._apply, checked=checked)
         self._something = asyncio.Event()
         self.news = KeyNews()
 

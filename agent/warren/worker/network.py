@@ -9,6 +9,8 @@ from dataclasses import dataclass
 
 from warren.drivers.ports import Mesh, TaskNetwork
 from warren.model.assignments import Assignment
+from warren.model.conditions import Subsystem
+from warren.worker.conditions import NewCheck, unchecked
 from warren.worker.keeper import Keeper
 from warren.worker.mesh import MeshUpkeep
 
@@ -31,14 +33,20 @@ class NodeNetwork:
         mesh_interface: str = "warren0",
         mesh_made: Callable[[], None] = lambda: None,
         tasks_changed: Callable[[], None] = lambda: None,
+        new_check: NewCheck = unchecked,
     ) -> None:
         """`mesh_made` is called when the mesh interface was set up anew, `tasks_changed` when new
         tasks get another network than those before."""
         self._tasks_changed = tasks_changed
         self._configured: tuple[str, int] | None = None
         self._drivers = drivers
-        self.mesh = MeshUpkeep(drivers.mesh, interface=mesh_interface, made=mesh_made)
-        self._tasks = Keeper("task network", self._configure)
+        self.mesh = MeshUpkeep(
+            drivers.mesh,
+            interface=mesh_interface,
+            made=mesh_made,
+            checked=new_check(Subsystem.MESH),
+        )
+        self._tasks = Keeper("task network", self._configure, checked=new_check(Subsystem.RUNTIME))
         self.ready = asyncio.Event()
         """Set once tasks can have addresses."""
 

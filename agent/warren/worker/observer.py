@@ -17,6 +17,7 @@ from warren.model.errors import Unsupported, WarrenError
 from warren.model.instances import Instance
 from warren.model.pauses import Pause
 from warren.retrying import Retrying
+from warren.worker.conditions import Check, ignore
 from warren.worker.news import News
 
 log = logging.getLogger(__name__)
@@ -44,7 +45,8 @@ class Look:
 class Observer:
     """Looks at the runtime, and tells when it has seen something."""
 
-    def __init__(self, runtime: Runtime, seen: Callable[[], None]) -> None:
+    def __init__(self, runtime: Runtime, seen: Callable[[], None], checked: Check = ignore) -> None:
+        self._checked = checked
         self._runtime = runtime
         self._seen = seen
         self._asked = asyncio.Event()
@@ -141,11 +143,14 @@ class Observer:
         except WarrenError as error:
             if not self._retrying.failing:
                 log.warning("the container runtime does not answer, waiting for it: %s", error)
+            self._checked(str(error))
             return False
-        except Exception:
+        except Exception as error:
             # A bug in the driver must not end the tasks.
             log.exception("the container runtime cannot be looked at")
+            self._checked(f"internal error: {error}")
             return False
+        self._checked("")
         if self._retrying.failing:
             log.info("the container runtime answers again")
         seen = [i for i in instances if self._gone.get(i.task_id, 0) < number]

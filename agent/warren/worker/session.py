@@ -19,6 +19,7 @@ from warren.api import convert, duplex, status, warren_pb2, warren_pb2_grpc
 from warren.core.assignment import apply_delta, sharing
 from warren.model.assignments import Assignment, AssignmentDelta
 from warren.model.clusters import CaTrust, ClusterSpec
+from warren.model.conditions import NodeCondition
 from warren.model.edges import EdgeReport
 from warren.model.errors import InvalidInput, WarrenError
 from warren.model.nodes import HeldPort
@@ -66,6 +67,7 @@ class SessionContext:
     """All published ports that this node leaves to processes of its host."""
     edge_report: Latest[EdgeReport]
     """Of an edge node."""
+    conditions: Latest[tuple[NodeCondition, ...]]
     requests: Requests
     starts_several: Callable[[], bool] = lambda: False
     """Whether several tasks are starting on this node."""
@@ -234,6 +236,7 @@ class ManagerSession:
                 group.create_task(self._tell_held_ports(sender)),
                 group.create_task(self._tell_ca_followed(sender)),
                 group.create_task(self._tell_edge_report(sender)),
+                group.create_task(self._tell_conditions(sender)),
                 group.create_task(self._close_in_order(call, sender)),
             ]
             messages = aiter(call)
@@ -340,6 +343,13 @@ class ManagerSession:
         while True:
             report = await self._context.edge_report.wait_news()
             await sender.send(warren_pb2.WorkerMessage(edge=convert.to_message(report)))
+
+    async def _tell_conditions(self, sender: "_Sender") -> None:
+        self._context.conditions.begin_session()
+        while True:
+            conditions = await self._context.conditions.wait_news()
+            message = warren_pb2.NodeConditions(conditions=map(convert.to_message, conditions))
+            await sender.send(warren_pb2.WorkerMessage(conditions=message))
 
     async def _report(self, sender: "_Sender") -> None:
         """Tell all, were it nothing: the manager assigns only after that. Then changes as they

@@ -24,8 +24,10 @@ from warren.drivers.ports import (
 )
 from warren.model.assignments import Assignment, ServiceTraffic
 from warren.model.callers import Callers
+from warren.model.conditions import Subsystem
 from warren.model.nodes import HeldPort
 from warren.model.tasks import Task
+from warren.worker.conditions import NewCheck, ignore, unchecked
 from warren.worker.edge import Edge
 from warren.worker.keeper import Keeper
 from warren.worker.news import News
@@ -98,6 +100,7 @@ class Traffic:
         carried: Callable[[int], None],
         held: Callable[[tuple[HeldPort, ...]], None],
         edge: Edge | None = None,
+        new_check: NewCheck = unchecked,
     ) -> None:
         """`edge`: the ingress, if the host may have one."""
         self._edge = edge
@@ -121,9 +124,20 @@ class Traffic:
             self._balance,
             applied=self._note_balanced,
             same=_DesiredTraffic.asks_same,
+            checked=new_check(Subsystem.BALANCER),
         )
-        self._resolver = Keeper("names", self._resolve, same=_Resolving.asks_same)
-        self._guard = Keeper("callers", self._keep_out, same=_Guarding.__eq__)
+        self._resolver = Keeper(
+            "names",
+            self._resolve,
+            same=_Resolving.asks_same,
+            checked=new_check(Subsystem.DNS) if drivers.resolver is not None else ignore,
+        )
+        self._guard = Keeper(
+            "callers",
+            self._keep_out,
+            same=_Guarding.__eq__,
+            checked=new_check(Subsystem.BALANCER) if drivers.guard is not None else ignore,
+        )
         self._choosy = callers.Choosy()
 
     def assign(self, assignment: Assignment) -> None:

@@ -31,6 +31,7 @@ from warren.drivers.ports import (
     TaskFiles,
 )
 from warren.model.assignments import Assignment
+from warren.model.conditions import Subsystem
 from warren.model.edges import EdgeReport
 from warren.model.errors import WarrenError
 from warren.model.nodes import HeldPort
@@ -51,7 +52,9 @@ from warren.worker import (
 )
 from warren.worker.assignment_store import AssignmentStore
 from warren.worker.command_streams import CommandStreams
+from warren.worker.conditions import Conditions
 from warren.worker.consent import Consent
+from warren.worker.disk_check import DiskCheck
 from warren.worker.edge import Edge
 from warren.worker.image_calls import ImageCalls
 from warren.worker.image_uses import ImageUses
@@ -120,11 +123,18 @@ class Worker:
         self._carriage = session.Carriage()
         self._held_ports = Latest[tuple[HeldPort, ...]]()
         self._ca_followed = Latest[int]()
+        self._conditions = Conditions(_now)
+        self._disk_check = DiskCheck(
+            (config.state_dir, config.log_dir),
+            drivers.images,
+            self._conditions.new_check(Subsystem.DISK),
+        )
         self._network = network.NodeNetwork(
             drivers.network,
             mesh_interface=config.mesh_interface,
             mesh_made=lambda: self._traffic.doubt(),
             tasks_changed=drivers.reserve.discard if drivers.reserve else lambda: None,
+            new_check=self._conditions.new_check,
         )
         self._files = TaskFileStore(drivers.files, self._node_facts)
         self._edge_report = Latest[EdgeReport]()
@@ -137,6 +147,7 @@ class Worker:
             carried=self._carriage.put,
             held=self._held_ports.put,
             edge=self._edge,
+            new_check=self._conditions.new_check,
         )
         self._volumes = Volumes(
             drivers.mounts, member.name, config.state_dir / "worker" / "volumes.json"
@@ -158,6 +169,7 @@ class Worker:
                 volumes=self._volumes,
                 image_store=drivers.images,
                 pulls_at_once=config.image_pulls_at_once,
+                runtime_checked=self._conditions.new_check(Subsystem.RUNTIME),
             )
         )
         self._reserve = (
@@ -190,6 +202,7 @@ class Worker:
                 ca_followed=self._ca_followed,
                 held_ports=self._held_ports,
                 edge_report=self._edge_report,
+                conditions=self._conditions.news,
                 requests=requests.Requests(
                     requests.RequestContext(
                         logs=LogReader(config.log_dir),
@@ -233,6 +246,7 @@ class Worker:
                 group.create_task(self._save_assignments()),
                 group.create_task(self._renewal.run()),
                 group.create_task(self._log_rotation.run()),
+                group.create_task(self._disk_check.run()),
                 group.create_task(self._volumes.run()),
                 group.create_task(self._command_streams.run()),
                 group.create_task(self._remove_leftovers()),
@@ -259,6 +273,7 @@ class Worker:
             secret=self._files.secret,
             carried=lambda: self._traffic.note_served(),
             told=self._edge_report.put,
+            checked=self._conditions.new_check(Subsystem.INGRESS),
         )
 
     def _take_files(self, message: warren_pb2.TaskFiles) -> None:
@@ -297,6 +312,7 @@ class Worker:
     def _distribute(self, assignment: Assignment, *, stale: bool = False) -> None:
         """`stale`: it was read from the disk, and may lack tasks that were assigned since."""
         self._assignment = assignment
+        self._conditions.set_edge(is_edge=assignment.edge is not None)
         edge_secrets = assignment.edge.secrets if assignment.edge is not None else {}
         if not stale:
             self._files.retain(assignment.tasks, edge_secrets)
@@ -364,6 +380,7 @@ class Worker:
             follows_ca=True,
             guards=drivers.traffic.guard is not None,
             measures_usage=True,
+            conditions=map(convert.to_message, self._conditions.current),
         )
 
     async def _measure_mesh(self) -> Sequence[MeshLink]:

@@ -17,7 +17,7 @@ from warren.model.tasks import DesiredState, Health, Preemption, Task, TaskState
 from warren.state.apply import apply
 from warren.state.cluster import ClusterState
 from warren.state.commands import SetPreemption
-from warren.testing.builders import a_node, a_service, a_state, a_task, an_update, at
+from warren.testing.builders import a_condition, a_node, a_service, a_state, a_task, an_update, at
 
 from tests.unit.strategies import states
 
@@ -48,6 +48,16 @@ def of_nodes(old: list[Node], new: list[Node], **values: Any) -> list[tuple[Even
 def with_images(**values: Any) -> list[Node]:
     pruning = ImagePruning(at=at(5), used_percent=79, **values)
     return [replace(NODES[0], image_pruning=pruning), NODES[1]]
+
+
+def test_a_failing_condition_is_an_event_when_it_begins_and_when_it_ends() -> None:
+    steps = [("starting", ""), ("ok", ""), ("failing", "down"), ("failing", "other"), ("ok", "")]
+    nodes = [[replace(NODES[0], conditions=(a_condition("mesh", *step),))] for step in steps]
+
+    assert [event for pair in pairwise(nodes) for event in of_nodes(*pair)] == [
+        (EventKind.NODE_CONDITION_FAILING, "w1 reports that its mesh is failing: down"),
+        (EventKind.NODE_CONDITION_RECOVERED, "w1 reports that its mesh has recovered"),
+    ]
 
 
 def test_removed_images_are_told_once_and_so_is_a_disk_that_stays_full() -> None:

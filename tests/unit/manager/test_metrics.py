@@ -15,7 +15,7 @@ from warren.model.nodes import NodeState
 from warren.model.rollouts import RolloutState
 from warren.model.tasks import TaskState
 from warren.store.log import LogStatus, MemberMetrics
-from warren.testing.builders import a_node, a_state, a_task, an_update
+from warren.testing.builders import a_condition, a_node, a_state, a_task, an_update
 
 from tests.unit.monitoring import every_metric
 
@@ -178,3 +178,17 @@ async def test_a_page_that_fails_is_answered_with_its_error(
 
     assert answer.startswith(b"HTTP/1.1 500 Internal Server Error")
     assert answer.endswith(f"{error}\n".encode())
+
+
+def test_conditions_are_given_for_nodes_that_are_ready() -> None:
+    conditions = (a_condition("mesh", "failing", "down"), a_condition("dns", "starting"))
+    nodes = (a_node("w1"), a_node("w2", state=NodeState.DOWN))
+    state = a_state(nodes=[replace(node, conditions=conditions) for node in nodes])
+    status = LogStatus(leader=None, is_leader=False, term=3)
+
+    text = exposition.render(metrics.of_manager(LOG, status, state, version="", locked=False))
+
+    assert [line for line in text.splitlines() if line.startswith("warren_node_condition")] == [
+        'warren_node_condition_failing{node="w1",subsystem="mesh"} 1.0',
+        'warren_node_condition_failing{node="w1",subsystem="dns"} 0.0',
+    ]

@@ -1,5 +1,6 @@
 """All figures that the two daemons can have, with something in each."""
 
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
 from warren.api import exposition
@@ -47,7 +48,7 @@ LOG = LogMetrics(
 
 def of_a_manager() -> tuple[Metric, ...]:
     state = builders.a_state(
-        nodes=[builders.a_node("m1")],
+        nodes=[replace(builders.a_node("m1"), conditions=(builders.a_condition("mesh"),))],
         services=[builders.an_update(rollout={"state": RolloutState.RUNNING})],
         tasks=[builders.a_task(1, state=TaskState.PENDING)],
         certificates=[builders.a_certificate(facts=builders.certificate_facts())],

@@ -43,6 +43,13 @@ CASES: list[tuple[str, dict[str, str], int, int, dict[str, str]]] = [
     ("WarrenSecretsLocked", {"warren_secrets_locked": "0 1x9"}, 1, 2, HOST),
     ("WarrenNodeDown", {'warren_nodes{state="down"}': "0 1x9"}, 2, 3, {}),
     (
+        "WarrenNodeConditionFailing",
+        {'warren_node_condition_failing{node="w1",subsystem="mesh"}': "0 1x9"},
+        2,
+        3,
+        {"node": "w1", "subsystem": "mesh"},
+    ),
+    (
         "WarrenNodeUnreached",
         {"warren_mesh_peers": "4x19", "warren_mesh_peers_answering": "4 3x9"},
         5,

@@ -11,6 +11,7 @@ from typing import Protocol as TypingProtocol
 
 from warren.core.placement import (
     architectures,
+    condition_filters,
     constraint_filters,
     loads,
     neighbour_filters,
@@ -263,8 +264,10 @@ def exclusive_filters(
 def changing_filters(
     service: str, template: TaskTemplate, ports: Sequence[Port], state: ClusterState
 ) -> tuple[Filter, ...]:
-    """All whose answer other tasks can change."""
+    """All whose answer changes while the node stays the same: with its conditions, and with the
+    other tasks."""
     return (
+        *condition_filters.of(state, service, template),
         *exclusive_filters(service, template, ports, state),
         *neighbour_filters.of(state, service, template),
         *resource_filters(template),

@@ -7,7 +7,7 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 
-from warren.core.placement import filters, neighbour_filters
+from warren.core.placement import condition_filters, filters, neighbour_filters
 from warren.core.placement.filters import NodeUsage
 from warren.core.placement.loads import millicpus
 from warren.core.placement.slots import Slot
@@ -42,6 +42,18 @@ class Room:
             return self.free
         usage = self._named.get(slot.node)
         return usage is not None and filters.passes_all(self._needs, usage)
+
+    def blocked(self, slot: Slot) -> str:
+        """The explanation if conditions block every node that a new task of the slot could have."""
+        if not self._conditions:
+            return ""
+        nodes = [each for each in self._suitable if slot.node in ("", each.node.spec.name)]
+        nodes = [each for each in nodes if filters.passes_all(self._static, each)]
+        if not nodes or any(filters.passes_all(self._conditions, each) for each in nodes):
+            return ""
+        if len(nodes) == 1:
+            return filters.explain_one(self._conditions, nodes[0])
+        return filters.explain(self._conditions, nodes)
 
     def frees(self, old: Task) -> bool:
         """The new task can only have its place once the old one has left it.
@@ -104,7 +116,8 @@ class Room:
     def text(self, *, enough: bool) -> str:
         """`cpus 2.1 of 4, memory 1.2 GiB of 6 GiB free on 4 nodes: enough`."""
         usage = filters.usage(self.state, self._concerned)
-        nodes = [node for node in usage if filters.passes_all(self._static, node)]
+        takes = (*self._static, *self._conditions)
+        nodes = [node for node in usage if filters.passes_all(takes, node)]
         if not nodes:
             return "no node takes its tasks: not enough"
         cpus = sum(millicpus(each.node.description.cpus) for each in nodes)
@@ -141,6 +154,10 @@ class Room:
     @cached_property
     def _static(self) -> tuple[filters.Filter, ...]:
         return filters.place_filters(self._template, self.state)
+
+    @cached_property
+    def _conditions(self) -> tuple[filters.Filter, ...]:
+        return condition_filters.of(self.state, self.service.spec.name, self._template)
 
     @cached_property
     def _needs(self) -> tuple[filters.Filter, ...]:

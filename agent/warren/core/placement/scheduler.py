@@ -18,6 +18,7 @@ from warren.core import index
 from warren.core.decisions import Decision, earliest
 from warren.core.index import Services
 from warren.core.placement import (
+    condition_filters,
     eligible,
     filters,
     loads,
@@ -37,6 +38,7 @@ from warren.state.commands import AssignTask, Command, SetTaskStatus
 
 PATIENCE = {
     NodeState.UNKNOWN: timedelta(seconds=30),  # joins, or was restored: its host is being set up
+    NodeState.READY: timedelta(seconds=30),  # has subsystems that are still starting
     NodeState.DOWN: timedelta(seconds=5),  # has its worker already, or is off for good
 }
 """How long after the first node of a cluster that comes up the others are waited for."""
@@ -136,7 +138,8 @@ def _settled_at(nodes: Collection[Node], now: datetime) -> datetime | None:
 
 def _is_awaited(node: Node) -> bool:
     wanted = NodeRole.WORKER in node.spec.roles and node.spec.availability is Availability.ACTIVE
-    return wanted and node.status.state is not NodeState.READY
+    is_up = node.status.state is NodeState.READY and not condition_filters.is_starting(node)
+    return wanted and not is_up
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -145,7 +148,7 @@ class _Need:
 
     every: tuple[filters.Filter, ...]
     changing: tuple[filters.Filter, ...]
-    """Those that placing a task can change."""
+    """Those that the conditions of nodes, or placing a task, can change."""
     suitable: tuple[filters.NodeUsage, ...]
     """Nodes that pass the others."""
     choice: preferences.Choice

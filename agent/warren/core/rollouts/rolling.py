@@ -126,6 +126,8 @@ def obstacle(now_is: RolloutSituation) -> str:
                 return f"; {task.name} is pending: {task.status.message}"
             if task.status.health_output and not task.ready:
                 return f"; {task.name} is not healthy: {task.status.health_output}"
+        if slot.outdated(now_is.new) and (why := now_is.room.blocked(slot)):
+            return f"; {slot.outdated(now_is.new)[0].name} cannot be replaced: {why}"
     return ""
 
 

@@ -32,7 +32,7 @@ from warren.drivers import commands
 from warren.drivers.names import unbound_plan, unbound_settings
 from warren.drivers.ports import ResolverConfig
 from warren.model.constraints import NameServer
-from warren.model.errors import DriverError
+from warren.model.errors import DriverError, PartlyApplied
 from warren.state import maps
 
 DIRECTORY = Path("/var/lib/unbound/warren")
@@ -128,7 +128,7 @@ class Unbound:
             self._local_data = local_data
             self._config = None if objections else config
             if mistakes or objections:
-                raise DriverError("; ".join((*objections, *mistakes)))
+                raise PartlyApplied("; ".join((*objections, *mistakes)))
 
     async def close(self) -> None:
         """Nothing is open; it goes on answering."""

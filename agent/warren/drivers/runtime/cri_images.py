@@ -6,7 +6,6 @@ names that it has, and removes it with all of them.
 
 import asyncio
 import json
-import os
 from collections import defaultdict
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
@@ -15,6 +14,7 @@ from typing import Any
 
 import grpc
 
+from warren.drivers import disks
 from warren.drivers.ports import DiskSpace, HostImage
 from warren.drivers.runtime import (
     cri_errors,
@@ -72,12 +72,7 @@ class CriImages:
         places = [each.fs_id.mountpoint for each in answer.image_filesystems]
         if not places:
             raise RuntimeUnavailable("the container runtime does not say where images are")
-        found = await asyncio.to_thread(os.statvfs, places[0])
-        return DiskSpace(
-            total=found.f_blocks * found.f_frsize,
-            available=found.f_bavail * found.f_frsize,
-            used=(found.f_blocks - found.f_bfree) * found.f_frsize,
-        )
+        return await disks.measure(places[0])
 
     async def misfit(self, image: str) -> str:
         _, described = await self._look_for(image)

@@ -20,7 +20,7 @@ from warren.drivers.ports import MeshConfig, PeerStatus
 from warren.drivers.wireguard import peers
 from warren.drivers.wireguard.kernel import KernelDevice
 from warren.drivers.wireguard.userspace import UserspaceDevice
-from warren.model.errors import DriverError
+from warren.model.errors import DriverError, PartlyApplied
 
 _OVERHEAD = 80
 """Outer IPv6 40, UDP 8, WireGuard 32: the worst case."""
@@ -100,7 +100,7 @@ class WireGuard:
             mtu = config.mtu or await self.mtu()
             await self._netlink.configure(self._interface_config(config, mtu))
         if plan.refusals:
-            raise DriverError("; ".join(plan.refusals))
+            raise PartlyApplied("; ".join(plan.refusals))
 
     async def peers(self) -> tuple[PeerStatus, ...]:
         device = await self._device.read()

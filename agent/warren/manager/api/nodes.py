@@ -16,6 +16,8 @@ from warren.core.specs.merging import Edit
 from warren.manager.api.changing import Decide, Intent, WriteOptions, carry_out, edit_fields
 from warren.manager.authorization import Caller
 from warren.manager.cluster import ManagerContext
+from warren.manager.workers import conditions
+from warren.manager.workers.sessions import Sessions
 from warren.model import manifest
 from warren.model.errors import (
     AlreadyExists,
@@ -38,8 +40,9 @@ KEEPALIVE_MAX = timedelta(seconds=65535)
 class NodesApi:
     """Handlers; the names are those of the RPCs."""
 
-    def __init__(self, context: ManagerContext) -> None:
+    def __init__(self, context: ManagerContext, sessions: Sessions | None = None) -> None:
         self._context = context
+        self._sessions = sessions
 
     async def apply_node(
         self, request: warren_pb2.ApplyNodeRequest, caller: Caller
@@ -155,15 +158,14 @@ class NodesApi:
         raise LeaderMoved(f"{node.spec.name} has handed the lead over: ask again")
 
     def _view(self, state: ClusterState, node: Node) -> warren_pb2.NodeView:
-        view: warren_pb2.NodeView = convert.to_message(
-            views.node_view(
-                state,
-                node,
-                leader_id=self._context.leader_id(),
-                reachable=self._context.reachable(),
-            )
+        context = self._context
+        view = views.node_view(
+            state, node, leader_id=context.leader_id(), reachable=context.reachable()
         )
-        return view
+        if self._sessions is not None and context.leads():
+            view = conditions.with_report(view, context.store, self._sessions.get(node.id))
+        message: warren_pb2.NodeView = convert.to_message(view)
+        return message
 
 
 def _find(state: ClusterState, name: str) -> Node:

@@ -21,6 +21,7 @@ from warren.core.cluster import nodes
 from warren.manager import mesh_keys
 from warren.manager.authorization import Caller
 from warren.manager.cluster import ManagerContext
+from warren.manager.workers import conditions
 from warren.manager.workers.contacts import Contacts
 from warren.manager.workers.reports import Reports
 from warren.manager.workers.sessions import Session, Sessions
@@ -105,6 +106,10 @@ class Dispatcher:
         session.serves_images, session.follows_ca = hello.serves_images, hello.follows_ca
         session.examines_images = hello.examines_images
         session.measures_usage = hello.measures_usage
+        session.conditions = conditions.read(hello.conditions)
+        # Conditions are stored before the node counts as ready, or it could get tasks too early.
+        await conditions.save(self._context.store, session)
+        self._hear(node.id)
         self._contacts.note_guard(node.id, guards=hello.guards)
         if (previous := self._sessions.add(session)) is not None:
             previous.replace()
@@ -122,6 +127,7 @@ class Dispatcher:
             asyncio.create_task(self._read(session, requests)),
             asyncio.create_task(_write(session, write)),
             asyncio.create_task(self._assign(session)),
+            asyncio.create_task(conditions.keep_saved(self._context.store, session)),
             asyncio.create_task(session.wait_replaced()),
         ]
         try:
@@ -144,7 +150,6 @@ class Dispatcher:
             await self._note(commands)
         for command in commands:
             await self._report_refusal(node, command)
-        self._hear(node_id)
         return node
 
     async def _note(self, commands: list[Command]) -> None:
@@ -228,6 +233,9 @@ class Dispatcher:
                     await self._take_keys(session, message.mesh_keys)
                 case "held_ports":
                     await self._take_held_ports(session, message.held_ports)
+                case "conditions":
+                    session.conditions = conditions.read(message.conditions.conditions)
+                    session.conditions_changed.set()
                 case "edge":
                     session.edge = convert.from_message(message.edge, EdgeReport)
                 case "ca_followed":

@@ -13,6 +13,7 @@ from collections.abc import AsyncGenerator, Iterator, Sequence
 from datetime import timedelta
 
 from warren.api import convert, warren_pb2
+from warren.model.conditions import NodeCondition
 from warren.model.edges import EdgeReport
 from warren.model.errors import DeadlineExceeded, FailedPrecondition, Unavailable, WarrenError
 from warren.model.images import ImageFindings
@@ -66,6 +67,9 @@ class Session:
         self.ca_told = 0
         self.edge: EdgeReport | None = None
         """What an edge node has made of its routes, as it said last."""
+        self.conditions: tuple[NodeCondition, ...] = ()
+        """As last reported. Workers of older releases report none."""
+        self.conditions_changed = asyncio.Event()
         self._outbox: deque[Outgoing] = deque()
         self._wake = asyncio.Event()
         self._replaced = asyncio.Event()

@@ -29,6 +29,7 @@ const COLUMNS = [
       <li key=${key}>${key}=${value}</li>`)}</ul>`}`],
   ["State", row => html`<${State} of=${row.state} /> <${Time} at=${row.since} />
     ${(row.message || row.disk_trouble) && html` <span class="why">${row.message || row.disk_trouble}</span>`}
+    ${row.state === "ready" && html`<${Conditions} node=${row} />`}
     ${row.availability && row.availability !== "active" && html`<${Leaving} node=${row} />`}`],
   ["Tasks", row => row.tasks],
   ["CPUs", row => html`<${Part} used=${row.reserved.cpus} all=${row.description.cpus} />`],
@@ -41,6 +42,12 @@ const COLUMNS = [
 function Part({used, all, show = Number}) {
   if (!all) return used ? show(used) : "";
   return html`<span class="share"><${Bar} share=${100 * used / all} label="reserved" /> ${show(used)} of ${show(all)}</span>`;
+}
+
+function Conditions({node}) {
+  return (node.conditions || []).filter(each => each.state !== "ok").map(each => html`<div key=${each.subsystem}>
+    <${State} of=${`${each.subsystem} is ${each.state}`} as=${each.state === "failing" ? "bad" : "busy"} />
+    ${each.message && html` <span class="why">${each.message}</span>`}</div>`);
 }
 
 function Leaving({node}) {

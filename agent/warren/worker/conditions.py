@@ -1,0 +1,63 @@
+"""Collects the results of the worker's checks, and turns them into the node's conditions.
+
+Each loop that maintains a subsystem reports the result of every attempt. When a result changes a
+condition is decided in `core/cluster/conditions.py`. Nothing here touches the disk.
+"""
+
+from collections.abc import Callable
+from datetime import datetime
+
+from warren.core.cluster import conditions
+from warren.model.conditions import NodeCondition, Subsystem
+from warren.worker.news import Latest
+
+Check = Callable[[str], None]
+"""Takes the result of one attempt: what went wrong, or an empty string after a success."""
+NewCheck = Callable[[Subsystem], Check]
+
+
+def ignore(_: str) -> None:
+    """The `Check` of a loop that runs outside of a worker."""
+
+
+def unchecked(_: Subsystem) -> Check:
+    """The `NewCheck` of a part that runs outside of a worker."""
+    return ignore
+
+
+class Conditions:
+    """The conditions of this node."""
+
+    def __init__(self, now: Callable[[], datetime]) -> None:
+        self._now = now
+        self._histories: list[conditions.CheckHistory] = []
+        self._is_edge = False
+        self.news = Latest[tuple[NodeCondition, ...]]()
+
+    @property
+    def current(self) -> tuple[NodeCondition, ...]:
+        """One for each subsystem that has a check. Only an edge node has an ingress."""
+        every = conditions.combine(history.condition for history in self._histories)
+        return tuple(c for c in every if self._is_edge or c.subsystem is not Subsystem.INGRESS)
+
+    def new_check(self, subsystem: Subsystem) -> Check:
+        """Adds a check. The subsystem is ok only when all of its checks are."""
+        index = len(self._histories)
+        self._histories.append(conditions.begin(subsystem, self._now()))
+        return lambda problem: self._record(index, problem)
+
+    def set_edge(self, *, is_edge: bool) -> None:
+        """Adds or removes the condition of the ingress. Its earlier results no longer count."""
+        if is_edge == self._is_edge:
+            return
+        self._is_edge = is_edge
+        for index, history in enumerate(self._histories):
+            if history.condition.subsystem is Subsystem.INGRESS:
+                self._histories[index] = conditions.begin(Subsystem.INGRESS, self._now())
+        self.news.put(self.current)
+
+    def _record(self, index: int, problem: str) -> None:
+        before = self._histories[index]
+        after = self._histories[index] = conditions.record(before, problem, self._now())
+        if after.condition != before.condition:
+            self.news.put(self.current)
