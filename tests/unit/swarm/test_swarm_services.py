@@ -85,6 +85,10 @@ def file(source: str, target: str) -> dict[str, str]:
             {"security_opt": ["no-new-privileges:true", "seccomp:unconfined"]},
         ),
         (
+            {"Privileges": {"AppArmor": {"Mode": "disabled"}}},
+            {"security_opt": ["apparmor:unconfined"]},
+        ),
+        (
             {"Mounts": [{"Type": "tmpfs", "Target": "/a", "TmpfsOptions": {"SizeBytes": 9}}]},
             {"volumes": [{"type": "tmpfs", "target": "/a", "tmpfs": {"size": "9"}}]},
         ),
