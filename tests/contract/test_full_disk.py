@@ -6,7 +6,6 @@ containerd's root, the worker's database, the logs and the volumes share one sma
 import asyncio
 import shutil
 from collections.abc import AsyncIterator, Callable, Iterator
-from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import timedelta
 from pathlib import Path
@@ -24,7 +23,8 @@ from tests.unit.worker.worker_kit import FakeManager, RunningWorker, a_task, an_
 
 MIB = 2**20
 VOLUME = a_volume(node="node-1")
-WAITS = "trap 'exit 143' TERM; sleep 3600 & wait"
+BEGINS = "trap 'exit 143' TERM; until [ -e /data/go ]; do sleep 0.05; done"
+WAITS = "sleep 3600 & wait"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -51,13 +51,13 @@ class Node:
         task = a_task(image=images.BUSYBOX)
         template = replace(
             task.template,
-            command=("sh", "-c", f"until [ -e /data/go ]; do sleep 0.05; done; {script}"),
+            command=("sh", "-c", f"{BEGINS}; {script}"),
             mounts=(a_mount(),),
             stop_grace_period=timedelta(hours=1),
         )
         task = replace(task, template=template)
         await self.assign(task)
-        await self.manager.wait_states({task.id: TaskState.RUNNING})
+        await self.wait_state(task, TaskState.RUNNING)
         (self.volume / "go").write_text("kept")
         await wait_until(lambda: self.free_bytes() == 0 and (self.volume / "done").exists())
         return task
@@ -65,8 +65,12 @@ class Node:
     async def remove(self, task: Task) -> None:
         """Stops the task and then unassigns it, as the leader does for a removed service."""
         await self.assign(stopped(task))
-        await self.manager.wait_states({task.id: TaskState.STOPPED})
+        await self.wait_state(task, TaskState.STOPPED)
         await self.assign()
+
+    async def wait_state(self, task: Task, state: TaskState) -> None:
+        statuses = self.manager.statuses
+        await wait_until(lambda: task.id in statuses and statuses[task.id].state is state)
 
     async def wait_no_container(self) -> None:
         async with asyncio.timeout(30):
@@ -86,7 +90,7 @@ def small_containerd(
 ) -> Iterator[PrivateContainerd]:
     directory = tmp_path_factory.mktemp("full")
     (directory / "root").mkdir()
-    namespaces.run(f"mount -t tmpfs -o size=32M tmpfs {directory}/root")
+    namespaces.run(f"mount -t tmpfs -o size=24M tmpfs {directory}/root")
     try:
         with private_containerd.running(directory) as running:
             yield running
@@ -110,8 +114,7 @@ async def node(small_containerd: PrivateContainerd, tmp_path: Path) -> AsyncIter
         await manager.wait(lambda m: m.sessions == 1)
         yield Node(disk=disk, worker=worker, runtime=runtime, manager=manager)
     await manager.stop()
-    with suppress(FileNotFoundError):
-        shutil.rmtree(disk / tmp_path.name)
+    shutil.rmtree(disk / tmp_path.name)
 
 
 @pytest.mark.parametrize("then", [WAITS, "exit 1"], ids=["still_runs", "has_exited"])
@@ -127,7 +130,7 @@ async def test_removing_the_task_that_filled_the_disk_frees_it(node: Node, then:
 
 
 async def test_removing_the_task_whose_log_filled_the_disk_frees_it(node: Node) -> None:
-    task = await node.fill_disk(f"touch /data/done; yes $(seq 1000) & {WAITS}")
+    task = await node.fill_disk(f"touch /data/done; yes $(seq 1000) | head -c 25000000 & {WAITS}")
 
     await node.remove(task)
     await node.wait_no_container()
