@@ -64,7 +64,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The {{ $labels.subsystem }} of node {{ $labels.node }} is failing."
-          description: "warren node ls shows the cause."
+          description: "warren node ls names the cause."
           runbook_url: https://github.com/cuemby/warren-ansible/blob/HEAD/docs/node-conditions.md
       - alert: WarrenNodeUnreached
         expr: count(warren_mesh_peers_answering < warren_mesh_peers) > 0
