@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 import yaml
 from conftest import FLEET, changed_hosts
+from packages_on_hosts import OFFER_UPGRADE
 from warren.client.client import Client
 from warren.model.nodes import Availability, Node, NodeState
 from web_under_load import Loaded, Scale, all_nodes, image, loaded, scale, web
@@ -21,23 +22,6 @@ Fleet = Callable[..., str]
 Playbook = Callable[..., subprocess.CompletedProcess[str]]
 SPARE = "w5"
 CONFIRMED = ("-e", "warren_reset_confirm=yes")
-OFFER_UPGRADE = r"""
-set -e
-mkdir -p /srv/packages/probe/DEBIAN && cd /srv/packages
-build() {
-  printf 'Package: probe\nVersion: %s\nArchitecture: all\nMaintainer: t\nDescription: t\n' $1 \
-    > probe/DEBIAN/control
-  dpkg-deb --build probe probe.deb
-}
-build 1 && dpkg --install probe.deb
-printf '#!/bin/sh\ntouch /run/reboot-required\n' > probe/DEBIAN/postinst
-chmod 755 probe/DEBIAN/postinst
-build 2
-printf 'Filename: ./probe.deb\nSize: %s\nSHA256: %.64s\n' $(stat -c %s probe.deb) \
-  "$(sha256sum probe.deb)" | cat probe/DEBIAN/control - > Packages
-echo 'deb [trusted=yes] file:/srv/packages ./' > /etc/apt/sources.list.d/probe.list
-"""
-"""Installs a package, and gives apt a newer version of it that asks for a reboot."""
 
 
 @pytest.fixture(params=["worker", "leader"])

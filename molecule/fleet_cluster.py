@@ -1,0 +1,147 @@
+"""A cluster on a local fleet of its own, for the suites that create and remove their hosts."""
+
+import json
+import os
+import shutil
+import subprocess
+import time
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import yaml
+from conftest import ROOT, run
+from warren.client.client import Client, connect
+
+from tests.fleet import fleets, ssh
+
+MANAGERS = ("m1", "m2", "m3")
+PASSPHRASE = "correct horse battery"
+PLAYBOOK_SECONDS = 1200
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class FleetCluster:
+    """Three managers, which also run tasks, and any further workers."""
+
+    name: str
+    """The name of the fleet, the cluster and its context."""
+    subnet: str
+    """The first three octets of the fleet's addresses."""
+    workers: tuple[str, ...] = ()
+    checkout: Path = ROOT
+    """The source tree whose playbooks, Python package and bundle are used."""
+    ansible_playbook: Path = Path("ansible-playbook")
+
+    @property
+    def hosts(self) -> tuple[str, ...]:
+        return (*MANAGERS, *self.workers)
+
+    @property
+    def registry(self) -> str:
+        return f"{self.subnet}.1:5000"
+
+    @property
+    def directory(self) -> Path:
+        """Holds the inventory and the output of the playbooks, also after the hosts are gone."""
+        return ROOT / "dist" / "fleets" / self.name
+
+    def create_hosts(self, variables: dict[str, Any]) -> None:
+        """Replaces any earlier fleet of this name with bare hosts, a registry and an inventory."""
+        self.fleet("down")
+        shutil.rmtree(self.directory, ignore_errors=True)
+        self.boot(*self.hosts)
+        run("python3", "-m", "tests.fleet", "registry", "up", "--name", self.name)
+        inventory = self.directory / "inventory"
+        groups = ("--managers", ",".join(MANAGERS), "--workers", ",".join(self.hosts))
+        self.fleet("inventory", "--out", str(inventory), *groups)
+        (inventory / "group_vars").mkdir()
+        self.set_variables(
+            {
+                "warren_cluster_name": self.name,
+                # All hosts share the CPUs of one machine with Ansible.
+                "warren_cluster_node_down_after": "60s",
+                "warren_sandbox_reserve": 1,
+                "warren_ingress": True,
+                "warren_containerd_registries": [{"host": self.registry, "insecure": True}],
+                **variables,
+            }
+        )
+
+    def set_variables(self, variables: dict[str, Any]) -> None:
+        """Adds or changes variables of all hosts in the inventory."""
+        path = self.directory / "inventory/group_vars/all.yml"
+        before = yaml.safe_load(path.read_text()) if path.exists() else {}
+        path.write_text(yaml.safe_dump(before | variables))
+
+    def boot(self, *hosts: str) -> None:
+        subnet = f"{self.subnet}.0/24"
+        self.fleet("up", "--names", ",".join(hosts), "--subnet", subnet, "--compile-once")
+
+    def destroy_host(self, host: str) -> None:
+        """Cuts the power and deletes the disk. `boot` then creates a bare host of that name."""
+        self.fleet("kill", host)
+        shutil.rmtree(fleets.existing(self.name).host(host).root)
+
+    def fleet(self, verb: str, *arguments: str) -> None:
+        run("python3", "-m", "tests.fleet", verb, "--name", self.name, *arguments)
+
+    def address(self, host: str) -> str:
+        return fleets.existing(self.name).host(host).address
+
+    def ssh(self, host: str, command: str) -> str:
+        fleet = fleets.existing(self.name)
+        return run(*ssh.argv(fleet, fleet.host(host), command)).stdout.strip()
+
+    def client(self) -> Client:
+        return connect(context=self.name)
+
+    def play(self, playbook: str, *options: str, **variables: Any) -> str:
+        """Runs a playbook that must succeed, and returns its output."""
+        code, output = self._run(playbook, options, variables)
+        assert code == 0, output[-5000:]
+        return output
+
+    def run_module(self, module: str, **options: Any) -> None:
+        """Runs one module of the collection on the control node."""
+        play = {
+            "hosts": "localhost",
+            "connection": "local",
+            "gather_facts": False,
+            "vars": {"ansible_python_interpreter": "{{ ansible_playbook_python }}"},
+            "tasks": [{f"warren.core.{module}": {"context": self.name, **options}}],
+        }
+        path = self.directory / f"{module}.yml"
+        path.write_text(yaml.safe_dump([play]))
+        self.play(str(path))
+
+    def refusal(self, playbook: str, *options: str, **variables: Any) -> str:
+        """Runs a playbook that must fail, and returns its output."""
+        code, output = self._run(playbook, options, variables)
+        assert code != 0, output[-5000:]
+        return output
+
+    def _run(
+        self, playbook: str, options: tuple[str, ...], variables: dict[str, Any]
+    ) -> tuple[int, str]:
+        extra = json.dumps({"warren_bundle": self.checkout / "bundle", **variables}, default=str)
+        command = [self.ansible_playbook, "-i", self.directory / "inventory", playbook, "-e", extra]
+        environment = {
+            **os.environ,
+            "ANSIBLE_CONFIG": str(self.checkout / "ansible.cfg"),
+            "ANSIBLE_NOCOLOR": "1",
+            "PYTHONPATH": f"{self.checkout / 'agent'}:{ROOT / 'tests/speed'}",
+            "WARREN_BACKUP_PASSPHRASE": PASSPHRASE,
+        }
+        log = self.directory / f"{time.strftime('%H%M%S')}-{Path(playbook).stem}.log"
+        with log.open("w") as output:
+            done = subprocess.run(
+                [*command, *options],
+                cwd=self.checkout,
+                env=environment,
+                stdin=subprocess.DEVNULL,
+                stdout=output,
+                stderr=subprocess.STDOUT,
+                timeout=PLAYBOOK_SECONDS,
+            )
+        return done.returncode, log.read_text()

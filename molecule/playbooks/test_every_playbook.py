@@ -1,0 +1,325 @@
+"""Runs the playbooks on three real hosts, and checks the workload after each test.
+
+The tests share one cluster. upgrade.yml is in molecule/upgrade. With WARREN_KEEP_FLEET=1 the hosts
+stay after the run, and the next run uses them.
+"""
+
+import os
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import cluster_settings
+import pytest
+import workload
+import yaml
+from conftest import wait_until
+from fleet_cluster import PASSPHRASE, FleetCluster
+from packages_on_hosts import OFFER_UPGRADE
+from warren.client.client import Client
+from warren.model import manifest
+from warren.model.nodes import Availability, NodeSpec
+
+from tests.fleet import fleets
+
+KEEP_FLEET = bool(os.environ.get("WARREN_KEEP_FLEET"))
+
+
+@pytest.fixture(scope="module")
+def cluster(warm: Path) -> Iterator[FleetCluster]:
+    cluster = FleetCluster(name="playbooks", subnet=cluster_settings.SUBNET, ansible_playbook=warm)
+    try:
+        if not (KEEP_FLEET and fleets.load(cluster.name)):
+            cluster.create_hosts(cluster_settings.AT_CREATION)
+            workload.push_images(cluster)
+            cluster.play("bundle.yml")
+            cluster.play("site.yml")
+            workload.deploy(cluster, workload.manifests(cluster))
+        yield cluster
+    finally:
+        if not KEEP_FLEET:
+            cluster.fleet("down")
+
+
+@pytest.fixture(autouse=True)
+def check_workload(cluster: FleetCluster) -> Iterator[None]:
+    yield
+    workload.check(cluster)
+
+
+@pytest.fixture
+def client(cluster: FleetCluster) -> Iterator[Client]:
+    with cluster.client() as connected:
+        yield connected
+
+
+def test_site_changes_every_changeable_setting(cluster: FleetCluster, client: Client) -> None:
+    cluster.run_module("warren_secret", name="acme-binding", value="id a2V5")
+    cluster.set_variables(cluster_settings.CHANGED)
+
+    cluster.play("site.yml")
+
+    assert settings(client) == cluster_settings.AT_CREATION | cluster_settings.CHANGED
+
+
+def test_a_service_is_deployed_compared_and_removed(
+    cluster: FleetCluster, client: Client, tmp_path: Path
+) -> None:
+    extra = {"name": "extra", "image": f"{cluster.registry}/hello:1", "replicas": 1}
+    declaration = tmp_path / "services.yml"
+    declaration.write_text(yaml.safe_dump({"services": [*workload.manifests(cluster), extra]}))
+
+    cluster.play("deploy-service.yml", service=extra)
+    cluster.play("drift.yml", drift_src=declaration)
+    cluster.play("remove-service.yml", service_name="extra")
+
+    assert "extra: not as declared" in cluster.refusal("drift.yml", drift_src=declaration)
+    assert [view.service.spec.name for view in client.list_services()] == ["report", "store", "web"]
+
+
+def test_a_job_runs(cluster: FleetCluster) -> None:
+    assert "hello from store" in cluster.play("run-job.yml", job_name="report")
+
+
+def test_a_canary_is_judged_and_rolled_back(cluster: FleetCluster, client: Client) -> None:
+    before = web_release(client)
+
+    cluster.play(
+        "canary-service.yml",
+        service=web_manifest(cluster, "canary"),
+        canary_weights=[50],
+        canary_url=f"http://{cluster.address('m1')}:{workload.PUBLISHED}/",
+        canary_requests=2,
+        canary_analysis="examples/canary-analysis.yml",
+    )
+    released = web_release(client)
+    cluster.play("rollback.yml", service_name="web")
+
+    assert (released, web_release(client)) == ("canary", before)
+
+
+def test_a_blue_green_rollout_waits_and_is_promoted(cluster: FleetCluster, client: Client) -> None:
+    cluster.play(
+        "blue-green-service.yml",
+        service=web_manifest(cluster, "green"),
+        blue_green_grace_period="1s",
+        blue_green_promote=False,
+    )
+    waiting = client.get_rollout("web").rollout.state.value
+    cluster.play("promote.yml", service_name="web")
+
+    assert (waiting, web_release(client)) == ("waiting", "green")
+
+
+def test_a_secret_is_rotated(cluster: FleetCluster, client: Client) -> None:
+    version = client.get_secret(workload.SECRET).versions[-1].number + 1
+    value = workload.secret_value(version)
+
+    cluster.play("rotate-secret.yml", secret_name=workload.SECRET, secret_value=value)
+
+    assert client.get_secret(workload.SECRET).versions[-1].number == version
+
+
+def test_the_secrets_key_is_rotated(cluster: FleetCluster, client: Client) -> None:
+    before = client.get_secret_keys().id
+
+    cluster.play("rotate-secrets-key.yml")
+
+    assert client.get_secret_keys().id != before
+
+
+def test_join_tokens_are_rotated(cluster: FleetCluster, client: Client, tmp_path: Path) -> None:
+    before = {token.id for token in client.list_join_tokens()}
+
+    cluster.play("rotate-join-tokens.yml", join_token_max_age="0s", join_token_dest=tmp_path / "t")
+
+    (token,) = client.list_join_tokens()
+    assert token.id not in before
+    assert (tmp_path / "t").read_text()
+
+
+def test_mesh_keys_are_rotated(cluster: FleetCluster, client: Client) -> None:
+    before = {view.node.mesh.public_key for view in client.list_nodes()}
+
+    cluster.play("rotate-mesh-keys.yml")
+
+    assert before.isdisjoint(view.node.mesh.public_key for view in client.list_nodes())
+
+
+def test_the_ca_is_rotated(cluster: FleetCluster, client: Client) -> None:
+    before = client.get_cluster().ca_digest
+
+    cluster.play("rotate-ca.yml", warren_ca_overlap="0s")
+
+    with cluster.client() as renewed:
+        after = renewed.get_cluster()
+    assert (after.ca_digest != before, after.ca_rotation) == (True, None)
+
+
+def test_a_restarted_manager_is_unlocked(cluster: FleetCluster, client: Client) -> None:
+    cluster.run_module("warren_autolock", state="enabled", passphrase=PASSPHRASE)
+    cluster.ssh("m2", "systemctl restart warren-manager")
+    wait_until(lambda: locked_managers(client) == ["m2"], seconds=120)
+
+    cluster.play("unlock.yml", warren_cluster_unlock_key=PASSPHRASE)
+
+    assert locked_managers(client) == []
+    cluster.run_module("warren_autolock", state="disabled", passphrase=PASSPHRASE)
+
+
+def test_a_volume_is_backed_up_and_restored(
+    cluster: FleetCluster, client: Client, tmp_path: Path
+) -> None:
+    cluster.play("backup-volume.yml", volume_name=workload.VOLUME, volume_dest=tmp_path)
+    (archive,) = tmp_path.glob("*.volume")
+    assert workload.in_store(client, "echo overwritten > /data/note") == ""
+
+    cluster.play(
+        "restore-volume.yml",
+        volume_name=workload.VOLUME,
+        volume_archive=archive,
+        volume_quiesce="stop",
+    )
+
+
+def test_a_node_is_renamed_unless_a_service_would_lose_it(
+    cluster: FleetCluster, client: Client
+) -> None:
+    node_id, tasks = client.get_node("m2").node.id, client.get_service("web").tasks
+
+    refusal = cluster.refusal("rename-node.yml", "--limit", "m1", warren_node_name="edge-1")
+    cluster.play("rename-node.yml", "--limit", "m2", warren_node_name="edge-2")
+    renamed = client.get_node(node_id).node.spec.name
+    cluster.play("rename-node.yml", "--limit", "m2")
+
+    assert "store would lose the node m1" in refusal
+    assert renamed == "edge-2"
+    assert [task.id for task in client.get_service("web").tasks] == [task.id for task in tasks]
+
+
+def test_tasks_are_rebalanced(cluster: FleetCluster, client: Client) -> None:
+    """Runs before the reboots, because a node gets tasks only after five minutes of being ready."""
+    set_availability(client, Availability.PAUSE, "m2", "m3")
+    crowded = {"name": "crowded", "image": f"{cluster.registry}/hello:1", "replicas": 2}
+    cluster.play("deploy-service.yml", service=crowded)
+    set_availability(client, Availability.ACTIVE, "m2", "m3")
+    wait_until(lambda: client.rebalance(dry_run=True).moves, seconds=330)
+
+    cluster.play("rebalance.yml", rebalance_budget=3)
+
+    tasks = client.get_service("crowded").tasks
+    assert len({task.node_id for task in tasks if task.wanted}) == 2
+    client.delete_service("crowded")
+
+
+def test_maintenance_reboots_the_node_with_the_volume(cluster: FleetCluster) -> None:
+    before = started_at(cluster, "m1", "systemd-journald")
+
+    cluster.play("maintain.yml", maintain_nodes="m1")
+
+    assert started_at(cluster, "m1", "systemd-journald") > before
+
+
+def test_maintenance_runs_the_documented_tasks(cluster: FleetCluster) -> None:
+    before = started_at(cluster, "m2", "containerd")
+
+    cluster.play(
+        "maintain.yml", maintain_nodes="m2", maintain_tasks="examples/maintenance-tasks.yml"
+    )
+
+    assert started_at(cluster, "m2", "containerd") > before
+
+
+def test_the_operating_system_is_upgraded(cluster: FleetCluster) -> None:
+    cluster.ssh("m3", OFFER_UPGRADE)
+    before = started_at(cluster, "m3", "systemd-journald")
+
+    cluster.play("upgrade-os.yml")
+
+    assert cluster.ssh("m3", "dpkg-query --show probe") == "probe\t2"
+    assert started_at(cluster, "m3", "systemd-journald") > before
+
+
+def test_a_dead_node_is_replaced(cluster: FleetCluster, client: Client) -> None:
+    before = client.get_node("m3").node
+    cluster.destroy_host("m3")
+    cluster.boot("m3")
+
+    cluster.play("replace-node.yml", "--limit", "m3")
+
+    after = client.get_node("m3").node
+    assert (after.id != before.id, after.spec) == (True, before.spec)
+
+
+def test_a_node_is_removed_and_joins_again(cluster: FleetCluster, client: Client) -> None:
+    cluster.play("remove-node.yml", "--limit", "m3", warren_reset_confirm="yes")
+    left = [view.node.spec.name for view in client.list_nodes()]
+    cluster.play("site.yml", "--limit", "m3")
+
+    assert left == ["m1", "m2"]
+
+
+def test_the_cluster_recovers_from_the_loss_of_two_managers(cluster: FleetCluster) -> None:
+    for host in ("m2", "m3"):
+        cluster.ssh(host, "systemctl stop warren-manager && rm -r /var/lib/warren/raft")
+
+    cluster.play("recover.yml", warren_recover_confirm="yes")
+
+
+def test_the_cluster_is_backed_up_reset_and_restored(
+    cluster: FleetCluster, client: Client, tmp_path: Path
+) -> None:
+    before = settings(client)
+    cluster.play("backup.yml", warren_backup_dest=tmp_path)
+    (archive,) = tmp_path.glob("*.backup")
+
+    cluster.play("reset.yml", warren_reset_confirm="yes")
+    left = [cluster.ssh(host, "find /var/lib -maxdepth 1 -name warren") for host in cluster.hosts]
+    cluster.play("restore.yml", warren_restore_archive=archive)
+
+    assert left == [""] * 3
+    with cluster.client() as restored:
+        assert settings(restored) == before
+
+
+def test_a_mesh_connects_hosts_outside_the_cluster(cluster: FleetCluster, tmp_path: Path) -> None:
+    addresses = {"w1": "10.86.0.1", "w2": "10.86.0.2"}
+    cluster.boot(*addresses)
+    hosts = {
+        host: {"ansible_host": cluster.address(host), "warren_mesh_address": address}
+        for host, address in addresses.items()
+    }
+    inventory = tmp_path / "mesh.yml"
+    inventory.write_text(yaml.safe_dump({"warren_mesh": {"hosts": hosts}}))
+
+    cluster.play("mesh.yml", "-i", str(inventory))
+
+    banner = cluster.ssh("w1", f"timeout 30 bash -c 'head -c 4 < /dev/tcp/{addresses['w2']}/22'")
+    assert banner == "SSH-"
+    for host in addresses:
+        cluster.destroy_host(host)
+
+
+def web_manifest(cluster: FleetCluster, release: str) -> dict[str, Any]:
+    return workload.web(cluster) | {"env": {"RELEASE": release}, "update": {"parallelism": 3}}
+
+
+def web_release(client: Client) -> str:
+    return client.get_service("web").service.spec.env.get("RELEASE", "")
+
+
+def settings(client: Client) -> dict[str, Any]:
+    return cluster_settings.as_variables(manifest.to_dict(client.get_cluster().spec))
+
+
+def set_availability(client: Client, availability: Availability, *nodes: str) -> None:
+    for name in nodes:
+        client.apply_node(name, NodeSpec(name=name, availability=availability), ["availability"])
+
+
+def locked_managers(client: Client) -> list[str]:
+    return [each.name for each in client.get_autolock().managers if each.locked]
+
+
+def started_at(cluster: FleetCluster, host: str, unit: str) -> int:
+    return int(cluster.ssh(host, f"systemctl show -p ActiveEnterTimestampMonotonic --value {unit}"))
