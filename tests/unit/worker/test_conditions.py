@@ -148,7 +148,8 @@ async def test_the_hello_claims_no_success_before_there_is_one(tmp_path: Path) -
 
 async def test_an_edge_node_reports_on_its_ingress(tmp_path: Path) -> None:
     async with a_host(tmp_path) as host:
-        host.manager.assignment = replace(host.manager.assignment, edge=EdgeTable())
+        assignment = an_assignment(managers=(host.manager.address,))
+        host.manager.assignment = replace(assignment, edge=EdgeTable())
         host.ingress.report = IngressReport(down="port 80 is held by nginx")
 
         await host.wait_reported({**ALL_OK, "ingress": "port 80 is held by nginx"})

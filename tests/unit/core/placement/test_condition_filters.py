@@ -151,10 +151,10 @@ def test_a_stop_first_update_keeps_the_old_task_until_the_new_one_can_start() ->
     assert of(made.state).state is RolloutState.COMPLETE
 
 
-def test_a_plan_moves_tasks_to_the_node_that_works() -> None:
+def test_a_plan_passes_over_an_empty_node_that_fails() -> None:
     nodes = [node_with("w1", FULL), a_node("w2")]
-    state = a_state(nodes=nodes, services=[an_update(replicas=1)], tasks=[a_task(1, "w1")])
+    state = a_state(nodes=nodes, services=[an_update(replicas=1)], tasks=[a_task(1, "w2")])
 
     plan = rollouts.of_rollout(state, "web", at(10))
 
-    assert [(m.from_node, m.node) for step in plan.steps for m in step.moves] == [("w1", "w2")]
+    assert [(m.from_node, m.node) for step in plan.steps for m in step.moves] == [("w2", "w2")]
