@@ -1,7 +1,8 @@
 """A `ReplicatedLog` of one node, in memory: for unit tests of everything above the engine.
 
-Held to the same contract as the real engines by `tests/contract/test_log.py`. A test may take the
-lead away and give it back, or make the next proposals fail, as a real cluster would.
+Held to the same contract as the real engines by `test_log.py` and `test_log_members.py` in
+`tests/contract/`. A test may take the lead away and give it back, or make the next proposals fail,
+as a real cluster would.
 """
 
 from collections.abc import Callable
@@ -15,6 +16,15 @@ from warren.model.errors import (
     WarrenError,
 )
 from warren.store.log import LogMember, LogMetrics, LogStatus, MemberMetrics, StateMachine
+from warren.store.raft.members import (
+    ChangeRejected,
+    ChangeType,
+    Configuration,
+    Member,
+    MemberChange,
+    Readiness,
+    change,
+)
 
 
 class FakeLog:
@@ -46,6 +56,8 @@ class FakeLog:
             roster=(LogMember(node_id=node_id, address=address),),
         )
         self._leads_at_start = leads
+        self._away: frozenset[str] = frozenset()
+        self._removed: tuple[str, ...] = ()
 
     async def start(self, machine: StateMachine) -> None:
         self._machine = machine
@@ -126,25 +138,21 @@ class FakeLog:
         self.follow(heir.address)
 
     async def add_member(self, member: LogMember, timeout: timedelta) -> None:
-        self._require_lead()
-        others = [m for m in self._status.roster if m.node_id != member.node_id]
-        self._set_roster([*others, member])
+        self._change_member(ChangeType.ADD, member.node_id, member.address)
+        if member.voter:
+            self._change_member(ChangeType.PROMOTE, member.node_id)
 
     async def demote_member(self, node_id: str, timeout: timedelta) -> None:
-        self._require_lead()
-        self._set_roster(
-            [replace(m, voter=m.voter and m.node_id != node_id) for m in self._status.roster]
-        )
+        self._change_member(ChangeType.DEMOTE, node_id)
         reachable = self._status.reachable
         here = reachable & {m.address for m in self._status.roster if m.node_id == node_id}
         self._change(reachable=reachable - here, learning=self._status.learning | here)
 
     async def dismiss_member(self, node_id: str, timeout: timedelta) -> None:
-        await self.remove_member(node_id, timeout)
+        self._change_member(ChangeType.DISMISS, node_id)
 
     async def remove_member(self, node_id: str, timeout: timedelta) -> None:
-        self._require_lead()
-        self._set_roster([m for m in self._status.roster if m.node_id != node_id])
+        self._change_member(ChangeType.REMOVE, node_id)
 
     def lead(self) -> None:
         """Win an election."""
@@ -158,6 +166,7 @@ class FakeLog:
 
     def seat(self, *members: LogMember, away: tuple[str, ...] = ()) -> None:
         """Make these the members, all but those of the node ids `away` in contact."""
+        self._away = frozenset(away)
         self._set_roster(list(members))
         here = [member for member in members if member.node_id not in away]
         self._change(
@@ -169,6 +178,25 @@ class FakeLog:
         """Make the next proposal fail, without committing it."""
         error = DeadlineExceeded("no majority") if outcome_unknown else Unavailable("no leader")
         self.failures.append(error)
+
+    def _change_member(self, kind: ChangeType, node_id: str, address: str = "") -> None:
+        """Apply the rules of the real engine, with every member caught up."""
+        self._require_lead()
+        before = Configuration(
+            members=tuple(
+                Member(node_id=m.node_id, address=m.address, voter=m.voter)
+                for m in self._status.roster
+            ),
+            removed=self._removed,
+        )
+        ready = Readiness(settled=True, present=before.ids - self._away, caught_up=before.ids)
+        after = change(before, MemberChange(type=kind, node_id=node_id, address=address), ready)
+        if isinstance(after, ChangeRejected):
+            raise FailedPrecondition(after.reason)
+        self._removed = after.removed
+        self._set_roster(
+            [LogMember(node_id=m.node_id, address=m.address, voter=m.voter) for m in after.members]
+        )
 
     def _set_roster(self, roster: list[LogMember]) -> None:
         members = tuple(sorted(member.address for member in roster))
