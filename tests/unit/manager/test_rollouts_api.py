@@ -202,6 +202,19 @@ async def test_rolling_back_another_rollout_than_the_newest_is_refused() -> None
             await act(kit, "roll_back_service", rollout="web-r2")
 
 
+async def test_a_repeated_rollback_answers_with_the_rollout_that_it_began() -> None:
+    done = an_update(replicas=2, rollout={"state": RolloutState.COMPLETE})
+    async with a_kit(a_state(done)) as kit:
+        first, again = [
+            await act(
+                kit, "roll_back_service", replace(ANN, call="c1", attempt=number), rollout="web-r2"
+            )
+            for number in (1, 2)
+        ]
+
+        assert (again.changed, again.view.rollout.id) == (True, first.view.rollout.id)
+
+
 async def test_scaling_names_no_rollout_that_is_over() -> None:
     done = an_update(replicas=2, rollout={"state": RolloutState.ROLLED_BACK})
     async with a_kit(a_state(replace(done, revision=1))) as kit:

@@ -119,6 +119,10 @@ class RolloutsApi:
             nonlocal begun
             begun = None
             service = _changeable(state, request.service)
+            for each in service.rollouts:
+                # An earlier attempt of this call began it, and it may have ended since.
+                if caller.mark and each.id.endswith(f"-{caller.mark}"):
+                    return self._nothing_to_do(state, service, each)
             live = service.live_rollout
             if request.rollout:
                 self._require_newest(service, acts.find(service, request.rollout))
