@@ -18,13 +18,13 @@ from typing import Any
 import pytest
 import yaml
 
+from tests.in_memory.fixtures import manager, start_manager
+from tests.in_memory.manager import InMemoryManager
 from tests.modules import in_process
-from tests.modules.fake_manager import FakeManager
-from tests.modules.fake_manager_fixtures import manager
 from tests.modules.jobs import Job
 from tests.speed import warm_python
 
-__all__ = ["manager"]
+__all__ = ["manager", "start_manager"]
 
 ROOT = Path(__file__).parents[2]
 
@@ -92,7 +92,9 @@ def warm(settings: dict[str, str], tmp_path_factory: pytest.TempPathFactory) -> 
 
 
 @pytest.fixture
-def environment(settings: dict[str, str], manager: FakeManager, tmp_path: Path) -> dict[str, str]:
+def environment(
+    settings: dict[str, str], manager: InMemoryManager, tmp_path: Path
+) -> dict[str, str]:
     """The environment of a user whose variables point to that manager."""
     return {
         **settings,

@@ -19,8 +19,6 @@ CURRENT = NodeImage(
 )
 
 
-def on(node: str, *images: NodeImage, trouble: str = "") -> NodeImages:
-    """A node with these, and 4 of 10 GiB free; one with trouble says nothing else."""
-    if trouble:
-        return NodeImages(node=node, trouble=trouble)
+def on(node: str, *images: NodeImage) -> NodeImages:
+    """A node with these, and 4 of 10 GiB free."""
     return NodeImages(node=node, images=images, disk_total=10 * GIB, disk_available=4 * GIB)

@@ -4,12 +4,12 @@ from pathlib import Path
 
 import yaml
 
+from tests.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, task
-from tests.modules.fake_manager import FakeManager
 
 
 def test_a_user_gets_a_file_once_and_another_for_another_role(
-    call: Call, manager: FakeManager, tmp_path: Path
+    call: Call, manager: InMemoryManager, tmp_path: Path
 ) -> None:
     file = tmp_path / "vera.yml"
     vera = {"name": "vera", "role": "viewer", "file": str(file)}
@@ -36,7 +36,7 @@ def test_a_user_gets_a_file_once_and_another_for_another_role(
 
 
 def test_a_user_gets_a_token_once_and_another_before_its_end(
-    call: Call, manager: FakeManager, tmp_path: Path
+    call: Call, manager: InMemoryManager, tmp_path: Path
 ) -> None:
     file = tmp_path / "token"
     page = {"name": "page", "role": "viewer", "token": True, "file": str(file)}
@@ -54,7 +54,7 @@ def test_a_user_gets_a_token_once_and_another_before_its_end(
 
 
 def test_a_user_who_has_left_has_no_access(
-    call: Call, manager: FakeManager, tmp_path: Path
+    call: Call, manager: InMemoryManager, tmp_path: Path
 ) -> None:
     ben = {"name": "ben", "file": str(tmp_path / "ben.yml")}
     gone = {"name": "ben", "state": "absent"}
@@ -71,7 +71,7 @@ def test_a_user_who_has_left_has_no_access(
     assert [access.revoked for access in manager.state.accesses.values()] == [True]
 
 
-def test_what_is_wrong_is_named(call: Call, manager: FakeManager, tmp_path: Path) -> None:
+def test_what_is_wrong_is_named(call: Call, manager: InMemoryManager, tmp_path: Path) -> None:
     wrong = {"name": "ben", "file": str(tmp_path / "ben.yml"), "valid": "soon"}
     nowhere = {"name": "ben", "file": str(tmp_path / "gone" / "no" / "ben.yml"), "valid": "5s"}
 

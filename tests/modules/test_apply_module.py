@@ -9,8 +9,8 @@ from warren.model.provenance import Provenance
 from warren.model.services import ServiceSpec
 
 from tests.documented import blocks_in
+from tests.in_memory.manager import InMemoryManager
 from tests.modules.conftest import ROOT, Call, Play, task
-from tests.modules.fake_manager import FakeManager
 from tests.modules.test_playbooks import changed
 
 PASSWORD = "hunter2-hunter2"
@@ -31,7 +31,7 @@ SHOP: dict[str, Any] = {
 
 
 def test_everything_is_declared_at_once_then_found_unchanged(
-    call: Call, manager: FakeManager
+    call: Call, manager: InMemoryManager
 ) -> None:
     planned = call(task("warren_apply", SHOP, check=True)).result
     before = manager.state.services, manager.state.secrets
@@ -60,7 +60,7 @@ def test_everything_is_declared_at_once_then_found_unchanged(
     assert node.spec.labels == {"zone": "north"}
 
 
-def test_nothing_is_changed_if_one_object_is_refused(call: Call, manager: FakeManager) -> None:
+def test_nothing_is_changed_if_one_object_is_refused(call: Call, manager: InMemoryManager) -> None:
     wrong = {**SHOP, "volumes": {"data": {"node": "nowhere"}}}
     roles = {"nodes": {"m1": {"roles": ["worker"]}}}
 
@@ -75,7 +75,9 @@ def test_nothing_is_changed_if_one_object_is_refused(call: Call, manager: FakeMa
     assert (state.services, state.secrets, state.configs, state.routes) == ({}, {}, {}, {})
 
 
-def test_prune_removes_what_its_owner_declares_no_longer(call: Call, manager: FakeManager) -> None:
+def test_prune_removes_what_its_owner_declares_no_longer(
+    call: Call, manager: InMemoryManager
+) -> None:
     manager.put(ServiceSpec(name="free", image="free:1"))
     other = {"owner": "blog", "services": {"blog": {"image": "blog:1"}}}
     less = {"owner": "shop", "prune": True, "configs": {"app": {}}}
@@ -108,7 +110,9 @@ def test_prune_removes_what_its_owner_declares_no_longer(call: Call, manager: Fa
     assert list(state.volumes) == ["data"]
 
 
-def test_a_volume_goes_with_its_data_when_that_is_said(call: Call, manager: FakeManager) -> None:
+def test_a_volume_goes_with_its_data_when_that_is_said(
+    call: Call, manager: InMemoryManager
+) -> None:
     less = {"owner": "shop", "prune": True, "prune_volumes": True, "configs": {"app": {}}}
 
     results = call(task("warren_apply", SHOP), task("warren_apply", less)).results
@@ -117,8 +121,10 @@ def test_a_volume_goes_with_its_data_when_that_is_said(call: Call, manager: Fake
     assert not [each for each in manager.state.volumes.values() if not each.removing]
 
 
-def test_managers_of_an_older_release_still_run_services(call: Call, manager: FakeManager) -> None:
-    manager.is_old = True
+def test_managers_of_an_older_release_still_run_services(
+    call: Call, manager: InMemoryManager
+) -> None:
+    manager.faults.unimplemented = {"ApplyDeclaration"}
     web = {"services": {"web": {"image": "web:1"}, "api": {"image": "api:1"}}}
 
     done, owned = call(
@@ -131,7 +137,7 @@ def test_managers_of_an_older_release_still_run_services(call: Call, manager: Fa
 
 
 def test_the_playbook_deploys_a_directory_and_removes_what_left_it(
-    playbook: Play, manager: FakeManager, tmp_path: Path
+    playbook: Play, manager: InMemoryManager, tmp_path: Path
 ) -> None:
     directory = tmp_path / "declaration"
     shutil.copytree(EXAMPLE, directory)
@@ -149,7 +155,7 @@ def test_the_playbook_deploys_a_directory_and_removes_what_left_it(
 
 
 def test_what_the_page_declares_is_applied_by_its_play(
-    playbook: Play, manager: FakeManager, tmp_path: Path
+    playbook: Play, manager: InMemoryManager, tmp_path: Path
 ) -> None:
     declared, play, *_ = blocks_in("declarations.md")
     directory, file = tmp_path / "deploy", tmp_path / "play.yml"
@@ -171,7 +177,7 @@ def test_what_the_page_declares_is_applied_by_its_play(
 
 
 def test_the_cluster_keeps_which_playbook_has_changed_something(
-    play: Play, manager: FakeManager
+    play: Play, manager: InMemoryManager
 ) -> None:
     played = play(task("warren_apply", {"services": {"shop": {"image": "shop:1"}}}))
 
@@ -182,7 +188,7 @@ def test_the_cluster_keeps_which_playbook_has_changed_something(
 
 
 def test_drift_is_told_with_who_and_which_job(
-    playbook: Play, call: Call, manager: FakeManager, tmp_path: Path
+    playbook: Play, call: Call, manager: InMemoryManager, tmp_path: Path
 ) -> None:
     directory = tmp_path / "declaration"
     shutil.copytree(EXAMPLE, directory)
@@ -204,7 +210,7 @@ def test_drift_is_told_with_who_and_which_job(
     assert provenance == Provenance(
         owner="shop",
         changed_at=provenance.changed_at if provenance else None,
-        changed_by="alice",
+        changed_by="root",
         origin="job 42 of https://awx.example",
     )
 

@@ -1,7 +1,7 @@
 """warren_autolock and unlock.yml: secrets under a passphrase that no host has."""
 
+from tests.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, Play, task
-from tests.modules.fake_manager import FakeManager
 from tests.modules.test_playbooks import changed
 
 ONE, TWO = "marker-passphrase-9c1e", "marker-passphrase-44d7"
@@ -9,7 +9,7 @@ WRONG = "unlock key: is not the one that the managers are locked with"
 
 
 def test_autolock_is_turned_on_once_and_managers_are_unlocked(
-    play: Play, manager: FakeManager
+    play: Play, manager: InMemoryManager
 ) -> None:
     on = {"state": "enabled", "passphrase": ONE}
     played = play(
@@ -42,7 +42,7 @@ def test_autolock_is_turned_on_once_and_managers_are_unlocked(
 
 
 def test_the_passphrase_is_changed_and_autolock_turned_off(
-    call: Call, manager: FakeManager
+    call: Call, manager: InMemoryManager
 ) -> None:
     change = {"state": "enabled", "passphrase": ONE, "new_passphrase": TWO}
     results = call(
@@ -65,7 +65,7 @@ def test_the_passphrase_is_changed_and_autolock_turned_off(
     assert results[9]["autolock"] == {"enabled": False, "since": None, "managers": []}
 
 
-def test_bad_passphrases_are_one_clear_line(call: Call, manager: FakeManager) -> None:
+def test_bad_passphrases_are_one_clear_line(call: Call, manager: InMemoryManager) -> None:
     results = call(
         task("warren_autolock", {"state": "enabled", "passphrase": "short"}),
         task("warren_autolock", {"state": "enabled"}),
@@ -79,7 +79,7 @@ def test_bad_passphrases_are_one_clear_line(call: Call, manager: FakeManager) ->
 
 
 def test_a_locked_cluster_says_so_and_is_unlocked_by_a_playbook(
-    play: Play, playbook: Play, manager: FakeManager
+    play: Play, playbook: Play, manager: InMemoryManager
 ) -> None:
     secret = task("warren_secret", {"name": "db", "value": "marker-db"})
     play(secret, task("warren_autolock", {"state": "enabled", "passphrase": ONE}))

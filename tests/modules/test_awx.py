@@ -15,10 +15,10 @@ from warren.model.rollouts import RolloutState, UpdatePolicy
 from warren.model.services import MountSpec, ServiceMode, ServiceSpec
 from warren.model.volumes import VolumeSpec
 
+from tests.in_memory.manager import InMemoryManager
 from tests.modules import awx
 from tests.modules.awx import ROOT, Awx
 from tests.modules.fake_awx import inject
-from tests.modules.fake_manager import FakeManager
 
 AT_ONCE = UpdatePolicy(parallelism="100%", monitor=timedelta())
 CANARY = {"service_name": "shop", "service_image": "shop:2", "judge_seconds": 0}
@@ -35,7 +35,7 @@ def jobs() -> Iterator[Awx]:
 
 
 @pytest.fixture
-def server(jobs: Awx, manager: FakeManager) -> Awx:
+def server(jobs: Awx, manager: InMemoryManager) -> Awx:
     """AWX with a credential for a cluster where the service shop is at its second revision."""
     for image in ("shop:0", "shop:1"):
         manager.put(a_service(image))
@@ -50,20 +50,20 @@ def a_service(image: str) -> ServiceSpec:
     return ServiceSpec(name="shop", image=image, replicas=2, update=AT_ONCE)
 
 
-def rollouts(manager: FakeManager) -> list[tuple[int, RolloutState]]:
+def rollouts(manager: InMemoryManager) -> list[tuple[int, RolloutState]]:
     """All of the service, with the revision that each was to."""
     found = manager.state.services["shop"].rollouts
     return [(each.to_revision, each.state) for each in found]
 
 
-def test_a_canary_that_is_approved_is_promoted(server: Awx, manager: FakeManager) -> None:
+def test_a_canary_that_is_approved_is_promoted(server: Awx, manager: InMemoryManager) -> None:
     ran = server.workflow(CANARY)
 
     assert ran == [("deploy", ""), ("judge", ""), ("approve", ""), ("promote", "")]
     assert rollouts(manager) == [(2, RolloutState.COMPLETE), (3, RolloutState.COMPLETE)]
 
 
-def test_a_canary_that_is_not_approved_is_taken_back(server: Awx, manager: FakeManager) -> None:
+def test_a_canary_that_is_not_approved_is_taken_back(server: Awx, manager: InMemoryManager) -> None:
     ran = server.workflow(CANARY, approved=False)
 
     assert [name for name, _ in ran] == ["deploy", "judge", "approve", "abort"]
@@ -73,7 +73,7 @@ def test_a_canary_that_is_not_approved_is_taken_back(server: Awx, manager: FakeM
 
 @pytest.mark.parametrize("ended", [(), ("deploy",)], ids=["it-waits-in-vain", "awx-ends-it"])
 def test_what_a_deployment_that_timed_out_has_begun_is_taken_back(
-    server: Awx, manager: FakeManager, ended: tuple[str, ...]
+    server: Awx, manager: InMemoryManager, ended: tuple[str, ...]
 ) -> None:
     answers = {**CANARY, "service_image": "hangs:2", "deploy_wait_timeout": "1"}
 
@@ -84,7 +84,7 @@ def test_what_a_deployment_that_timed_out_has_begun_is_taken_back(
 
 
 def test_a_workflow_neither_judges_nor_aborts_what_somebody_else_has_begun(
-    server: Awx, manager: FakeManager
+    server: Awx, manager: InMemoryManager
 ) -> None:
     ran = server.workflow(CANARY, before={"judge": lambda: manager.put(a_service("hangs:3"))})
 
@@ -95,7 +95,7 @@ def test_a_workflow_neither_judges_nor_aborts_what_somebody_else_has_begun(
 
 
 def test_a_workflow_that_finds_nothing_to_change_succeeds(
-    server: Awx, manager: FakeManager
+    server: Awx, manager: InMemoryManager
 ) -> None:
     ran = server.workflow({**CANARY, "service_image": "shop:1"})
 
@@ -103,13 +103,13 @@ def test_a_workflow_that_finds_nothing_to_change_succeeds(
     assert rollouts(manager) == [(2, RolloutState.COMPLETE)]
 
 
-def test_the_credential_type_leads_to_the_cluster(jobs: Awx, manager: FakeManager) -> None:
+def test_the_credential_type_leads_to_the_cluster(jobs: Awx, manager: InMemoryManager) -> None:
     """With an ansible that has started for this job alone."""
     key = certificates.new_key()
     request = certificates.signing_request(key, "awx")
     now = datetime.now(UTC)
     inputs = {
-        "endpoints": manager.listen_tls(manager.authority),
+        "endpoints": manager.listen_tls(),
         "ca": manager.authority.certificate,
         "cert": certificates.sign_operator(manager.authority, request, name="awx", now=now),
         "key": str(key),
@@ -184,7 +184,9 @@ JOBS: dict[str, tuple[dict[str, Any], int, str]] = {
 
 
 @pytest.mark.parametrize("job", JOBS)
-def test_a_playbook_runs_with_answers_as_text(server: Awx, manager: FakeManager, job: str) -> None:
+def test_a_playbook_runs_with_answers_as_text(
+    server: Awx, manager: InMemoryManager, job: str
+) -> None:
     """Hosts are this machine, of which the user of AWX is not root. No event has a secret."""
     playbook, *flags = job.split()
     answers, code, sentence = json.loads(
@@ -200,7 +202,7 @@ def test_a_playbook_runs_with_answers_as_text(server: Awx, manager: FakeManager,
     assert SECRET not in ran.events
 
 
-def test_a_volume_is_backed_up_and_may_be_restored(server: Awx, manager: FakeManager) -> None:
+def test_a_volume_is_backed_up_and_may_be_restored(server: Awx, manager: InMemoryManager) -> None:
     with connect(endpoints=[server.environment["WARREN_ENDPOINTS"]]) as client:
         client.apply_volume(VolumeSpec(name="data"), ())
     mount = MountSpec(source="data", target="/data")

@@ -1,6 +1,5 @@
 """warren_backup, warren_restore and warren_recovery."""
 
-from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -9,10 +8,10 @@ from warren.bootstrap import backups, node_files, recover
 from warren.config import Config
 from warren.drivers import mesh_key
 from warren.model.services import Secret
-from warren.testing.builders import a_service
+from warren.testing.builders import a_spec
 
+from tests.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, Play, task
-from tests.modules.fake_manager import FakeManager, three_nodes
 
 SECRET = "correct horse battery"
 
@@ -29,16 +28,9 @@ def host(tmp_path: Path) -> str:
     return str(path)
 
 
-def with_authority(manager: FakeManager) -> None:
-    """Give the cluster in memory a CA that can sign."""
-    state = three_nodes()
-    assert state.cluster is not None
-    authority = manager.authority
-    cluster = replace(state.cluster, ca_certificate=authority.certificate, ca_key=authority.key)
-    manager.state = replace(state, cluster=cluster, services={"web": a_service("web")})
-
-
-def test_backups_are_made_and_old_ones_go(call: Call, tmp_path: Path, manager: FakeManager) -> None:
+def test_backups_are_made_and_old_ones_go(
+    call: Call, tmp_path: Path, manager: InMemoryManager
+) -> None:
     (tmp_path / "old.backup").write_bytes(b"of something else")
     wanted = {"dest": str(tmp_path), "passphrase": SECRET, "keep": 1}
 
@@ -85,9 +77,9 @@ def test_refusals_are_one_line(call: Call, tmp_path: Path) -> None:
 
 
 def test_a_cluster_is_restored_on_a_host_once(
-    play: Play, tmp_path: Path, manager: FakeManager, host: str
+    play: Play, tmp_path: Path, manager: InMemoryManager, host: str
 ) -> None:
-    with_authority(manager)
+    manager.put(a_spec("web"))
     made = play(task("warren_backup", {"dest": str(tmp_path), "passphrase": SECRET})).result
     copy = str(tmp_path / "copy")
     src = {"src": made["file"], "passphrase": SECRET}
@@ -130,9 +122,9 @@ def test_a_cluster_is_restored_on_a_host_once(
 
 
 def test_a_run_that_was_cut_off_is_recognised(
-    play: Play, tmp_path: Path, manager: FakeManager
+    play: Play, tmp_path: Path, manager: InMemoryManager
 ) -> None:
-    with_authority(manager)
+    manager.put(a_spec("web"))
     made = play(task("warren_backup", {"dest": str(tmp_path), "passphrase": SECRET})).result
     verified: dict[str, Any] = {"state": "verified", "src": made["file"], "passphrase": SECRET}
 
@@ -145,9 +137,9 @@ def test_a_run_that_was_cut_off_is_recognised(
 
 
 def test_a_log_is_inspected_replaced_and_set_aside(
-    play: Play, tmp_path: Path, manager: FakeManager, host: str
+    play: Play, tmp_path: Path, manager: InMemoryManager, host: str
 ) -> None:
-    with_authority(manager)
+    manager.put(a_spec("web"))
     made = play(task("warren_backup", {"dest": str(tmp_path), "passphrase": SECRET})).result
     source = {"src": made["file"], "passphrase": SECRET, "config": host, "name": "m1"}
     play(

@@ -6,8 +6,8 @@ from typing import Any
 
 from warren.model.services import ServiceSpec
 
+from tests.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, Play, task
-from tests.modules.fake_manager import FakeManager
 
 
 def comparable(results: list[dict[str, Any]]) -> list[dict[str, Any]]:
@@ -18,7 +18,7 @@ def comparable(results: list[dict[str, Any]]) -> list[dict[str, Any]]:
 
 
 def test_calls_and_plays_have_the_same_results(
-    call: Call, play: Play, manager: FakeManager
+    call: Call, play: Play, manager: InMemoryManager
 ) -> None:
     manager.put(ServiceSpec(name="web", image="web:1"))
     tasks = (

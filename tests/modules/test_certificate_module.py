@@ -6,13 +6,13 @@ from warren.model.certificates import AcmeSettings, CertificateState
 from warren.model.routes import Route
 from warren.testing.builders import a_certificate, a_service, certificate_facts
 
+from tests.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, task
-from tests.modules.fake_manager import FakeManager
 
 ISSUED = a_certificate(state=CertificateState.ISSUED, number=1, facts=certificate_facts(90))
 
 
-def test_a_certificate_is_renewed_if_it_is_old(call: Call, manager: FakeManager) -> None:
+def test_a_certificate_is_renewed_if_it_is_old(call: Call, manager: InMemoryManager) -> None:
     cluster = manager.state.cluster
     assert cluster is not None
     acme = AcmeSettings(email="ops@shop.example")

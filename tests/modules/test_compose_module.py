@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
+from tests.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, Play, task
-from tests.modules.fake_manager import FakeManager
 
 FILE = """
 name: shop
@@ -31,7 +31,7 @@ def file(tmp_path: Path) -> Path:
 
 
 def test_an_application_is_there_then_unchanged_then_gone(
-    call: Call, manager: FakeManager, file: Path
+    call: Call, manager: InMemoryManager, file: Path
 ) -> None:
     keys = file.with_name("keys")
     keys.write_text("KEY=hunter2-hunter2")
@@ -64,7 +64,7 @@ def test_an_application_is_there_then_unchanged_then_gone(
 
 
 def test_the_same_options_name_the_application_that_goes(
-    call: Call, manager: FakeManager, file: Path
+    call: Call, manager: InMemoryManager, file: Path
 ) -> None:
     names = file.with_name("names")
     names.write_text("COMPOSE_PROJECT_NAME=other\nKEY=a")
@@ -85,7 +85,7 @@ def test_the_same_options_name_the_application_that_goes(
 
 
 def test_what_is_refused_is_told_at_once_before_anything_runs(
-    call: Call, manager: FakeManager, file: Path
+    call: Call, manager: InMemoryManager, file: Path
 ) -> None:
     file.write_text("services: {a: {build: .}, b: {image: b, pid: host}}")
 
@@ -100,7 +100,7 @@ def test_what_is_refused_is_told_at_once_before_anything_runs(
 
 
 def test_compose_files_are_input_of_a_declaration(
-    call: Call, manager: FakeManager, file: Path
+    call: Call, manager: InMemoryManager, file: Path
 ) -> None:
     file.write_text("name: shop\nservices: {web: {image: 'web:1'}}")
     routes = {"www": {"host": "www.shop.example", "redirect": "https://shop.example"}}
@@ -115,7 +115,7 @@ def test_compose_files_are_input_of_a_declaration(
 
 
 def test_the_playbook_tells_every_note_before_it_deploys(
-    playbook: Play, manager: FakeManager, file: Path
+    playbook: Play, manager: InMemoryManager, file: Path
 ) -> None:
     file.write_text(FILE.replace("secrets: [key]", "").replace("secrets: {key", "x-secrets: {key"))
 

@@ -4,14 +4,16 @@ import hashlib
 from pathlib import Path
 
 import pytest
+from warren.testing.builders import a_spec
 
+from tests.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, Play, task
-from tests.modules.fake_manager import FakeManager
 
 
 @pytest.fixture(autouse=True)
-def commands_run(manager: FakeManager) -> None:
-    manager.runs_commands = True
+def commands_run(manager: InMemoryManager) -> None:
+    manager.hosts.commands.run_locally = True
+    manager.put(a_spec("web"))
 
 
 def test_content_is_written_once_and_a_check_says_what_would_be(call: Call, tmp_path: Path) -> None:

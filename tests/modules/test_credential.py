@@ -2,8 +2,7 @@
 
 import json
 import sys
-from collections.abc import Iterator
-from dataclasses import replace
+from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
@@ -11,26 +10,21 @@ import pytest
 import yaml
 from warren.api import certificates
 
+from tests.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Play
-from tests.modules.fake_manager import FakeManager
 
 ALMOST_OVER = timedelta(days=360)
 """Older certificates of operators are renewed where they are kept, and these are kept in AWX."""
 
 
 @pytest.fixture
-def cluster() -> Iterator[FakeManager]:
+def cluster(start_manager: Callable[[], InMemoryManager]) -> InMemoryManager:
     """Cluster demo, which speaks TLS."""
-    fake = FakeManager()
-    assert fake.state.cluster is not None
-    known = replace(fake.state.cluster, ca_certificate=fake.authority.certificate)
-    fake.state = replace(fake.state, cluster=known)
-    yield fake
-    fake.stop()
+    return start_manager()
 
 
 @pytest.fixture
-def job(environment: dict[str, str], cluster: FakeManager, tmp_path: Path) -> dict[str, str]:
+def job(environment: dict[str, str], cluster: InMemoryManager, tmp_path: Path) -> dict[str, str]:
     """What the credential type of docs/bootstrap.md injects, for cluster demo."""
     key = certificates.new_key()
     certificate = certificates.sign_operator(
@@ -49,7 +43,7 @@ def job(environment: dict[str, str], cluster: FakeManager, tmp_path: Path) -> di
         path.write_text(content)
         environment[variable] = str(path)
     del environment["WARREN_CONFIG_DIR"]
-    environment["WARREN_ENDPOINTS"] = cluster.listen_tls(cluster.authority)
+    environment["WARREN_ENDPOINTS"] = cluster.listen_tls()
     environment["HOME"] = str(tmp_path / "away")
     environment["ANSIBLE_REMOTE_TEMP"] = str(tmp_path / "remote")
     return environment
@@ -80,7 +74,7 @@ def play_of_site(tmp_path: Path) -> str:
 
 
 def test_the_cluster_is_compared_and_no_certificate_is_asked_for(
-    job: dict[str, str], playbook: Play, play_of_site: str, cluster: FakeManager, tmp_path: Path
+    job: dict[str, str], playbook: Play, play_of_site: str, cluster: InMemoryManager, tmp_path: Path
 ) -> None:
     flags = ("-i", str(tmp_path / "hosts.yml"), "--become")
 

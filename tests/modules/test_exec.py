@@ -3,14 +3,16 @@
 from pathlib import Path
 
 import pytest
+from warren.testing.builders import a_spec
 
+from tests.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, Play, task
-from tests.modules.fake_manager import FakeManager
 
 
 @pytest.fixture(autouse=True)
-def commands_run(manager: FakeManager) -> None:
-    manager.runs_commands = True
+def commands_run(manager: InMemoryManager) -> None:
+    manager.hosts.commands.run_locally = True
+    manager.put(a_spec("web"))
 
 
 def test_a_command_gets_its_input_and_says_what_it_wrote(play: Play) -> None:
@@ -36,7 +38,9 @@ def test_changed_when_and_failed_when_judge_by_its_output(play: Play) -> None:
     assert (result["changed"], result["failed"], result["rc"]) == (False, False, 4)
 
 
-def test_files_say_whether_it_must_run(call: Call, manager: FakeManager, tmp_path: Path) -> None:
+def test_files_say_whether_it_must_run(
+    call: Call, manager: InMemoryManager, tmp_path: Path
+) -> None:
     path = tmp_path / "a name"
     command = {"task": "web", "argv": ["touch", str(path)]}
     creates = task("warren_exec", {**command, "creates": f"{tmp_path}/a n*"})
@@ -54,10 +58,14 @@ def test_files_say_whether_it_must_run(call: Call, manager: FakeManager, tmp_pat
     assert changes(check=True) == [False, True]
 
 
-def test_without_them_a_check_is_skipped(call: Call, manager: FakeManager) -> None:
+def test_without_them_a_check_is_skipped(call: Call, manager: InMemoryManager) -> None:
     result = call(task("warren_exec", {"task": "web", "cmd": "true"}, check_mode=True)).result
 
-    assert (result["skipped"], result["changed"], manager.commands) == (True, False, [])
+    assert (result["skipped"], result["changed"], manager.hosts.commands.started) == (
+        True,
+        False,
+        [],
+    )
 
 
 @pytest.mark.parametrize(

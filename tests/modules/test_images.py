@@ -1,12 +1,12 @@
 """warren_prune, and images in warren_node_info."""
 
+from tests.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, task
-from tests.modules.fake_manager import FakeManager
 from tests.modules.images import CURRENT, OLD, on
 
 
-def test_images_that_nothing_needs_go_once(call: Call, manager: FakeManager) -> None:
-    manager.node_images = {"m1": on("m1", OLD, CURRENT), "m2": on("m2", CURRENT)}
+def test_images_that_nothing_needs_go_once(call: Call, manager: InMemoryManager) -> None:
+    manager.hosts.images = {"m1": on("m1", OLD, CURRENT), "m2": on("m2", CURRENT)}
 
     checked, first, second = call(
         task("warren_prune", {}, check=True), task("warren_prune", {}), task("warren_prune", {})
@@ -19,10 +19,10 @@ def test_images_that_nothing_needs_go_once(call: Call, manager: FakeManager) -> 
 
 
 def test_a_node_that_does_not_answer_is_a_failure_that_tells_what_was_done(
-    call: Call, manager: FakeManager
+    call: Call, manager: InMemoryManager
 ) -> None:
-    silent = on("m2", trouble="it is not connected")
-    manager.node_images = {"m1": on("m1", OLD), "m2": silent, "m3": on("m3", CURRENT)}
+    manager.disconnect("m2")
+    manager.hosts.images = {"m1": on("m1", OLD), "m3": on("m3", CURRENT)}
 
     pruned, listed = call(
         task("warren_prune", {"nodes": ["m1", "m2"]}), task("warren_node_info", {"images": True})

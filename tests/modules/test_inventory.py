@@ -10,13 +10,13 @@ from ansible.template import is_trusted_as_template
 from ansible_collections.warren.core.plugins.inventory import cluster
 from warren.model.services import ServiceSpec
 
-from tests.modules.fake_manager import FakeManager
+from tests.in_memory.manager import InMemoryManager
 
 EVERYONE = ["m1", "m2", "m3"]
 
 
 @pytest.fixture
-def source(manager: FakeManager, tmp_path: Path) -> Path:
+def source(manager: InMemoryManager, tmp_path: Path) -> Path:
     """An inventory file for the manager in memory, where m1 has a task."""
     manager.put(ServiceSpec(name="web-shop", image="web:1"))
     endpoint = manager.listen_unix(tmp_path / "warren.sock")
@@ -44,7 +44,7 @@ def listed(source: Path, settings: dict[str, str]) -> dict[str, Any]:
 
 
 def test_nodes_are_hosts_in_groups_and_asked_for_once_while_the_cache_is_good(
-    source: Path, settings: dict[str, str], manager: FakeManager
+    source: Path, settings: dict[str, str], manager: InMemoryManager
 ) -> None:
     first = listed(source, settings)
     asked = list(manager.calls)

@@ -8,11 +8,11 @@ from warren.api import warren_pb2
 from warren.model.jobs import JobPolicy
 from warren.model.services import ServiceMode, ServiceSpec
 
+from tests.in_memory.manager import InMemoryManager
 from tests.modules.conftest import ROOT, Call, Play, task
-from tests.modules.fake_manager import FakeManager
 
 
-def migrate(manager: FakeManager, image: str = "shop:2", **policy: Any) -> None:
+def migrate(manager: InMemoryManager, image: str = "shop:2", **policy: Any) -> None:
     spec = ServiceSpec(name="migrate", image=image, mode=ServiceMode.JOB, job=JobPolicy(**policy))
     manager.put(spec)
 
@@ -21,7 +21,7 @@ def act(check: bool = False, **options: Any) -> dict[str, Any]:
     return task("warren_job", {"name": "migrate", **options}, check_mode=check)
 
 
-def count_runs(manager: FakeManager) -> int:
+def count_runs(manager: InMemoryManager) -> int:
     return len(manager.state.services["migrate"].runs)
 
 
@@ -34,10 +34,10 @@ def test_a_job_that_is_applied_says_when_it_runs(call: Call) -> None:
 
 
 def test_a_job_runs_with_what_it_is_given_and_says_how_it_went(
-    call: Call, manager: FakeManager
+    call: Call, manager: InMemoryManager
 ) -> None:
     migrate(manager)
-    manager.log_lines = [warren_pb2.LogLine(task_id="migrate-1-x", line=b"at 7")]
+    manager.hosts.log_lines = [warren_pb2.LogLine(task_id="migrate.1", line=b"at 7")]
 
     result = call(act(env={"TO": 7}, args=["up"])).result
 
@@ -47,10 +47,10 @@ def test_a_job_runs_with_what_it_is_given_and_says_how_it_went(
 
 
 def test_a_failed_run_is_a_failed_task_with_its_last_lines(
-    call: Call, manager: FakeManager
+    call: Call, manager: InMemoryManager
 ) -> None:
     migrate(manager, "fails:1", backoff_limit=2)
-    manager.log_lines = [warren_pb2.LogLine(task_id="migrate-1-x", line=b"no such column")]
+    manager.hosts.log_lines = [warren_pb2.LogLine(task_id="migrate.1", line=b"no such column")]
 
     failed = call(act()).result
 
@@ -61,7 +61,7 @@ def test_a_failed_run_is_a_failed_task_with_its_last_lines(
     assert (failed["error"], failed["exit_code"], failed["changed"]) == ("WaitFailed", 1, True)
 
 
-def test_a_repeated_play_runs_a_job_with_a_key_once(call: Call, manager: FakeManager) -> None:
+def test_a_repeated_play_runs_a_job_with_a_key_once(call: Call, manager: InMemoryManager) -> None:
     migrate(manager)
 
     results = call(
@@ -72,7 +72,7 @@ def test_a_repeated_play_runs_a_job_with_a_key_once(call: Call, manager: FakeMan
     assert count_runs(manager) == 1
 
 
-def test_a_run_can_be_attached_to_and_cancelled(call: Call, manager: FakeManager) -> None:
+def test_a_run_can_be_attached_to_and_cancelled(call: Call, manager: InMemoryManager) -> None:
     migrate(manager, "stays:1")
 
     results = call(
@@ -87,13 +87,11 @@ def test_a_run_can_be_attached_to_and_cancelled(call: Call, manager: FakeManager
 
     assert [each["changed"] for each in results] == [False, True, False, True, True, False, False]
     assert results[2]["msg"].startswith("migrate: run 1 not over after 200ms: ")
-    assert results[6]["msg"].startswith(
-        "migrate: run 1 is cancelled: cancelled by alice: wrong day"
-    )
+    assert results[6]["msg"].startswith("migrate: run 1 is cancelled: cancelled by root: wrong day")
 
 
 def test_a_job_is_declared_runs_and_runs_again_before_a_rollout(
-    call: Call, manager: FakeManager
+    call: Call, manager: InMemoryManager
 ) -> None:
     job = {"name": "migrate", "image": "web:1", "mode": "job", "job": {"deadline": "30m"}}
     web = {"name": "web", "update": {"before": {"job": "migrate"}, "monitor": "0s"}}
@@ -114,12 +112,12 @@ def test_a_job_is_declared_runs_and_runs_again_before_a_rollout(
     )
 
 
-def test_an_option_of_another_state_is_refused(call: Call, manager: FakeManager) -> None:
+def test_an_option_of_another_state_is_refused(call: Call, manager: InMemoryManager) -> None:
     assert call(act(run=3)).result["msg"] == "run: only with state: attached or state: cancelled"
 
 
 def test_the_playbook_runs_a_job_and_takes_text_from_a_survey(
-    playbook: Play, manager: FakeManager
+    playbook: Play, manager: InMemoryManager
 ) -> None:
     migrate(manager)
     answers = {"job_name": "migrate", "run_args": '["up"]', "run_env": "{TO: '7'}", "run_key": "a"}
@@ -135,7 +133,7 @@ def test_the_playbook_runs_a_job_and_takes_text_from_a_survey(
 
 @pytest.mark.parametrize("example", ["migration.yml", "nightly-backup.yml"])
 def test_an_example_is_declared_and_runs_nothing(
-    playbook: Play, call: Call, manager: FakeManager, example: str
+    playbook: Play, call: Call, manager: InMemoryManager, example: str
 ) -> None:
     call(task("warren_volume", {"name": "dumps"}))
 

@@ -5,11 +5,11 @@ import json
 from warren.model.nodes import Availability
 
 from tests.documented import tasks_in
+from tests.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, Play, task
-from tests.modules.fake_manager import FakeManager
 
 
-def test_a_play_takes_a_lease_that_others_wait_for(call: Call, manager: FakeManager) -> None:
+def test_a_play_takes_a_lease_that_others_wait_for(call: Call, manager: InMemoryManager) -> None:
     options = {"reason": "new kernel", "job": "https://ci.example/7"}
 
     checked, taken, other, seen = call(
@@ -26,7 +26,7 @@ def test_a_play_takes_a_lease_that_others_wait_for(call: Call, manager: FakeMana
     assert seen["lease"]["reason"] == "new kernel"
 
 
-def test_a_lease_is_renewed_and_released_by_its_claim(call: Call, manager: FakeManager) -> None:
+def test_a_lease_is_renewed_and_released_by_its_claim(call: Call, manager: InMemoryManager) -> None:
     claim = call(task("warren_lease", {})).result["claim"]
     mine = {"claim": claim}
 
@@ -44,7 +44,9 @@ def test_a_lease_is_renewed_and_released_by_its_claim(call: Call, manager: FakeM
     assert wrong["path"] == "claim"
 
 
-def test_the_documented_block_drains_a_node_under_a_lease(play: Play, manager: FakeManager) -> None:
+def test_the_documented_block_drains_a_node_under_a_lease(
+    play: Play, manager: InMemoryManager
+) -> None:
     (block,) = tasks_in("maintenance.md")
     tasks = json.loads(json.dumps([block]).replace("w1", "m1"))
 

@@ -6,20 +6,20 @@ import pytest
 from warren.api import warren_pb2
 from warren.model.services import ServiceSpec
 
+from tests.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, task
-from tests.modules.fake_manager import FakeManager
 
 
 @pytest.fixture(autouse=True)
-def lines(manager: FakeManager) -> None:
-    """Of web, and of a task of db that is gone."""
+def lines(manager: InMemoryManager) -> None:
+    """Of web.1 and db.2."""
     manager.put(ServiceSpec(name="web", image="web:1"))
-    manager.put(ServiceSpec(name="db", image="db:1"))
-    written = (("web-1-a", 1, b"one"), ("db-2-b", 2, b"two\xff"), ("web-1-a", 3, b"three"))
+    manager.put(ServiceSpec(name="db", image="db:1", replicas=2))
+    written = (("web.1", 1, b"one"), ("db.2", 2, b"two\xff"), ("web.1", 3, b"three"))
     for task_id, minute, text in written:
         line = warren_pb2.LogLine(task_id=task_id, line=text, stderr=minute == 3)
         line.time.FromDatetime(datetime(2026, 6, 1, 12, minute, tzinfo=UTC))
-        manager.log_lines.append(line)
+        manager.hosts.log_lines.append(line)
 
 
 def test_lines_of_several_services_come_in_order_of_time(call: Call) -> None:
@@ -32,7 +32,7 @@ def test_lines_of_several_services_come_in_order_of_time(call: Call) -> None:
     assert result["lines"][2] == {
         "at": "2026-06-01T12:03:00.000Z",
         "task": "web.1",
-        "id": "web-1-a",
+        "id": "web-1-00001",
         "stream": "stderr",
         "line": "three",
     }

@@ -7,12 +7,12 @@ from warren.client import connect
 from warren.model.secrets import ConfigSpec
 from warren.model.services import Port, ServiceSpec
 
+from tests.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Play, task
-from tests.modules.fake_manager import FakeManager
 
 
 def test_lookups_answer_in_a_play_over_the_nodes(
-    play: Play, manager: FakeManager, environment: dict[str, str], tmp_path: Path
+    play: Play, manager: InMemoryManager, environment: dict[str, str], tmp_path: Path
 ) -> None:
     manager.put(
         ServiceSpec(name="web", image="web:1", ports=(Port(name="http", target=80, published=81),))

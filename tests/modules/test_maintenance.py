@@ -15,8 +15,8 @@ import yaml
 from warren.model.nodes import Availability
 from warren.model.services import Placement, ServiceSpec
 
+from tests.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, Play, Played, StartPlaybook, task
-from tests.modules.fake_manager import FakeManager
 from tests.modules.jobs import wait_until
 
 Run = Callable[..., Played]
@@ -50,12 +50,12 @@ def maintain(playbook: Play, flags: Flags) -> Run:
     return play
 
 
-def availabilities(manager: FakeManager) -> set[Availability]:
+def availabilities(manager: InMemoryManager) -> set[Availability]:
     return {node.spec.availability for node in manager.state.nodes.values()}
 
 
 def test_hosts_are_drained_worked_on_and_taken_back(
-    maintain: Run, manager: FakeManager, tmp_path: Path
+    maintain: Run, manager: InMemoryManager, tmp_path: Path
 ) -> None:
     manager.put(ServiceSpec(name="web", image="web:1", replicas=3))
     work = {"ansible.builtin.shell": f"echo {{{{ maintain_node }}}} >> {tmp_path}/done"}
@@ -71,7 +71,9 @@ def test_hosts_are_drained_worked_on_and_taken_back(
     assert {task.node_id for task in manager.state.tasks_of("web") if task.wanted} == {"m1", "m3"}
 
 
-def test_a_node_takes_tasks_again_when_the_work_fails(maintain: Run, manager: FakeManager) -> None:
+def test_a_node_takes_tasks_again_when_the_work_fails(
+    maintain: Run, manager: InMemoryManager
+) -> None:
     played = maintain({"ansible.builtin.command": "/bin/false"}, maintain_nodes="m1,m2")
 
     assert played.code != 0
@@ -80,7 +82,7 @@ def test_a_node_takes_tasks_again_when_the_work_fails(maintain: Run, manager: Fa
 
 
 def test_a_drain_that_would_leave_too_few_tasks_is_undone(
-    maintain: Run, manager: FakeManager
+    maintain: Run, manager: InMemoryManager
 ) -> None:
     placement = Placement(max_per_node=1)
     manager.put(ServiceSpec(name="web", image="web:1", replicas=3, placement=placement))
@@ -95,7 +97,7 @@ def test_a_drain_that_would_leave_too_few_tasks_is_undone(
 
 
 def test_it_waits_for_the_play_that_has_the_lease(
-    maintain: Run, call: Call, manager: FakeManager
+    maintain: Run, call: Call, manager: InMemoryManager
 ) -> None:
     call(task("warren_lease", {"reason": "new disks"}))
     work = {"ansible.builtin.command": "/bin/true"}
@@ -109,7 +111,7 @@ def test_it_waits_for_the_play_that_has_the_lease(
 
 
 def test_a_play_that_lost_its_lease_leaves_the_node_to_the_next(
-    maintain: Run, manager: FakeManager
+    maintain: Run, manager: InMemoryManager
 ) -> None:
     """Its work breaks the lease, as another play might."""
     work = {
@@ -125,7 +127,11 @@ def test_a_play_that_lost_its_lease_leaves_the_node_to_the_next(
 
 
 def test_no_second_host_goes_down_after_a_job_was_killed_in_the_middle(
-    maintain: Run, flags: Flags, start_playbook: StartPlaybook, manager: FakeManager, tmp_path: Path
+    maintain: Run,
+    flags: Flags,
+    start_playbook: StartPlaybook,
+    manager: InMemoryManager,
+    tmp_path: Path,
 ) -> None:
     never = {"ansible.builtin.shell": f"touch {tmp_path}/begun; cat {tmp_path}/never"}
     os.mkfifo(tmp_path / "never")
@@ -165,7 +171,7 @@ def remove(playbook: Play, tmp_path: Path) -> Callable[[], Played]:
 
 
 def test_a_node_whose_host_is_off_is_forgotten(
-    remove: Callable[[], Played], manager: FakeManager
+    remove: Callable[[], Played], manager: InMemoryManager
 ) -> None:
     played = remove()
 
@@ -174,7 +180,7 @@ def test_a_node_whose_host_is_off_is_forgotten(
 
 
 def test_a_node_does_not_leave_while_another_play_has_hosts_down(
-    remove: Callable[[], Played], call: Call, manager: FakeManager
+    remove: Callable[[], Played], call: Call, manager: InMemoryManager
 ) -> None:
     call(task("warren_lease", {"reason": "new disks"}))
 

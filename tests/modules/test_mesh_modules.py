@@ -2,12 +2,15 @@
 
 from warren.testing.builders import a_mesh_key
 
+from tests.in_memory.manager import InMemoryManager
+from tests.in_memory.workers import rotated
 from tests.modules.conftest import Call, Play, task
-from tests.modules.fake_manager import FakeManager
 
 
-def test_the_mesh_is_told_as_a_matrix_with_what_is_wrong(call: Call, manager: FakeManager) -> None:
-    manager.cut_links = {("m1", "m3")}
+def test_the_mesh_is_told_as_a_matrix_with_what_is_wrong(
+    call: Call, manager: InMemoryManager
+) -> None:
+    manager.hosts.cut_links = {("m1", "m3")}
 
     found = call(task("warren_mesh_info", {})).result
 
@@ -37,7 +40,7 @@ def test_the_mesh_is_told_as_a_matrix_with_what_is_wrong(call: Call, manager: Fa
     ]
 
 
-def test_keys_that_are_old_are_replaced_once(call: Call, manager: FakeManager) -> None:
+def test_keys_that_are_old_are_replaced_once(call: Call, manager: InMemoryManager) -> None:
     checked, first, second = call(
         task("warren_mesh_keys", {"max_age": "1h"}, check=True),
         task("warren_mesh_keys", {"max_age": "1h"}),
@@ -50,13 +53,13 @@ def test_keys_that_are_old_are_replaced_once(call: Call, manager: FakeManager) -
         [],
     ]
     assert [each["changed"] for each in (checked, first, second)] == [True, True, False]
-    assert manager.state.nodes["m2"].mesh.public_key == a_mesh_key("m2") + " anew"
+    assert manager.state.nodes["m2"].mesh.public_key == rotated(a_mesh_key("m2"))
 
 
 def test_a_rotation_that_does_not_end_says_what_it_waits_for(
-    call: Call, manager: FakeManager
+    call: Call, manager: InMemoryManager
 ) -> None:
-    manager.keeps_rotating = True
+    manager.hosts.rotate_keys = False
 
     failed = call(task("warren_mesh_keys", {"nodes": ["m2"], "wait_timeout": 0.5})).result
 
@@ -65,11 +68,11 @@ def test_a_rotation_that_does_not_end_says_what_it_waits_for(
 
 
 def test_the_playbook_replaces_the_keys_of_the_nodes_that_are_named(
-    playbook: Play, manager: FakeManager
+    playbook: Play, manager: InMemoryManager
 ) -> None:
     played = playbook("rotate-mesh-keys.yml", "-e", '{"warren_mesh_key_nodes": ["m3"]}')
 
     assert played.code == 0, played.output
     assert "m3 was replaced" in played.output
-    assert manager.state.nodes["m3"].mesh.public_key == a_mesh_key("m3") + " anew"
+    assert manager.state.nodes["m3"].mesh.public_key == rotated(a_mesh_key("m3"))
     assert manager.state.nodes["m1"].mesh.public_key == a_mesh_key("m1")

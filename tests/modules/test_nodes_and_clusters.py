@@ -7,9 +7,11 @@ from typing import Any
 import pytest
 from warren.api import certificates
 from warren.model.nodes import NodeRole
+from warren.testing.builders import a_spec
 
+from tests.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, Play, task
-from tests.modules.fake_manager import FakeManager
+from tests.unit.manager.test_cluster_settings import CHANGED, REFUSED, nested
 
 
 @pytest.fixture
@@ -23,7 +25,7 @@ def host(tmp_path: Path) -> str:
     return str(path)
 
 
-def test_labels_are_set_once(play: Play, manager: FakeManager) -> None:
+def test_labels_are_set_once(play: Play, manager: InMemoryManager) -> None:
     wanted = {"name": "m1", "labels": {"zone": "north"}}
 
     played = play(
@@ -44,7 +46,7 @@ def test_a_node_that_is_not_there_is_named(call: Call) -> None:
     assert refused["msg"] == "there is no node m9"
 
 
-def test_a_node_is_removed_once(call: Call, manager: FakeManager) -> None:
+def test_a_node_is_removed_once(call: Call, manager: InMemoryManager) -> None:
     gone = {"name": "m3", "state": "absent", "force": True}
 
     refused, first, second, left = call(
@@ -108,23 +110,48 @@ def test_a_cluster_is_created_once_and_left_once(play: Play, host: str) -> None:
     assert (left["changed"], left_again["changed"]) == (True, False)
 
 
-def test_the_authority_of_certificates_is_a_setting(play: Play) -> None:
+def test_the_authority_of_certificates_is_a_setting(play: Play, manager: InMemoryManager) -> None:
     acme = {"email": "ops@shop.example", "dns_hook": "/usr/local/bin/dns"}
+    manager.put(a_spec("web"))
 
     played = play(
+        task("warren_cluster", {"acme": acme}, check=True),
         task("warren_cluster", {"acme": acme}),
         task("warren_cluster", {"acme": acme}),
         task("warren_cluster", {"acme": {"email": "ops"}}),
         task("warren_cluster", {"acme": {"email": "a@b.example", "ca": "/etc/ssl/ca.pem"}}),
     )
 
-    changed, same, no_address, no_pem = played.results
-    assert (changed["changed"], same["changed"]) == (True, False)
+    checked, changed, same, no_address, no_pem = played.results
+    assert (checked["changed"], changed["changed"], same["changed"]) == (True, True, False)
+    assert "\n+acme.email: ops@shop.example\n" in played.output
     paths = [each["path"] for each in changed["changes"]]
     assert paths == ["acme.email", "acme.dns_hook"]
     assert no_address["msg"].startswith("cluster.acme.email: 'ops' is not an e-mail address")
     told = "cluster.acme.ca: '/etc/ssl/ca.pem' is not the text of certificates (PEM)"
     assert no_pem["msg"].startswith(told)
+
+
+def test_every_setting_is_an_option_that_changes_or_is_refused(
+    call: Call, manager: InMemoryManager
+) -> None:
+    manager.put(a_spec("web"))
+
+    for path, value in CHANGED.items():
+        options = nested(path, value)
+        results = call(
+            task("warren_cluster", options, check=True),
+            task("warren_cluster", options),
+            task("warren_cluster", options),
+        ).results
+        assert [(each["failed"], each["changed"]) for each in results] == [
+            (False, True),
+            (False, True),
+            (False, False),
+        ], (path, results)
+    for path, (_, other) in REFUSED.items():
+        refused = call(task("warren_cluster", nested(path, other), check=True)).result
+        assert (refused["error"], refused["path"]) == ("InvalidInput", f"cluster.{path}")
 
 
 def test_settings_are_compared_with_the_live_cluster(play: Play) -> None:
@@ -148,7 +175,7 @@ def test_settings_are_compared_with_the_live_cluster(play: Play) -> None:
     assert [each["name"] for each in read["cluster"]["managers"]] == ["m1", "m2", "m3"]
 
 
-def test_tokens_are_made_but_not_in_check_mode(call: Call, manager: FakeManager) -> None:
+def test_tokens_are_made_but_not_in_check_mode(call: Call, manager: InMemoryManager) -> None:
     wanted = {"join_tokens": [{"role": "manager", "expires_in": "1h"}]}
 
     checked, made = call(
@@ -156,12 +183,12 @@ def test_tokens_are_made_but_not_in_check_mode(call: Call, manager: FakeManager)
     ).results
 
     assert (checked["changed"], checked["join_tokens"]) == (True, [])
-    assert made["join_tokens"][0]["token"] == "warren-1-w-text"
+    assert made["join_tokens"][0]["token"].startswith("warren-1-m-")
     assert [token.role for token in manager.state.tokens.values()] == [NodeRole.MANAGER]
 
 
 def test_a_context_is_requested_signed_and_kept(
-    play: Play, manager: FakeManager, tmp_path: Path
+    play: Play, manager: InMemoryManager, tmp_path: Path
 ) -> None:
     digest = certificates.digest(manager.authority.certificate).hex()
     request = {"name": "demo", "state": "requested", "ca_digest": digest}

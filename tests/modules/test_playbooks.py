@@ -9,8 +9,8 @@ import pytest
 from warren.model.services import ServiceSpec
 
 from tests.documented import blocks_in
+from tests.in_memory.manager import InMemoryManager
 from tests.modules.conftest import ROOT, Play
-from tests.modules.fake_manager import FakeManager
 
 
 def changed(output: str) -> int:
@@ -21,7 +21,7 @@ def changed(output: str) -> int:
 
 
 def test_a_service_file_is_deployed_then_found_unchanged(
-    playbook: Play, manager: FakeManager, tmp_path: Path
+    playbook: Play, manager: InMemoryManager, tmp_path: Path
 ) -> None:
     file = tmp_path / "web.yml"
     file.write_text("service:\n  name: web\n  image: 'web:{{ version }}'\n  replicas: 2\n")
@@ -42,7 +42,7 @@ def test_a_service_file_is_deployed_then_found_unchanged(
 
 
 def test_the_play_of_the_page_on_modules_runs(
-    playbook: Play, manager: FakeManager, tmp_path: Path
+    playbook: Play, manager: InMemoryManager, tmp_path: Path
 ) -> None:
     file = tmp_path / "shop.yml"
     file.write_text(blocks_in("modules.md")[0].replace("context: production", "timeout: 10"))
@@ -53,7 +53,7 @@ def test_the_play_of_the_page_on_modules_runs(
     assert manager.state.services["web"].spec.image == "registry.example/web:1.5"
 
 
-def test_the_examples_are_valid(playbook: Play, manager: FakeManager) -> None:
+def test_the_examples_are_valid(playbook: Play, manager: InMemoryManager) -> None:
     secret = playbook("rotate-secret.yml", "-e", f"@{ROOT}/examples/registry.yml")
     assert secret.code == 0, secret.output
     for example in ("web.yml", "shop.yml", "exporter.yml"):
@@ -81,7 +81,7 @@ def test_a_file_without_services_is_refused(playbook: Play) -> None:
     assert "services: is empty" in played.output
 
 
-def test_a_service_is_removed_once(playbook: Play, manager: FakeManager) -> None:
+def test_a_service_is_removed_once(playbook: Play, manager: InMemoryManager) -> None:
     manager.put(ServiceSpec(name="web", image="web:1"))
 
     first = playbook("remove-service.yml", "-e", "service_name=web")

@@ -5,12 +5,12 @@ from collections import Counter
 import pytest
 from warren.model.services import ServiceSpec
 
+from tests.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, Play, task
-from tests.modules.fake_manager import FakeManager
 
 
 @pytest.fixture
-def returned(call: Call, manager: FakeManager) -> FakeManager:
+def returned(call: Call, manager: InMemoryManager) -> InMemoryManager:
     """m3 was drained, and is back without a task."""
     manager.put(ServiceSpec(name="web", image="web:1", replicas=6))
     away = {"name": "m3", "availability": "drain", "wait": True}
@@ -19,12 +19,12 @@ def returned(call: Call, manager: FakeManager) -> FakeManager:
     return manager
 
 
-def places(manager: FakeManager) -> dict[str, int]:
+def places(manager: InMemoryManager) -> dict[str, int]:
     return dict(Counter(t.node_id for t in manager.state.tasks_of("web") if t.wanted))
 
 
 def test_the_preview_is_what_happens_and_a_second_run_finds_nothing(
-    call: Call, returned: FakeManager
+    call: Call, returned: InMemoryManager
 ) -> None:
     options = {"budget": 5}
 
@@ -42,7 +42,7 @@ def test_the_preview_is_what_happens_and_a_second_run_finds_nothing(
     assert places(returned) == {"m1": 2, "m2": 2, "m3": 2}
 
 
-def test_the_playbook_moves_a_tenth_of_all_tasks(playbook: Play, returned: FakeManager) -> None:
+def test_the_playbook_moves_a_tenth_of_all_tasks(playbook: Play, returned: InMemoryManager) -> None:
     checked = playbook("rebalance.yml", "--check", "--diff")
     played = playbook("rebalance.yml")
 
@@ -53,5 +53,5 @@ def test_the_playbook_moves_a_tenth_of_all_tasks(playbook: Play, returned: FakeM
     assert places(returned) == {"m1": 3, "m2": 2, "m3": 1}
 
 
-def test_a_budget_of_nothing_is_refused(call: Call, manager: FakeManager) -> None:
+def test_a_budget_of_nothing_is_refused(call: Call, manager: InMemoryManager) -> None:
     assert call(task("warren_rebalance", {"budget": 0})).result["path"] == "budget"

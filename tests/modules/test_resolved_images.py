@@ -4,15 +4,15 @@ from typing import Any
 
 from warren.model.images import ImageFindings
 
+from tests.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, Play, task
-from tests.modules.fake_manager import FakeManager
 
 ONE, OTHER = f"sha256:{'1' * 64}", f"sha256:{'2' * 64}"
 WEB: dict[str, Any] = {"name": "web", "image": "web:stable", "resolve": True}
 
 
-def test_a_tag_that_has_not_moved_is_no_change(play: Play, manager: FakeManager) -> None:
-    manager.image_findings["web:stable"] = ImageFindings(digest=ONE, volumes=("/data",))
+def test_a_tag_that_has_not_moved_is_no_change(play: Play, manager: InMemoryManager) -> None:
+    manager.hosts.image_findings["web:stable"] = ImageFindings(digest=ONE, volumes=("/data",))
 
     played = play(
         task("warren_service", WEB, check=True, diff=True),
@@ -26,10 +26,10 @@ def test_a_tag_that_has_not_moved_is_no_change(play: Play, manager: FakeManager)
     assert "declares a volume at /data" in played.results[1]["warnings"][0]
 
 
-def test_a_tag_that_has_moved_is_a_new_revision(call: Call, manager: FakeManager) -> None:
-    manager.image_findings["web:stable"] = ImageFindings(digest=ONE)
+def test_a_tag_that_has_moved_is_a_new_revision(call: Call, manager: InMemoryManager) -> None:
+    manager.hosts.image_findings["web:stable"] = ImageFindings(digest=ONE)
     call(task("warren_service", WEB))
-    manager.image_findings["web:stable"] = ImageFindings(digest=OTHER)
+    manager.hosts.image_findings["web:stable"] = ImageFindings(digest=OTHER)
 
     moved = call(task("warren_service", WEB)).result
 

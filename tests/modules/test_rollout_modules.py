@@ -8,8 +8,8 @@ from warren.api import warren_pb2
 from warren.model.rollouts import CanaryStep, RolloutState, Strategy, UpdatePolicy
 from warren.model.services import ServiceSpec
 
+from tests.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, Play, task
-from tests.modules.fake_manager import FakeManager
 
 AT_ONCE = UpdatePolicy(parallelism="100%", monitor=timedelta())
 CANARY = UpdatePolicy(
@@ -19,13 +19,13 @@ CANARY = UpdatePolicy(
 )
 
 
-def web(manager: FakeManager, policy: UpdatePolicy, *images: str) -> None:
+def web(manager: InMemoryManager, policy: UpdatePolicy, *images: str) -> None:
     """A service of three tasks that has moved on from image to image."""
     for image in images:
         manager.put(ServiceSpec(name="web", image=image, replicas=3, update=policy))
 
 
-def rollout(manager: FakeManager) -> Any:
+def rollout(manager: InMemoryManager) -> Any:
     return manager.state.services["web"].rollout
 
 
@@ -33,7 +33,7 @@ def act(state: str, **options: Any) -> dict[str, Any]:
     return task("warren_rollout", {"service": "web", "state": state, **options})
 
 
-def test_a_change_begins_a_rollout_and_waits_for_it(call: Call, manager: FakeManager) -> None:
+def test_a_change_begins_a_rollout_and_waits_for_it(call: Call, manager: InMemoryManager) -> None:
     web(manager, AT_ONCE, "web:1")
     wanted = {"name": "web", "image": "web:2"}
 
@@ -45,7 +45,7 @@ def test_a_change_begins_a_rollout_and_waits_for_it(call: Call, manager: FakeMan
     assert first["service"]["revision"] == 2
 
 
-def test_how_it_comes_into_use_is_an_option(call: Call, manager: FakeManager) -> None:
+def test_how_it_comes_into_use_is_an_option(call: Call, manager: InMemoryManager) -> None:
     update = {
         "strategy": "canary",
         "steps": [{"weight": 10, "duration": "2m"}, {"weight": 50, "manual": True}],
@@ -69,10 +69,12 @@ def test_how_it_comes_into_use_is_an_option(call: Call, manager: FakeManager) ->
     assert manager.state.services["web"].spec.update is None
 
 
-def test_a_rollout_that_was_rolled_back_is_a_failed_task(call: Call, manager: FakeManager) -> None:
+def test_a_rollout_that_was_rolled_back_is_a_failed_task(
+    call: Call, manager: InMemoryManager
+) -> None:
     web(manager, UpdatePolicy(monitor=timedelta()), "web:1")
     lines = (b"reading", b"KeyError: DATABASE_URL")
-    manager.log_lines = [warren_pb2.LogLine(task_id="web-1-x", line=line) for line in lines]
+    manager.hosts.log_lines = [warren_pb2.LogLine(task_id="web.1", line=line) for line in lines]
 
     failed = call(task("warren_service", {"name": "web", "image": "fails"})).result
 
@@ -96,7 +98,7 @@ def test_a_rollout_that_was_rolled_back_is_a_failed_task(call: Call, manager: Fa
 
 
 def test_of_several_services_the_one_that_was_rolled_back_is_named(
-    call: Call, manager: FakeManager
+    call: Call, manager: InMemoryManager
 ) -> None:
     web(manager, UpdatePolicy(monitor=timedelta()), "web:1")
     services = [{"name": "api", "image": "api:1"}, {"name": "web", "image": "fails"}]
@@ -107,7 +109,9 @@ def test_of_several_services_the_one_that_was_rolled_back_is_named(
     assert [each["rollout"].get("state") for each in failed["services"]] == [None, "rolled_back"]
 
 
-def test_a_detached_change_is_attached_to_by_the_next_run(call: Call, manager: FakeManager) -> None:
+def test_a_detached_change_is_attached_to_by_the_next_run(
+    call: Call, manager: InMemoryManager
+) -> None:
     web(manager, CANARY, "web:1")
     wanted = {"name": "web", "image": "web:2"}
 
@@ -124,7 +128,7 @@ def test_a_detached_change_is_attached_to_by_the_next_run(call: Call, manager: F
 
 
 def test_check_mode_and_diff_show_the_plan_that_is_then_carried_out(
-    play: Play, manager: FakeManager
+    play: Play, manager: InMemoryManager
 ) -> None:
     web(manager, AT_ONCE, "web:1")
     wanted = {"name": "web", "image": "web:2", "update": {"monitor": "0s", "parallelism": 2}}
@@ -149,7 +153,7 @@ def test_check_mode_and_diff_show_the_plan_that_is_then_carried_out(
         assert line in played.output
 
 
-def test_a_canary_goes_on_step_by_step(call: Call, manager: FakeManager) -> None:
+def test_a_canary_goes_on_step_by_step(call: Call, manager: InMemoryManager) -> None:
     web(manager, CANARY, "web:1", "web:2")
 
     results = call(
@@ -169,7 +173,7 @@ def test_a_canary_goes_on_step_by_step(call: Call, manager: FakeManager) -> None
     assert [each["rollout"]["weight"] for each in results[:2]] == [50, 50]
 
 
-def test_a_canary_goes_on_through_all_its_steps(call: Call, manager: FakeManager) -> None:
+def test_a_canary_goes_on_through_all_its_steps(call: Call, manager: InMemoryManager) -> None:
     web(manager, CANARY, "web:1", "web:2")
 
     done = call(act("promoted", full=True)).result
@@ -177,7 +181,7 @@ def test_a_canary_goes_on_through_all_its_steps(call: Call, manager: FakeManager
     assert (done["changed"], done["rollout"]["state"]) == (True, "complete")
 
 
-def test_a_rollout_is_paused_and_resumed(call: Call, manager: FakeManager) -> None:
+def test_a_rollout_is_paused_and_resumed(call: Call, manager: InMemoryManager) -> None:
     web(manager, CANARY, "web:1", "web:2")
 
     paused, again, attached, resumed = call(
@@ -186,11 +190,11 @@ def test_a_rollout_is_paused_and_resumed(call: Call, manager: FakeManager) -> No
 
     assert [each["changed"] for each in (paused, again, resumed)] == [True, False, True]
     assert paused["rollout"]["state"] == "paused"
-    assert attached["msg"] == "web: paused at revision 2: paused by alice"
+    assert attached["msg"] == "web: paused at revision 2: paused by root"
     assert resumed["rollout"]["state"] == "waiting"
 
 
-def test_an_abort_is_no_failure_and_happens_once(call: Call, manager: FakeManager) -> None:
+def test_an_abort_is_no_failure_and_happens_once(call: Call, manager: InMemoryManager) -> None:
     web(manager, CANARY, "web:1", "web:2")
 
     first, second, attached = call(
@@ -199,12 +203,14 @@ def test_an_abort_is_no_failure_and_happens_once(call: Call, manager: FakeManage
 
     assert [each["changed"] for each in (first, second)] == [True, False]
     assert first["rollout"]["state"] == "rolled_back"
-    assert first["rollout"]["reason"] == "aborted by alice: too slow"
-    assert attached["msg"] == "web: rolled back to revision 1: aborted by alice: too slow"
+    assert first["rollout"]["reason"] == "aborted by root: too slow"
+    assert attached["msg"] == "web: rolled back to revision 1: aborted by root: too slow"
     assert manager.state.services["web"].spec.image == "web:1"
 
 
-def test_a_service_goes_back_once_unless_it_is_told_where(call: Call, manager: FakeManager) -> None:
+def test_a_service_goes_back_once_unless_it_is_told_where(
+    call: Call, manager: InMemoryManager
+) -> None:
     web(manager, AT_ONCE, "web:1", "web:2", "web:3")
 
     first, again, named, named_again = call(
@@ -230,7 +236,7 @@ def test_a_service_goes_back_once_unless_it_is_told_where(call: Call, manager: F
     ],
 )
 def test_check_mode_says_what_would_become_of_it_and_does_nothing(
-    call: Call, manager: FakeManager, state: str, before: str, after: str
+    call: Call, manager: InMemoryManager, state: str, before: str, after: str
 ) -> None:
     web(manager, CANARY, "web:1", "web:2")
     untouched = manager.state
@@ -243,7 +249,7 @@ def test_check_mode_says_what_would_become_of_it_and_does_nothing(
     assert manager.state == untouched
 
 
-def test_check_mode_refuses_what_would_be_refused(call: Call, manager: FakeManager) -> None:
+def test_check_mode_refuses_what_would_be_refused(call: Call, manager: InMemoryManager) -> None:
     web(manager, CANARY, "web:1", "web:2")
 
     refused = call({**act("promoted", step=2), "check_mode": True}).result
@@ -252,7 +258,9 @@ def test_check_mode_refuses_what_would_be_refused(call: Call, manager: FakeManag
     assert "is at step 1, not 2 yet" in refused["msg"]
 
 
-def test_a_rollout_that_is_another_by_now_is_not_acted_on(call: Call, manager: FakeManager) -> None:
+def test_a_rollout_that_is_another_by_now_is_not_acted_on(
+    call: Call, manager: InMemoryManager
+) -> None:
     web(manager, CANARY, "web:1", "web:2")
     old = rollout(manager).id
     web(manager, CANARY, "web:3")
@@ -279,7 +287,7 @@ def test_options_that_do_not_go_with_the_state_are_refused(call: Call) -> None:
     assert results[0]["path"] == "step"
 
 
-def test_what_is_not_there_is_said(call: Call, manager: FakeManager) -> None:
+def test_what_is_not_there_is_said(call: Call, manager: InMemoryManager) -> None:
     manager.put(ServiceSpec(name="web", image="web:1"))
 
     results = call(
@@ -295,7 +303,7 @@ def test_what_is_not_there_is_said(call: Call, manager: FakeManager) -> None:
     assert (results[2]["exists"], results[2]["rollouts"]) == (False, [])
 
 
-def test_rollouts_and_revisions_are_read(call: Call, manager: FakeManager) -> None:
+def test_rollouts_and_revisions_are_read(call: Call, manager: InMemoryManager) -> None:
     web(manager, AT_ONCE, "web:1", "web:2")
 
     of_web, live = call(

@@ -10,8 +10,8 @@ from warren.model.rollouts import CanaryStep, RolloutPhase, RolloutState, Strate
 from warren.model.services import ServiceSpec
 from warren.model.tasks import TaskState
 
+from tests.in_memory.manager import InMemoryManager
 from tests.modules.conftest import ROOT, Play, StartPlaybook
-from tests.modules.fake_manager import FakeManager
 from tests.modules.jobs import wait_until
 from tests.modules.test_playbooks import changed
 
@@ -24,13 +24,13 @@ CANARY = UpdatePolicy(
 QUICK = {"update": {"monitor": "0s", "parallelism": "100%", "analysis": []}}
 
 
-def shop(manager: FakeManager, policy: UpdatePolicy, *images: str) -> None:
+def shop(manager: InMemoryManager, policy: UpdatePolicy, *images: str) -> None:
     """A service of two tasks that has moved on from image to image."""
     for image in images:
         manager.put(ServiceSpec(name="shop", image=image, replicas=2, update=policy))
 
 
-def rollout(manager: FakeManager) -> Any:
+def rollout(manager: InMemoryManager) -> Any:
     return manager.state.services["shop"].rollout
 
 
@@ -57,7 +57,7 @@ def artifacts(environment: dict[str, str]) -> None:
     ],
 )
 def test_an_example_is_planned_then_created_then_found_unchanged(
-    playbook: Play, manager: FakeManager, name: str, example: str, strategy: str
+    playbook: Play, manager: InMemoryManager, name: str, example: str, strategy: str
 ) -> None:
     file = ("-e", f"@{ROOT / 'examples' / example}")
 
@@ -74,7 +74,7 @@ def test_an_example_is_planned_then_created_then_found_unchanged(
 
 @pytest.mark.usefixtures("artifacts")
 def test_a_canary_goes_through_its_shares_judged_by_tasks_of_the_user(
-    playbook: Play, manager: FakeManager, tmp_path: Path
+    playbook: Play, manager: InMemoryManager, tmp_path: Path
 ) -> None:
     shop(manager, AT_ONCE, "shop:1")
     judged = tmp_path / "judged"
@@ -104,7 +104,7 @@ def test_a_canary_goes_through_its_shares_judged_by_tasks_of_the_user(
 
 
 def test_a_canary_that_is_judged_badly_is_taken_back(
-    playbook: Play, manager: FakeManager, tmp_path: Path
+    playbook: Play, manager: InMemoryManager, tmp_path: Path
 ) -> None:
     shop(manager, AT_ONCE, "shop:1")
     judge = tmp_path / "judge.yml"
@@ -123,13 +123,13 @@ def test_a_canary_that_is_judged_badly_is_taken_back(
     newest = rollout(manager)
     assert played.code == 2, played.output
     assert (newest.state, newest.step) == (RolloutState.ROLLED_BACK, 2)
-    assert newest.reason == "aborted by alice: too slow at 50 %"
+    assert newest.reason == "aborted by root: too slow at 50 %"
     assert '"msg": "too slow at 50 %"' in played.output.rsplit("TASK [Say why]", 1)[1]
     assert manager.state.services["shop"].spec.image == "shop:1"
 
 
 def test_a_canary_whose_address_does_not_answer_is_taken_back(
-    playbook: Play, manager: FakeManager
+    playbook: Play, manager: InMemoryManager
 ) -> None:
     shop(manager, AT_ONCE, "shop:1")
 
@@ -159,7 +159,7 @@ UNREACHABLE = """
     ],
 )
 def test_what_a_host_should_judge_that_cannot_be_reached_is_taken_back(
-    playbook: Play, manager: FakeManager, tmp_path: Path, name: str, option: str
+    playbook: Play, manager: InMemoryManager, tmp_path: Path, name: str, option: str
 ) -> None:
     shop(manager, AT_ONCE, "shop:1")
     judge = tmp_path / "judge.yml"
@@ -172,7 +172,7 @@ def test_what_a_host_should_judge_that_cannot_be_reached_is_taken_back(
     assert rollout(manager).reason.endswith("a host of its checks could not be reached")
 
 
-def test_answers_of_a_survey_are_understood(playbook: Play, manager: FakeManager) -> None:
+def test_answers_of_a_survey_are_understood(playbook: Play, manager: InMemoryManager) -> None:
     """All of them are text, and blank where nobody answered."""
     shop(manager, AT_ONCE, "shop:1")
 
@@ -197,7 +197,7 @@ def test_answers_of_a_survey_are_understood(playbook: Play, manager: FakeManager
     assert "remove_wait: 'maybe' is not true or false" in refused.output
 
 
-def test_a_canary_that_fails_by_itself_says_why(playbook: Play, manager: FakeManager) -> None:
+def test_a_canary_that_fails_by_itself_says_why(playbook: Play, manager: InMemoryManager) -> None:
     shop(manager, AT_ONCE, "shop:1")
 
     played = playbook("canary-service.yml", *variables(service=manifest("fails")))
@@ -208,7 +208,7 @@ def test_a_canary_that_fails_by_itself_says_why(playbook: Play, manager: FakeMan
 
 
 def test_a_second_run_goes_on_from_the_step_where_the_canary_is(
-    playbook: Play, manager: FakeManager
+    playbook: Play, manager: InMemoryManager
 ) -> None:
     shop(manager, AT_ONCE, "shop:1")
     begun = playbook("deploy-service.yml", *variables(service=manifest("shop:1")))
@@ -236,7 +236,7 @@ CANARY_MANIFEST: dict[str, Any] = {
 
 
 def test_a_run_attaches_to_the_rollout_of_one_that_was_killed(
-    playbook: Play, start_playbook: StartPlaybook, manager: FakeManager
+    playbook: Play, start_playbook: StartPlaybook, manager: InMemoryManager
 ) -> None:
     shop(manager, AT_ONCE, "shop:1")
     wanted = variables(service=manifest("hangs"))
@@ -259,7 +259,7 @@ def test_a_run_attaches_to_the_rollout_of_one_that_was_killed(
 
 
 @pytest.mark.usefixtures("artifacts")
-def test_jobs_of_a_workflow_share_a_rollout(playbook: Play, manager: FakeManager) -> None:
+def test_jobs_of_a_workflow_share_a_rollout(playbook: Play, manager: InMemoryManager) -> None:
     shop(manager, AT_ONCE, "shop:1")
     canary = {"strategy": "canary", "steps": [{"weight": 10, "manual": True}]}
 
@@ -284,7 +284,7 @@ def test_jobs_of_a_workflow_share_a_rollout(playbook: Play, manager: FakeManager
     assert "shop: from revision 2 to 1, complete" in back.output
 
 
-def test_a_rollback_is_planned_before_it_is_made(playbook: Play, manager: FakeManager) -> None:
+def test_a_rollback_is_planned_before_it_is_made(playbook: Play, manager: InMemoryManager) -> None:
     shop(manager, AT_ONCE, "shop:1", "shop:2")
     before = manager.state
 
@@ -298,7 +298,7 @@ def test_a_rollback_is_planned_before_it_is_made(playbook: Play, manager: FakeMa
 
 
 def test_a_blue_green_delivery_switches_and_goes_back_in_an_instant(
-    playbook: Play, manager: FakeManager
+    playbook: Play, manager: InMemoryManager
 ) -> None:
     shop(manager, AT_ONCE, "shop:1")
 
@@ -315,7 +315,9 @@ def test_a_blue_green_delivery_switches_and_goes_back_in_an_instant(
     assert manager.state.services["shop"].spec.image == "shop:1"
 
 
-def test_a_new_set_waits_when_nobody_shall_promote_it(playbook: Play, manager: FakeManager) -> None:
+def test_a_new_set_waits_when_nobody_shall_promote_it(
+    playbook: Play, manager: InMemoryManager
+) -> None:
     shop(manager, AT_ONCE, "shop:1")
 
     delivered = playbook(
@@ -339,7 +341,7 @@ def test_a_new_set_waits_when_nobody_shall_promote_it(playbook: Play, manager: F
 )
 def test_a_new_set_is_tried_by_tasks_of_the_user_before_it_gets_traffic(
     playbook: Play,
-    manager: FakeManager,
+    manager: InMemoryManager,
     tmp_path: Path,
     condition: str,
     code: int,

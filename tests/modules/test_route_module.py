@@ -2,8 +2,8 @@
 
 from warren.model.routes import NamedRoute, Route, RouteTls
 
+from tests.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, task
-from tests.modules.fake_manager import FakeManager
 
 SHOP = {
     "name": "shop",
@@ -14,7 +14,7 @@ SHOP = {
 WWW = {"name": "www", "host": "www.shop.example", "redirect": "https://shop.example"}
 
 
-def test_a_route_is_kept(call: Call, manager: FakeManager) -> None:
+def test_a_route_is_kept(call: Call, manager: InMemoryManager) -> None:
     played = call(
         task("warren_route", WWW, check=True, diff=True),
         task("warren_route", WWW, diff=True),
@@ -39,7 +39,9 @@ def test_a_route_is_kept(call: Call, manager: FakeManager) -> None:
     assert manager.state.routes == {}
 
 
-def test_services_and_their_routes_are_applied_together(call: Call, manager: FakeManager) -> None:
+def test_services_and_their_routes_are_applied_together(
+    call: Call, manager: InMemoryManager
+) -> None:
     """Also where a route leads to a service that the same task makes, or takes a host over."""
     api = {"name": "api", "image": "api:1", "ports": [{"target": 80}]}
     old = {"name": "old", "host": "old.example", "service": "api"}
@@ -77,14 +79,14 @@ def test_services_and_their_routes_are_applied_together(call: Call, manager: Fak
     )
 
 
-def test_a_route_stands_once_in_a_file(call: Call, manager: FakeManager) -> None:
+def test_a_route_stands_once_in_a_file(call: Call, manager: InMemoryManager) -> None:
     twice = call(task("warren_apply", {"services": [SHOP], "routes": [WWW, WWW]})).result
 
     assert twice["msg"] == "www.name: stands there twice"
     assert manager.state.services == {}
 
 
-def test_a_service_is_reached_as_its_routes_say(call: Call, manager: FakeManager) -> None:
+def test_a_service_is_reached_as_its_routes_say(call: Call, manager: InMemoryManager) -> None:
     played = call(task("warren_service", SHOP), task("warren_service", SHOP))
 
     assert [each["changed"] for each in played.results] == [True, False]

@@ -8,22 +8,22 @@ from warren.client import connect
 from warren.model.secrets import ConfigReference, ConfigSpec, SecretReference
 from warren.store.sealing import Sealer
 
+from tests.in_memory.manager import InMemoryManager
 from tests.modules.conftest import ROOT, Call, Play, task
-from tests.modules.fake_manager import FakeManager
 from tests.modules.test_playbooks import changed
 
 ONE, TWO = "marker-9d0e51", "marker-b7c3aa"
 QUICK = {"monitor": "0s", "parallelism": "100%"}
 
 
-def opened(manager: FakeManager, name: str) -> list[bytes]:
+def opened(manager: InMemoryManager, name: str) -> list[bytes]:
     keys = manager.state.secret_keys
     assert keys is not None
     sealer = Sealer("c1", keys)
     return [sealer.open(name, version) for version in manager.state.secrets[name].versions]
 
 
-def test_a_secret_is_kept_and_compared(play: Play, manager: FakeManager) -> None:
+def test_a_secret_is_kept_and_compared(play: Play, manager: InMemoryManager) -> None:
     coded = base64.b64encode(ONE.encode()).decode()
 
     played = play(
@@ -46,7 +46,7 @@ def test_a_secret_is_kept_and_compared(play: Play, manager: FakeManager) -> None
         assert value not in str(results)
 
 
-def test_a_new_version_is_rolled_out(play: Play, manager: FakeManager, tmp_path: Path) -> None:
+def test_a_new_version_is_rolled_out(play: Play, manager: InMemoryManager, tmp_path: Path) -> None:
     file = tmp_path / "two"
     file.write_text(TWO)
     web = {"name": "web", "image": "web:1", "secrets": [{"name": "db"}], "update": QUICK}
@@ -78,7 +78,7 @@ def test_a_new_version_is_rolled_out(play: Play, manager: FakeManager, tmp_path:
         assert value not in str(results)
 
 
-def test_a_rollout_that_fails_is_why_the_task_fails(play: Play, manager: FakeManager) -> None:
+def test_a_rollout_that_fails_is_why_the_task_fails(play: Play, manager: InMemoryManager) -> None:
     secrets = [{"name": "db"}]
     web = {"name": "web", "image": "fails:1", "secrets": secrets, "update": QUICK}
 
@@ -96,7 +96,7 @@ def test_a_rollout_that_fails_is_why_the_task_fails(play: Play, manager: FakeMan
     assert TWO not in played.output
 
 
-def test_bad_input_is_one_clear_line(call: Call, manager: FakeManager) -> None:
+def test_bad_input_is_one_clear_line(call: Call, manager: InMemoryManager) -> None:
     results = call(
         task("warren_secret", {"name": "db", "value": ""}),
         task("warren_secret", {"name": "db"}),
@@ -117,7 +117,7 @@ def test_bad_input_is_one_clear_line(call: Call, manager: FakeManager) -> None:
     assert manager.state.secrets == {}
 
 
-def test_a_config_shows_what_differs(call: Call, manager: FakeManager, tmp_path: Path) -> None:
+def test_a_config_shows_what_differs(call: Call, manager: InMemoryManager, tmp_path: Path) -> None:
     file = tmp_path / "nginx.conf"
     file.write_text("listen 80;\nname {{ node.name }};\n")
     reference = {"name": "nginx", "target": "/etc/nginx.conf", "template": True}
@@ -143,7 +143,7 @@ def test_a_config_shows_what_differs(call: Call, manager: FakeManager, tmp_path:
     )
 
 
-def test_the_playbook_rotates_with_its_example(playbook: Play, manager: FakeManager) -> None:
+def test_the_playbook_rotates_with_its_example(playbook: Play, manager: InMemoryManager) -> None:
     example = ("-e", f"@{ROOT / 'examples' / 'secret.yml'}")
 
     checked = playbook("rotate-secret.yml", *example, "--check", "--diff")
@@ -160,7 +160,7 @@ def test_the_playbook_rotates_with_its_example(playbook: Play, manager: FakeMana
 
 
 def test_the_example_of_a_service_has_what_it_refers_to(
-    playbook: Play, manager: FakeManager, environment: dict[str, str]
+    playbook: Play, manager: InMemoryManager, environment: dict[str, str]
 ) -> None:
     values = {"secret_name": "db-password", "secret_value": ONE}
     settings = ROOT / "examples" / "shop-settings.ini"
@@ -174,7 +174,9 @@ def test_the_example_of_a_service_has_what_it_refers_to(
     assert manager.state.services["shop"].spec.secrets[0].pinned == 1
 
 
-def test_the_keys_of_secrets_are_replaced(playbook: Play, play: Play, manager: FakeManager) -> None:
+def test_the_keys_of_secrets_are_replaced(
+    playbook: Play, play: Play, manager: InMemoryManager
+) -> None:
     none = play(
         task("warren_secret_keys", {}),
         task("warren_secret", {"name": "db", "value": ONE}),

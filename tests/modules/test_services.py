@@ -8,8 +8,8 @@ import pytest
 from warren.model.nodes import HeldPort
 from warren.model.services import Port, Protocol, ServiceSpec
 
+from tests.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, Play, task
-from tests.modules.fake_manager import FakeManager
 
 WEB: dict[str, Any] = {
     "name": "web",
@@ -23,7 +23,7 @@ SPEC = ServiceSpec(name="web", image="web:1", replicas=2)
 OLD = ServiceSpec(name="old", image="old:1", ports=(Port(target=1, published=80),))
 
 
-def test_a_service_is_created_then_found_unchanged(call: Call, manager: FakeManager) -> None:
+def test_a_service_is_created_then_found_unchanged(call: Call, manager: InMemoryManager) -> None:
     first, second = call(task("warren_service", WEB), task("warren_service", WEB)).results
 
     assert (first["changed"], second["changed"]) == (True, False)
@@ -34,7 +34,7 @@ def test_a_service_is_created_then_found_unchanged(call: Call, manager: FakeMana
     assert manager.state.services["web"].spec.env == {"PORT": "8080"}
 
 
-def test_a_port_that_a_host_holds_is_a_warning(call: Call, manager: FakeManager) -> None:
+def test_a_port_that_a_host_holds_is_a_warning(call: Call, manager: InMemoryManager) -> None:
     held = HeldPort(service="web", port=80, protocol=Protocol.TCP, holder="nginx (pid 7)")
     nodes = manager.state.nodes
     manager.state = replace(
@@ -48,7 +48,7 @@ def test_a_port_that_a_host_holds_is_a_warning(call: Call, manager: FakeManager)
     assert done["service"]["status"]["warnings"] == [warning]
 
 
-def test_check_mode_and_diff_say_what_then_happens(play: Play, manager: FakeManager) -> None:
+def test_check_mode_and_diff_say_what_then_happens(play: Play, manager: InMemoryManager) -> None:
     manager.put(SPEC)
     wanted = {"name": "web", "image": "web:2", "replicas": 3}
 
@@ -72,7 +72,7 @@ def test_check_mode_and_diff_say_what_then_happens(play: Play, manager: FakeMana
     assert "slot 3  +task on m1" in played.output
 
 
-def test_what_is_left_out_is_left_as_it_is(call: Call, manager: FakeManager) -> None:
+def test_what_is_left_out_is_left_as_it_is(call: Call, manager: InMemoryManager) -> None:
     manager.put(ServiceSpec(name="web", image="web:1", ports=(Port(target=80),), env={"A": "1"}))
 
     call(task("warren_service", {"name": "web", "env": {}}))
@@ -83,7 +83,7 @@ def test_what_is_left_out_is_left_as_it_is(call: Call, manager: FakeManager) -> 
 
 
 def test_a_health_check_is_set_as_a_whole_and_removed_by_an_empty_one(
-    call: Call, manager: FakeManager
+    call: Call, manager: InMemoryManager
 ) -> None:
     manager.put(ServiceSpec(name="web", image="web:1", ports=(Port(target=80),)))
     health = {"http": {"path": "/healthz"}, "interval": "2s"}
@@ -103,7 +103,7 @@ def test_a_health_check_is_set_as_a_whole_and_removed_by_an_empty_one(
 
 
 def test_a_failing_service_fails_with_its_last_line_and_its_tasks(
-    call: Call, manager: FakeManager
+    call: Call, manager: InMemoryManager
 ) -> None:
     failed = call(task("warren_service", {"name": "bad", "image": "fails"})).result
 
@@ -162,7 +162,7 @@ REFUSALS: list[tuple[dict[str, Any], str, str]] = [
 ]
 
 
-def test_a_wrong_option_is_named_and_nothing_is_done(call: Call, manager: FakeManager) -> None:
+def test_a_wrong_option_is_named_and_nothing_is_done(call: Call, manager: InMemoryManager) -> None:
     tasks = []
     for options, _, _ in REFUSALS:
         given = {"name": "web", "image": "web:1", **options}
@@ -178,7 +178,7 @@ def test_a_wrong_option_is_named_and_nothing_is_done(call: Call, manager: FakeMa
     assert manager.state.services == {}
 
 
-def test_a_global_service_has_a_task_on_each_node(call: Call, manager: FakeManager) -> None:
+def test_a_global_service_has_a_task_on_each_node(call: Call, manager: InMemoryManager) -> None:
     wanted = {"name": "web", "image": "web:1", "mode": "global"}
 
     planned, created, again, changed, scaled, otherwise = call(
@@ -204,7 +204,7 @@ def test_a_global_service_has_a_task_on_each_node(call: Call, manager: FakeManag
     )
 
 
-def test_a_port_that_is_taken_names_its_holder(call: Call, manager: FakeManager) -> None:
+def test_a_port_that_is_taken_names_its_holder(call: Call, manager: InMemoryManager) -> None:
     manager.put(OLD)
 
     refused = call(task("warren_service", WEB)).result
@@ -213,7 +213,7 @@ def test_a_port_that_is_taken_names_its_holder(call: Call, manager: FakeManager)
     assert "old" in refused["msg"]
 
 
-def test_a_service_is_pulled_with_a_secret(play: Play, manager: FakeManager) -> None:
+def test_a_service_is_pulled_with_a_secret(play: Play, manager: InMemoryManager) -> None:
     password = "hunter2-hunter2"
     value = json.dumps({"username": "deploy", "password": password})
     web = {**WEB, "registry_secret": "registry"}
@@ -242,7 +242,9 @@ def test_a_service_is_pulled_with_a_secret(play: Play, manager: FakeManager) -> 
     assert password not in str(results)
 
 
-def test_a_password_in_the_open_is_refused_and_nowhere(play: Play, manager: FakeManager) -> None:
+def test_a_password_in_the_open_is_refused_and_nowhere(
+    play: Play, manager: InMemoryManager
+) -> None:
     password = "hunter2-hunter2"
     auth = {"username": "deploy", "password": password}
     api = {"name": "api", "image": "api:1", "registry_auth": auth}
@@ -254,7 +256,7 @@ def test_a_password_in_the_open_is_refused_and_nowhere(play: Play, manager: Fake
     assert manager.state.services == {}
 
 
-def test_a_removed_service_is_gone_and_stays_gone(call: Call, manager: FakeManager) -> None:
+def test_a_removed_service_is_gone_and_stays_gone(call: Call, manager: InMemoryManager) -> None:
     manager.put(SPEC)
     gone = {"name": "web", "state": "absent"}
 
@@ -270,7 +272,7 @@ def test_a_removed_service_is_gone_and_stays_gone(call: Call, manager: FakeManag
     assert manager.state.services == {}
 
 
-def test_several_services_are_refused_together(call: Call, manager: FakeManager) -> None:
+def test_several_services_are_refused_together(call: Call, manager: InMemoryManager) -> None:
     manager.put(OLD)
     api = {"name": "api", "image": "api:1"}
     clash = {"name": "web", "image": "web:1", "ports": [{"target": 1, "published": 80}]}
@@ -285,7 +287,7 @@ def test_several_services_are_refused_together(call: Call, manager: FakeManager)
     assert set(manager.state.services) == {"old"}
 
 
-def test_services_are_read_also_in_check_mode(call: Call, manager: FakeManager) -> None:
+def test_services_are_read_also_in_check_mode(call: Call, manager: InMemoryManager) -> None:
     manager.put(SPEC)
 
     one, none = call(

@@ -6,14 +6,16 @@ from typing import Any
 
 import pytest
 from warren.model.services import ServiceSpec
+from warren.testing.builders import a_spec
 
+from tests.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Play
-from tests.modules.fake_manager import FakeManager
 
 
 @pytest.fixture(autouse=True)
-def commands_run(manager: FakeManager) -> None:
-    manager.runs_commands = True
+def commands_run(manager: InMemoryManager) -> None:
+    manager.hosts.commands.run_locally = True
+    manager.put(a_spec("web"))
 
 
 def inside(module: str, options: Any, **keywords: Any) -> dict[str, Any]:
@@ -27,7 +29,7 @@ def inside(module: str, options: Any, **keywords: Any) -> dict[str, Any]:
     return {**step, **keywords}
 
 
-def test_any_module_runs_in_a_task(play: Play, manager: FakeManager, tmp_path: Path) -> None:
+def test_any_module_runs_in_a_task(play: Play, manager: InMemoryManager, tmp_path: Path) -> None:
     path = tmp_path / "note"
 
     raw, command, wrote, again, slurped = play(
@@ -42,10 +44,10 @@ def test_any_module_runs_in_a_task(play: Play, manager: FakeManager, tmp_path: P
     assert command["stdout_lines"] == ["a", "b"]
     assert [wrote["changed"], again["changed"]] == [True, False]
     assert (path.read_text(), slurped["content"]) == ("ä\n", "w6QK")
-    assert manager.commands[0] == ("/bin/sh", "-c", "echo $0; exit 3")
+    assert manager.hosts.commands.started[0] == ("/bin/sh", "-c", "echo $0; exit 3")
 
 
-def test_no_home_is_needed(play: Play, manager: FakeManager, tmp_path: Path) -> None:
+def test_no_home_is_needed(play: Play, manager: InMemoryManager, tmp_path: Path) -> None:
     content = {"content": "a", "dest": str(tmp_path / "a")}
 
     play(
@@ -53,7 +55,7 @@ def test_no_home_is_needed(play: Play, manager: FakeManager, tmp_path: Path) -> 
         inside("copy", content, vars={"ansible_remote_tmp": str(tmp_path / "mine")}),
     )
 
-    made = [command[-1] for command in manager.commands if "mkdir -p" in command[-1]]
+    made = [command[-1] for command in manager.hosts.commands.started if "mkdir -p" in command[-1]]
     assert [each.split("`")[1].split()[-1] for each in made] == ["/tmp", str(tmp_path / "mine")]
 
 
@@ -73,7 +75,7 @@ def test_files_come_and_go_whole(play: Play, tmp_path: Path, pipelining: bool) -
 
 
 def test_the_example_works_in_each_task(
-    playbook: Play, manager: FakeManager, tmp_path: Path
+    playbook: Play, manager: InMemoryManager, tmp_path: Path
 ) -> None:
     manager.put(ServiceSpec(name="web", image="web:1", replicas=2))
     python = f"ansible_python_interpreter={sys.executable}"
@@ -90,8 +92,8 @@ def test_the_example_works_in_each_task(
     ]
 
 
-def test_what_stands_in_the_way_is_told(play: Play, manager: FakeManager) -> None:
-    manager.is_old = True
+def test_what_stands_in_the_way_is_told(play: Play, manager: InMemoryManager) -> None:
+    manager.faults.unimplemented = {"ExecStream"}
 
     result = play(inside("raw", "true", ignore_unreachable=True)).result
 

@@ -5,8 +5,8 @@ from pathlib import Path
 from warren.model.secrets import SecretReference
 from warren.model.services import ServiceSpec
 
+from tests.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, Play, task
-from tests.modules.fake_manager import FakeManager
 
 TYPED = """
 image: web:1
@@ -35,7 +35,7 @@ def typed(name: str) -> ServiceSpec:
 
 
 def test_numbers_in_a_variables_file_are_taken_as_they_were_typed(
-    playbook: Play, manager: FakeManager, tmp_path: Path
+    playbook: Play, manager: InMemoryManager, tmp_path: Path
 ) -> None:
     file = tmp_path / "web.yml"
     indented = TYPED.replace("\n", "\n    ")
@@ -47,7 +47,7 @@ def test_numbers_in_a_variables_file_are_taken_as_they_were_typed(
     assert manager.state.services["web"].spec == typed("web")
 
 
-def test_manifests_may_be_given_by_name_or_as_text(call: Call, manager: FakeManager) -> None:
+def test_manifests_may_be_given_by_name_or_as_text(call: Call, manager: InMemoryManager) -> None:
     call(
         task("warren_apply", {"services": {"web": {"image": "web:1"}}, "wait": False}),
         task("warren_apply", {"services": f"name: text{TYPED}", "wait": False}),

@@ -8,14 +8,14 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from warren.api import warren_pb2
 from warren.bootstrap.volume_spool import Spool
 from warren.client import connect
+from warren.drivers.ports import ExecOutput
 from warren.model.services import MountSpec, ServiceMode, ServiceSpec
 from warren.model.volumes import VolumeSpec
 
+from tests.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, Play, Played, task
-from tests.modules.fake_manager import FakeManager
 from tests.speed import warm_python
 
 SECRET = "correct horse battery"
@@ -63,7 +63,7 @@ def run(playbook: Play, warm: Path, volumes: Path, tmp_path: Path) -> Run:
 
 
 @pytest.fixture
-def pg(manager: FakeManager, environment: dict[str, str], volumes: Path) -> Path:
+def pg(manager: InMemoryManager, environment: dict[str, str], volumes: Path) -> Path:
     """Service pg with volume pg-data on a node; the volume's directory."""
     with connect(endpoints=[environment["WARREN_ENDPOINTS"]]) as client:
         client.apply_volume(VolumeSpec(name="pg-data", labels={"mine": "1"}), ("labels",))
@@ -80,11 +80,11 @@ def a_service(name: str, **spec: Any) -> ServiceSpec:
     return ServiceSpec(name=name, image="pg:1", mounts=mounts, **spec)
 
 
-def replicas(manager: FakeManager, name: str = "pg") -> int:
+def replicas(manager: InMemoryManager, name: str = "pg") -> int:
     return manager.state.services[name].spec.replicas
 
 
-def labels(manager: FakeManager) -> dict[str, str]:
+def labels(manager: InMemoryManager) -> dict[str, str]:
     return dict(manager.state.volumes["pg-data"].spec.labels)
 
 
@@ -96,13 +96,13 @@ def content(directory: Path) -> dict[str, tuple[str, int]]:
     return {path.name: (path.read_text(), path.stat().st_uid) for path in directory.iterdir()}
 
 
-def stops(manager: FakeManager) -> int:
+def stops(manager: InMemoryManager) -> int:
     """How often the service was scaled, or a volume changed, at all."""
     return manager.calls.count("ApplyService") + manager.calls.count("ApplyVolume") - 1
 
 
 def test_a_volume_is_backed_up_and_restored_while_its_service_is_stopped(
-    run: Run, manager: FakeManager, pg: Path, volumes: Path, tmp_path: Path
+    run: Run, manager: InMemoryManager, pg: Path, volumes: Path, tmp_path: Path
 ) -> None:
     checked = run("backup", "--check")
     assert (checked.code, backups_in(tmp_path), stops(manager)) == (0, [], 0), checked.output
@@ -134,7 +134,7 @@ def test_a_volume_is_backed_up_and_restored_while_its_service_is_stopped(
 
 
 def test_a_backup_that_fails_gives_the_service_back(
-    run: Run, manager: FakeManager, pg: Path, tmp_path: Path
+    run: Run, manager: InMemoryManager, pg: Path, tmp_path: Path
 ) -> None:
     """A second run has the volume at that moment."""
     lock = Spool(tmp_path / "lib" / "volume-transfers" / "pg-data").begin()
@@ -148,7 +148,7 @@ def test_a_backup_that_fails_gives_the_service_back(
 
 
 def test_a_run_after_one_that_was_killed_gives_back_what_that_took(
-    run: Run, manager: FakeManager, pg: Path, environment: dict[str, str]
+    run: Run, manager: InMemoryManager, pg: Path, environment: dict[str, str]
 ) -> None:
     with connect(endpoints=[environment["WARREN_ENDPOINTS"]]) as client:
         client.apply_service(a_service("pg", replicas=0), ("replicas",))
@@ -162,7 +162,7 @@ def test_a_run_after_one_that_was_killed_gives_back_what_that_took(
 
 
 def test_commands_run_before_and_after_also_when_one_fails(
-    run: Run, manager: FakeManager, pg: Path, tmp_path: Path
+    run: Run, manager: InMemoryManager, pg: Path, tmp_path: Path
 ) -> None:
     hooks = {
         "volume_quiesce": "exec",
@@ -172,18 +172,18 @@ def test_commands_run_before_and_after_also_when_one_fails(
 
     saved = run("backup", **hooks)
     assert saved.code == 0, saved.output
-    manager.exec_response = warren_pb2.ExecResponse(stderr=b"no such database", exit_code=2)
+    manager.hosts.commands.output = ExecOutput(stdout=b"", stderr=b"no such database", exit_code=2)
     failed = run("backup", **hooks)
 
     assert failed.code != 0
     assert "psql -c CHECKPOINT: pg.1: exit code 2: no such database" in failed.output
-    assert manager.commands == [("psql", "-c", "CHECKPOINT"), ("true",)] * 2
+    assert manager.hosts.commands.started == [("psql", "-c", "CHECKPOINT"), ("true",)] * 2
     assert len(backups_in(tmp_path)) == 1
     assert stops(manager) == 0
 
 
 def test_old_backups_go_when_the_new_one_is_whole(
-    run: Run, manager: FakeManager, pg: Path, tmp_path: Path
+    run: Run, manager: InMemoryManager, pg: Path, tmp_path: Path
 ) -> None:
     run("backup", volume_quiesce="none")
     (first,) = backups_in(tmp_path)
@@ -200,7 +200,7 @@ def test_old_backups_go_when_the_new_one_is_whole(
 
 
 def test_a_volume_that_is_new_gets_the_content_of_a_backup(
-    run: Run, manager: FakeManager, pg: Path, volumes: Path, tmp_path: Path
+    run: Run, manager: InMemoryManager, pg: Path, volumes: Path, tmp_path: Path
 ) -> None:
     run("backup", volume_quiesce="none")
     (archive,) = backups_in(tmp_path)
@@ -222,7 +222,7 @@ def test_a_volume_that_is_new_gets_the_content_of_a_backup(
 
 
 def test_a_volume_moves_only_when_it_is_told_to(
-    run: Run, manager: FakeManager, pg: Path, tmp_path: Path
+    run: Run, manager: InMemoryManager, pg: Path, tmp_path: Path
 ) -> None:
     run("backup", volume_quiesce="none")
     (archive,) = backups_in(tmp_path)
@@ -249,7 +249,7 @@ def test_a_volume_moves_only_when_it_is_told_to(
 )
 def test_a_harmed_backup_stops_nothing(
     run: Run,
-    manager: FakeManager,
+    manager: InMemoryManager,
     pg: Path,
     tmp_path: Path,
     harm: Callable[[bytes], bytes],
@@ -267,7 +267,7 @@ def test_a_harmed_backup_stops_nothing(
     assert content(pg) == {"rows": ("committed", 0)}
 
 
-def test_what_cannot_be_held_is_refused(call: Call, manager: FakeManager, pg: Path) -> None:
+def test_what_cannot_be_held_is_refused(call: Call, manager: InMemoryManager, pg: Path) -> None:
     manager.put(a_service("everywhere", mode=ServiceMode.GLOBAL))
     volume = manager.state.volumes["pg-data"]
     nfs = replace(volume, spec=replace(volume.spec, name="uploads", driver="nfs"))

@@ -3,13 +3,13 @@
 from warren.client import connect
 from warren.model.volumes import VolumeSpec
 
+from tests.in_memory.manager import InMemoryManager
 from tests.modules.conftest import ROOT, Call, Play, task
-from tests.modules.fake_manager import FakeManager
 
 DATA = {"name": "data", "uid": 999, "mode": "0700", "labels": {"team": "a"}}
 
 
-def test_a_volume_is_kept(call: Call, manager: FakeManager) -> None:
+def test_a_volume_is_kept(call: Call, manager: InMemoryManager) -> None:
     played = call(
         task("warren_volume", DATA, check=True, diff=True),
         task("warren_volume", DATA),
@@ -33,7 +33,9 @@ def test_a_volume_is_kept(call: Call, manager: FakeManager) -> None:
     )
 
 
-def test_a_volume_in_use_stays_and_one_that_is_not_goes(call: Call, manager: FakeManager) -> None:
+def test_a_volume_in_use_stays_and_one_that_is_not_goes(
+    call: Call, manager: InMemoryManager
+) -> None:
     pg = {
         "name": "pg",
         "image": "pg:1",
@@ -58,7 +60,7 @@ def test_a_volume_in_use_stays_and_one_that_is_not_goes(call: Call, manager: Fak
     assert manager.state.volumes == {}
 
 
-def test_a_volume_is_released(call: Call, manager: FakeManager) -> None:
+def test_a_volume_is_released(call: Call, manager: InMemoryManager) -> None:
     released = {"name": "data", "state": "released"}
     played = call(
         task("warren_volume", {"name": "data", "node": "m1"}),
@@ -89,7 +91,7 @@ def test_what_makes_no_sense_is_named(call: Call) -> None:
 
 
 def test_the_example_of_a_database_has_its_volume(
-    playbook: Play, manager: FakeManager, environment: dict[str, str]
+    playbook: Play, manager: InMemoryManager, environment: dict[str, str]
 ) -> None:
     example = ("-e", f"@{ROOT / 'examples' / 'database.yml'}")
 

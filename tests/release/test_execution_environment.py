@@ -14,10 +14,10 @@ import pytest
 import yaml
 
 from tests.fleet import base
-from tests.modules.fake_manager_fixtures import endpoint, manager
+from tests.in_memory.fixtures import endpoint, manager, start_manager
 from tests.release.conftest import ROOT, said
 
-__all__ = ["endpoint", "manager"]
+__all__ = ["endpoint", "manager", "start_manager"]
 
 DEFINITION = ROOT / "extensions/awx/execution-environment.yml"
 TRUSTED = "/etc/ssl/certs/ca-certificates.crt"

@@ -12,10 +12,10 @@ from warren.api import certificates
 from warren.client import contexts
 from warren.model.services import ServiceSpec
 
-from tests.modules.fake_manager import FakeManager
-from tests.modules.fake_manager_fixtures import config_dir, manager
+from tests.in_memory.fixtures import config_dir, manager, start_manager
+from tests.in_memory.manager import InMemoryManager
 
-__all__ = ["config_dir", "manager"]
+__all__ = ["config_dir", "manager", "start_manager"]
 
 ROOT = Path(__file__).resolve().parents[2]
 WEB = "service: {name: web, image: 'web:1'}\n"
@@ -62,12 +62,12 @@ class Action:
 
 
 @pytest.fixture
-def action(manager: FakeManager, tmp_path: Path) -> Action:
+def action(manager: InMemoryManager, tmp_path: Path) -> Action:
     key = certificates.new_key()
     request = certificates.signing_request(key, "ci")
     context = contexts.Context(
         cluster="demo",
-        endpoints=(manager.listen_tls(manager.authority),),
+        endpoints=(manager.listen_tls(),),
         ca_cert=manager.authority.certificate,
         client_cert=certificates.sign_operator(
             manager.authority, request, name="ci", now=datetime.now(UTC)
@@ -78,7 +78,7 @@ def action(manager: FakeManager, tmp_path: Path) -> Action:
 
 
 def test_a_pull_request_gets_the_plan_and_changes_nothing(
-    action: Action, manager: FakeManager
+    action: Action, manager: InMemoryManager
 ) -> None:
     code, printed, comment = action.run(WEB, pull_request="7")
 
@@ -96,7 +96,9 @@ def test_a_manifest_that_is_refused_fails_the_check_and_says_why(action: Action)
     assert "imaeg" in comment
 
 
-def test_after_the_merge_the_services_are_deployed(action: Action, manager: FakeManager) -> None:
+def test_after_the_merge_the_services_are_deployed(
+    action: Action, manager: InMemoryManager
+) -> None:
     code, printed, comment = action.run(WEB)
 
     assert (code, printed, comment) == (0, "web: created, revision 1, 1 of 1 tasks run\n", "")
@@ -104,7 +106,7 @@ def test_after_the_merge_the_services_are_deployed(action: Action, manager: Fake
 
 
 def test_what_its_owner_declares_no_longer_is_shown_and_then_removed(
-    action: Action, manager: FakeManager
+    action: Action, manager: InMemoryManager
 ) -> None:
     action.run(WEB, owner="shop")
     other = WEB.replace("name: web", "name: api")

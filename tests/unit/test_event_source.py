@@ -10,14 +10,13 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from warren.api import convert
 from warren.model.errors import InvalidInput
 from warren.model.events import Event, EventKind
 
-from tests.modules.fake_manager import FakeManager
-from tests.modules.fake_manager_fixtures import config_dir, endpoint, manager
+from tests.in_memory.fixtures import config_dir, endpoint, manager, start_manager
+from tests.in_memory.manager import InMemoryManager
 
-__all__ = ["config_dir", "endpoint", "manager"]
+__all__ = ["config_dir", "endpoint", "manager", "start_manager"]
 
 SOURCE = Path(__file__).parents[2] / "extensions/eda/plugins/event_source/events.py"
 
@@ -38,12 +37,12 @@ async def events(**options: Any) -> AsyncIterator[asyncio.Queue[dict[str, Any]]]
             await running
 
 
-async def wait_asked(manager: FakeManager, times: int) -> None:
+async def wait_asked(manager: InMemoryManager, times: int) -> None:
     while manager.calls.count("Events") < times:  # noqa: ASYNC110
         await asyncio.sleep(0.01)
 
 
-def happens(manager: FakeManager, index: int, node: str) -> None:
+def happens(manager: InMemoryManager, index: int, node: str) -> None:
     event = Event(
         index=index,
         at=datetime(2026, 1, 1, 12, tzinfo=UTC),
@@ -51,10 +50,12 @@ def happens(manager: FakeManager, index: int, node: str) -> None:
         message=f"{node} is down",
         node=node,
     )
-    manager.events.append(convert.to_message(event))
+    manager.record_events(event)
 
 
-async def test_what_happens_after_the_start_is_told(manager: FakeManager, endpoint: str) -> None:
+async def test_what_happens_after_the_start_is_told(
+    manager: InMemoryManager, endpoint: str
+) -> None:
     happens(manager, 7, "m1")
 
     async with events(endpoints=endpoint) as queue:
@@ -71,7 +72,7 @@ async def test_what_happens_after_the_start_is_told(manager: FakeManager, endpoi
 
 
 async def test_a_rulebook_that_is_started_again_goes_on_where_it_was(
-    manager: FakeManager, endpoint: str, tmp_path: Path
+    manager: InMemoryManager, endpoint: str, tmp_path: Path
 ) -> None:
     options = {"endpoints": [endpoint], "state_file": str(tmp_path / "state.json")}
     async with events(**options) as queue:
@@ -89,7 +90,7 @@ async def test_a_rulebook_that_is_started_again_goes_on_where_it_was(
 
 
 async def test_a_cluster_that_was_restored_from_an_older_backup_is_heard(
-    manager: FakeManager, endpoint: str, tmp_path: Path
+    manager: InMemoryManager, endpoint: str, tmp_path: Path
 ) -> None:
     state = tmp_path / "state.json"
     state.write_text(json.dumps({"index": 900, "messages": []}))
@@ -104,13 +105,13 @@ async def test_a_cluster_that_was_restored_from_an_older_backup_is_heard(
 
 
 async def test_it_outlives_a_time_without_managers(
-    manager: FakeManager, endpoint: str, caplog: pytest.LogCaptureFixture
+    manager: InMemoryManager, endpoint: str, caplog: pytest.LogCaptureFixture
 ) -> None:
-    manager.unavailable = 10**6
+    manager.faults.unavailable = 10**6
     async with events(endpoints=[endpoint], timeout=0.1) as queue:
         while not caplog.messages:  # noqa: ASYNC110
             await asyncio.sleep(0.01)
-        manager.unavailable = 0
+        manager.faults.unavailable = 0
         await wait_asked(manager, manager.calls.count("Events") + 3)
         happens(manager, 7, "m1")
         told = await queue.get()

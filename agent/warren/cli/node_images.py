@@ -51,6 +51,7 @@ def prune(options: Options) -> int:
             if options.output == "table":
                 _say_pruned(view, dry_run=options.dry_run)
     if options.output != "table":
+        done.sort(key=lambda view: view.node)
         common.show_data(options, [reports.node_images(view) for view in done])
     return int(any(view.trouble for view in done))
 

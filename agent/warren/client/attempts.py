@@ -37,10 +37,14 @@ class Attempts:
         self._patience = FIRST_PATIENCE
         self._maybe_done = False
         """An earlier attempt may have changed something."""
+        self._refusal: WarrenError | None = None
+        self.previous_refusal: WarrenError | None = None
+        """What a manager answered to the attempt before the current one, if it answered."""
 
     def next_metadata(self) -> tuple[tuple[str, str], ...]:
         """Begin an attempt."""
         self._count += 1
+        self.previous_refusal, self._refusal = self._refusal, None
         count = str(self._count)
         return (status.CALL_KEY, self._name), (status.ATTEMPT_KEY, count), *self._origin
 
@@ -58,6 +62,8 @@ class Attempts:
     def note(self, error: grpc.RpcError) -> WarrenError:
         """Why an attempt failed."""
         failure = status.error_from_rpc(error)
+        if status.is_from_manager(error):
+            self._refusal = failure
         if isinstance(failure, DeadlineExceeded):
             self._patience *= 2
         silent = not status.is_from_manager(error) and not never_sent(error)

@@ -447,7 +447,9 @@ class Client(
         reason = diagnosis.explain(endpoint, self.connection)
         refusals[endpoint] = reason or failure.message
         if isinstance(failure, DeadlineExceeded) and not reason:
-            return attempts.told(DeadlineExceeded(f"{endpoint} did not answer in time"))
+            # The last attempt may have had only a moment, so the refusal before it is the cause.
+            silence = DeadlineExceeded(f"{endpoint} did not answer in time")
+            return attempts.told(attempts.previous_refusal or silence)
         return attempts.told(self._unavailable(refusals))
 
     def _broken(self, error: grpc.RpcError) -> WarrenError:

@@ -4,8 +4,11 @@ import json
 from pathlib import Path
 
 import pytest
+from warren.manager.cluster import cluster_of
+from warren.model.certificates import AcmeSettings
+from warren.testing.builders import a_spec
 
-from tests.modules.fake_manager import FakeManager
+from tests.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Ran, Run
 
 FILE = """
@@ -16,7 +19,7 @@ volumes: {data: {}}
 
 
 def test_a_directory_is_applied_and_pruned(
-    warren: Run, manager: FakeManager, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    warren: Run, manager: InMemoryManager, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("WARREN_ORIGIN", "pipeline 7")
     file = tmp_path / "shop.yml"
@@ -37,7 +40,7 @@ def test_a_directory_is_applied_and_pruned(
     at = data[0]["last_change"]["changed_at"]
     assert planned.out.splitlines() == [
         "volume data: changes",
-        f"  last changed {at} by alice, pipeline 7",
+        f"  last changed {at} by root, pipeline 7",
         "  labels.a  b",
         "service web: is removed",
         "secret db: is removed",
@@ -48,7 +51,7 @@ def test_a_directory_is_applied_and_pruned(
 
 
 def test_a_service_that_stands_twice_is_refused(
-    warren: Run, manager: FakeManager, tmp_path: Path
+    warren: Run, manager: InMemoryManager, tmp_path: Path
 ) -> None:
     file = tmp_path / "web.yml"
     file.write_text("service: {name: web, image: 'web:1'}")
@@ -73,3 +76,19 @@ def test_an_empty_declaration_prunes_nothing_unless_that_is_said(
 
     assert refused == Ran(1, "", f"warren: {file}: holds no manifest\n")
     assert told.out == "service web: removed\n"
+
+
+def test_acme_is_turned_on_in_an_existing_cluster(
+    warren: Run, manager: InMemoryManager, tmp_path: Path
+) -> None:
+    manager.put(a_spec("web"))
+    file = tmp_path / "acme.yml"
+    file.write_text("cluster: {acme: {email: ops@shop.example}}\n")
+
+    dry = warren("apply", "-f", str(file), "--dry-run")
+    after_dry_run = cluster_of(manager.state).spec.acme
+    real = warren("apply", "-f", str(file))
+
+    assert (dry.code, dry.err, after_dry_run) == (0, "", AcmeSettings())
+    assert (real.code, real.err) == (0, "")
+    assert cluster_of(manager.state).spec.acme == AcmeSettings(email="ops@shop.example")

@@ -4,16 +4,17 @@ import json
 
 import pytest
 
-from tests.modules.fake_manager import FakeManager
+from tests.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Run
 from tests.unit.store.audit_lines import some_lines
 
 
 @pytest.fixture
-def lines(manager: FakeManager) -> list[str]:
+def lines(manager: InMemoryManager) -> list[str]:
     """What the manager has."""
-    manager.audit_lines = [each.line for each in some_lines(3)]
-    return manager.audit_lines
+    lines = [each.line for each in some_lines(3)]
+    manager.write_audit(lines)
+    return lines
 
 
 def test_changes_are_told_to_people_and_given_to_programs(warren: Run, lines: list[str]) -> None:
@@ -26,7 +27,7 @@ def test_changes_are_told_to_people_and_given_to_programs(warren: Run, lines: li
     assert (none.code, none.out) == (0, "")
 
 
-def test_fields_are_named_and_the_image_that_is_new(warren: Run, manager: FakeManager) -> None:
+def test_fields_are_named_and_the_image_that_is_new(warren: Run, manager: InMemoryManager) -> None:
     change = {"object": "service web", "did": "changed", "fields": ["image", "env"]}
     line = {
         "time": "2026-06-01T12:00:02.000Z",
@@ -34,7 +35,7 @@ def test_fields_are_named_and_the_image_that_is_new(warren: Run, manager: FakeMa
         "origin": "job 7",
         "changes": [{**change, "image": "web:2"}, {"object": "lease l", "did": "taken"}],
     }
-    manager.audit_lines = [json.dumps(line)]
+    manager.write_audit([json.dumps(line)])
 
     assert warren("audit").out == (
         "2026-06-01T12:00:02.000Z  alice (job 7): service web changed (image, env; image web:2), "
@@ -42,10 +43,12 @@ def test_fields_are_named_and_the_image_that_is_new(warren: Run, manager: FakeMa
     )
 
 
-def test_a_check_says_what_is_missing(warren: Run, lines: list[str]) -> None:
+def test_a_check_says_what_is_missing(
+    warren: Run, manager: InMemoryManager, lines: list[str]
+) -> None:
     whole = warren("audit", "--check")
     some = warren("audit", "--check", "--by", "alice")
-    del lines[1]
+    manager.write_audit([lines[0], lines[2]])
     broken = warren("audit", "--check")
 
     assert (whole.code, whole.out) == (0, "3 lines: none is missing, none was changed\n")

@@ -9,7 +9,7 @@ from warren.bootstrap import autolock
 from warren.store import passphrases
 from warren.store.passphrases import Cost
 
-from tests.modules.fake_manager import FakeManager
+from tests.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Ran, Run
 
 ONE, TWO = "correct horse 41", "battery staple 7"
@@ -42,7 +42,7 @@ def typed(monkeypatch: pytest.MonkeyPatch, *answers: str) -> list[str]:
 
 
 def test_autolock_is_turned_on_managers_are_unlocked_and_it_is_turned_off(
-    warren: Run, manager: FakeManager, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    warren: Run, manager: InMemoryManager, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     file = tmp_path / "key"
     file.write_text(f"{ONE}\n")
@@ -72,7 +72,7 @@ def test_autolock_is_turned_on_managers_are_unlocked_and_it_is_turned_off(
 
 
 def test_the_passphrase_is_typed_twice_and_changed(
-    warren: Run, manager: FakeManager, monkeypatch: pytest.MonkeyPatch
+    warren: Run, manager: InMemoryManager, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     typed(monkeypatch, ONE, TWO)
     differ = warren("cluster", "autolock", "on")
@@ -98,7 +98,7 @@ def test_the_passphrase_is_typed_twice_and_changed(
 
 
 def test_the_cluster_shows_whether_it_is_on(
-    warren: Run, manager: FakeManager, monkeypatch: pytest.MonkeyPatch
+    warren: Run, manager: InMemoryManager, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     before = warren("cluster", "info")
     piped(monkeypatch, f"{ONE}\n")
@@ -111,7 +111,7 @@ def test_the_cluster_shows_whether_it_is_on(
 
 
 def test_a_short_or_missing_passphrase_is_refused(
-    warren: Run, manager: FakeManager, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+    warren: Run, manager: InMemoryManager, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     piped(monkeypatch, "short\n")
     short = warren("cluster", "autolock", "on")

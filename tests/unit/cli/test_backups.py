@@ -10,7 +10,7 @@ from warren.bootstrap import backups
 from warren.cli.main import main
 from warren.model.services import Secret
 
-from tests.modules.fake_manager import FakeManager
+from tests.in_memory.manager import InMemoryManager
 
 Run = Callable[..., tuple[int, str, str]]
 SECRET = "correct horse battery"
@@ -37,7 +37,9 @@ def file(tmp_path: Path) -> Path:
     return tmp_path / "demo.backup"
 
 
-def test_a_backup_is_written_and_verified(warren: Run, file: Path, manager: FakeManager) -> None:
+def test_a_backup_is_written_and_verified(
+    warren: Run, file: Path, manager: InMemoryManager
+) -> None:
     code, out, err = warren("cluster", "backup", "-o", str(file))
     verified = warren("cluster", "backup-verify", str(file))
 
@@ -76,7 +78,7 @@ def test_the_passphrase_may_be_in_a_file(warren: Run, file: Path, tmp_path: Path
 
 
 def test_without_a_passphrase_nothing_is_asked_of_the_cluster(
-    warren: Run, file: Path, manager: FakeManager, monkeypatch: pytest.MonkeyPatch
+    warren: Run, file: Path, manager: InMemoryManager, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.delenv(backups.PASSPHRASE_VARIABLE)
 
@@ -90,7 +92,7 @@ def test_without_a_passphrase_nothing_is_asked_of_the_cluster(
 
 
 def test_a_backup_that_fails_leaves_the_old_one(
-    warren: Run, file: Path, manager: FakeManager
+    warren: Run, file: Path, manager: InMemoryManager
 ) -> None:
     file.write_bytes(b"old")
     manager.stop()

@@ -7,7 +7,7 @@ from warren.model.certificates import AcmeSettings, CertificateState
 from warren.model.routes import Route
 from warren.testing.builders import a_certificate, a_service, certificate_facts
 
-from tests.modules.fake_manager import FakeManager
+from tests.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Ran, Run
 
 FAILED = a_certificate(
@@ -19,7 +19,7 @@ FAILED = a_certificate(
 )
 
 
-def test_certificates_are_listed_with_what_is_wrong(warren: Run, manager: FakeManager) -> None:
+def test_certificates_are_listed_with_what_is_wrong(warren: Run, manager: InMemoryManager) -> None:
     manager.state = replace(manager.state, certificates={FAILED.secret: FAILED})
 
     listed = warren("certificate", "ls")
@@ -33,7 +33,7 @@ def test_certificates_are_listed_with_what_is_wrong(warren: Run, manager: FakeMa
     ]
 
 
-def test_one_is_ordered_before_its_time(warren: Run, manager: FakeManager) -> None:
+def test_one_is_ordered_before_its_time(warren: Run, manager: InMemoryManager) -> None:
     refused = warren("certificate", "renew", "shop.example")
     cluster = manager.state.cluster
     assert cluster is not None

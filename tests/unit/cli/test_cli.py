@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 import yaml
-from warren.api import convert, warren_pb2
+from warren.api import warren_pb2
 from warren.cli.main import main
 from warren.client import contexts
 from warren.client.contexts import Context
@@ -29,7 +29,7 @@ from warren.model.services import (
 )
 from warren.model.tasks import Health
 
-from tests.modules.fake_manager import FakeManager
+from tests.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Ran, Run
 
 WEB = ServiceSpec(
@@ -37,7 +37,9 @@ WEB = ServiceSpec(
 )
 
 
-def test_services_are_listed_with_why_they_do_not_run(warren: Run, manager: FakeManager) -> None:
+def test_services_are_listed_with_why_they_do_not_run(
+    warren: Run, manager: InMemoryManager
+) -> None:
     too_much = Resources(reservations=ResourceReservations(memory=Bytes(2**40)))
     manager.put(WEB)
     manager.put(ServiceSpec(name="big", image="big:1", resources=too_much))
@@ -53,7 +55,7 @@ def test_services_are_listed_with_why_they_do_not_run(warren: Run, manager: Fake
     )
 
 
-def test_tasks_are_listed_with_their_last_line(warren: Run, manager: FakeManager) -> None:
+def test_tasks_are_listed_with_their_last_line(warren: Run, manager: InMemoryManager) -> None:
     manager.put(ServiceSpec(name="bad", image="fails"))
 
     ran = warren("service", "ps", "bad")
@@ -66,7 +68,7 @@ def test_tasks_are_listed_with_their_last_line(warren: Run, manager: FakeManager
 
 
 def test_an_unhealthy_task_is_listed_with_what_its_check_said(
-    warren: Run, manager: FakeManager
+    warren: Run, manager: InMemoryManager
 ) -> None:
     manager.put(ServiceSpec(name="web", image="web:1"))
     said = "GET /healthz on 10.88.1.1:8080: 503"
@@ -80,7 +82,7 @@ def test_an_unhealthy_task_is_listed_with_what_its_check_said(
     assert shown["status"]["running"] == 0
 
 
-def test_a_health_check_is_given_by_options(warren: Run, manager: FakeManager) -> None:
+def test_a_health_check_is_given_by_options(warren: Run, manager: InMemoryManager) -> None:
     options = ["--health-http", "/healthz", "--health-interval", "2s", "--health-header", "A=b"]
     more = ["--drain-delay", "1s", "--affinity", "source", "--allow-from", "shop"]
 
@@ -104,7 +106,7 @@ def test_a_health_check_is_given_by_options(warren: Run, manager: FakeManager) -
     assert both.err == "warren: no.health: takes one of http, tcp, exec, not http and tcp\n"
 
 
-def test_what_a_process_finds_is_given_by_options(warren: Run, manager: FakeManager) -> None:
+def test_what_a_process_finds_is_given_by_options(warren: Run, manager: InMemoryManager) -> None:
     options = ["--user", "app:staff", "--working-dir", "/srv", "--shm-size", "256MiB"]
 
     created = warren("service", "create", "web", "web:1", *options)
@@ -114,7 +116,7 @@ def test_what_a_process_finds_is_given_by_options(warren: Run, manager: FakeMana
     assert (spec.user, spec.working_dir, spec.shm_size) == ("app:staff", "/srv", 2**28)
 
 
-def test_events_are_one_line_each(warren: Run, manager: FakeManager) -> None:
+def test_events_are_one_line_each(warren: Run, manager: InMemoryManager) -> None:
     at = datetime(2026, 1, 1, 12, tzinfo=UTC)
     unhealthy = Event(
         index=7,
@@ -126,9 +128,9 @@ def test_events_are_one_line_each(warren: Run, manager: FakeManager) -> None:
         node="m1",
     )
     down = Event(index=8, at=at, kind=EventKind.NODE_DOWN, message="m1 is down", node="m1")
-    manager.events = [convert.to_message(unhealthy), convert.to_message(down)]
+    manager.record_events(unhealthy, down)
 
-    told = warren("events", "--since", "10m")
+    told = warren("events", "--since", "36500d")
     data = warren("events", "--service", "web", "-o", "json")
 
     assert told.out == (
@@ -167,7 +169,7 @@ def test_the_output_option_may_stand_before_or_after(warren: Run) -> None:
     assert [node["name"] for node in json.loads(before.out)] == ["m1", "m2", "m3"]
 
 
-def test_a_service_is_created_and_waited_for(warren: Run, manager: FakeManager) -> None:
+def test_a_service_is_created_and_waited_for(warren: Run, manager: InMemoryManager) -> None:
     ran = warren(
         "service", "create", "web", "web:1", "-p", "80:8080", "-e", "A=1", "--replicas", "2",
         "--limit-memory", "64MiB", "--publish-host", "53/udp", "-l", "team=shop",
@@ -185,7 +187,9 @@ def test_a_service_is_created_and_waited_for(warren: Run, manager: FakeManager) 
     )
 
 
-def test_a_service_that_fails_ends_with_its_last_line(warren: Run, manager: FakeManager) -> None:
+def test_a_service_that_fails_ends_with_its_last_line(
+    warren: Run, manager: InMemoryManager
+) -> None:
     ran = warren("service", "create", "bad", "fails")
 
     assert (ran.code, ran.out) == (1, "")
@@ -193,7 +197,7 @@ def test_a_service_that_fails_ends_with_its_last_line(warren: Run, manager: Fake
     assert "KeyError: DATABASE_URL" in ran.err
 
 
-def test_a_service_that_exists_is_not_created(warren: Run, manager: FakeManager) -> None:
+def test_a_service_that_exists_is_not_created(warren: Run, manager: InMemoryManager) -> None:
     manager.put(WEB)
 
     ran = warren("service", "create", "web", "web:2")
@@ -201,7 +205,7 @@ def test_a_service_that_exists_is_not_created(warren: Run, manager: FakeManager)
     assert ran == Ran(1, "", "warren: service web exists: change it with warren service update\n")
 
 
-def test_scaling_changes_replicas_and_nothing_else(warren: Run, manager: FakeManager) -> None:
+def test_scaling_changes_replicas_and_nothing_else(warren: Run, manager: InMemoryManager) -> None:
     manager.put(WEB)
 
     ran = warren("service", "scale", "web=3", "--detach")
@@ -211,7 +215,7 @@ def test_scaling_changes_replicas_and_nothing_else(warren: Run, manager: FakeMan
 
 
 def test_scaling_several_changes_none_if_one_is_not_there(
-    warren: Run, manager: FakeManager
+    warren: Run, manager: InMemoryManager
 ) -> None:
     manager.put(WEB)
 
@@ -221,7 +225,7 @@ def test_scaling_several_changes_none_if_one_is_not_there(
     assert manager.state.services["web"].spec.replicas == 2
 
 
-def test_a_global_service_has_a_task_on_each_node(warren: Run, manager: FakeManager) -> None:
+def test_a_global_service_has_a_task_on_each_node(warren: Run, manager: InMemoryManager) -> None:
     created = warren("service", "create", "web", "web:1", "--mode", "global")
 
     assert (created.code, manager.state.services["web"].spec.mode) == (0, ServiceMode.GLOBAL)
@@ -234,7 +238,7 @@ def test_a_global_service_has_a_task_on_each_node(warren: Run, manager: FakeMana
     assert "node m2  replace (start first)" in planned.out
 
 
-def test_a_global_service_is_not_scaled(warren: Run, manager: FakeManager) -> None:
+def test_a_global_service_is_not_scaled(warren: Run, manager: InMemoryManager) -> None:
     manager.put(ServiceSpec(name="web", image="web:1", mode=ServiceMode.GLOBAL))
 
     assert warren("service", "scale", "web=2") == Ran(
@@ -245,14 +249,14 @@ def test_a_global_service_is_not_scaled(warren: Run, manager: FakeManager) -> No
     )
 
 
-def test_services_are_removed(warren: Run, manager: FakeManager) -> None:
+def test_services_are_removed(warren: Run, manager: InMemoryManager) -> None:
     manager.put(WEB)
 
     assert warren("service", "rm", "web") == Ran(0, "web\n", "")
     assert warren("service", "rm", "web") == Ran(1, "", "warren: there is no service web\n")
 
 
-def test_a_password_is_never_printed(warren: Run, manager: FakeManager) -> None:
+def test_a_password_is_never_printed(warren: Run, manager: InMemoryManager) -> None:
     auth = RegistryAuth(username="deploy", password=Secret("hunter2"))
     manager.put(ServiceSpec(name="web", image="web:1", registry_auth=auth))
 
@@ -265,19 +269,20 @@ def test_a_password_is_never_printed(warren: Run, manager: FakeManager) -> None:
     assert "hunter2" not in ran.out
 
 
-def test_lines_of_several_tasks_begin_with_the_task(warren: Run, manager: FakeManager) -> None:
+def test_lines_of_several_tasks_begin_with_the_task(warren: Run, manager: InMemoryManager) -> None:
     manager.put(WEB)
-    manager.log_lines = [
-        warren_pb2.LogLine(task_id="web-1-00001", line=b"one"),
-        warren_pb2.LogLine(task_id="web-2-00002", line=b"two", stderr=True),
+    manager.hosts.log_lines = [
+        warren_pb2.LogLine(task_id="web.1", line=b"one"),
+        warren_pb2.LogLine(task_id="web.2", line=b"two", stderr=True),
     ]
 
     assert warren("service", "logs", "web") == Ran(0, "web.1 | one\n", "web.2 | two\n")
 
 
-def test_lines_of_one_task_stand_alone(warren: Run, manager: FakeManager) -> None:
-    manager.log_lines = [warren_pb2.LogLine(task_id="web-1-00001", line=b"one")]
-    manager.log_lines[0].time.FromJsonString("2026-06-01T12:00:00.5Z")
+def test_lines_of_one_task_stand_alone(warren: Run, manager: InMemoryManager) -> None:
+    manager.put(WEB)
+    manager.hosts.log_lines = [warren_pb2.LogLine(task_id="web.1", line=b"one")]
+    manager.hosts.log_lines[0].time.FromJsonString("2026-06-01T12:00:00.5Z")
 
     ran = warren("service", "logs", "web.1", "--timestamps", "--tail", "1")
 
@@ -287,10 +292,11 @@ def test_lines_of_one_task_stand_alone(warren: Run, manager: FakeManager) -> Non
 def test_a_pipe_gets_what_the_program_wrote(
     endpoint: str,
     monkeypatch: pytest.MonkeyPatch,
-    manager: FakeManager,
+    manager: InMemoryManager,
     capsysbinary: pytest.CaptureFixture[bytes],
 ) -> None:
-    manager.log_lines = [warren_pb2.LogLine(task_id="web-1-00001", line=b"K\xf6ln \x1b[2J")]
+    manager.put(WEB)
+    manager.hosts.log_lines = [warren_pb2.LogLine(task_id="web.1", line=b"K\xf6ln \x1b[2J")]
     monkeypatch.setenv("WARREN_ENDPOINTS", endpoint)
 
     main(("service", "logs", "web.1"))
@@ -298,10 +304,10 @@ def test_a_pipe_gets_what_the_program_wrote(
     assert capsysbinary.readouterr().out == b"K\xf6ln \x1b[2J\n"
 
 
-def test_lines_are_objects_for_who_wants_json(warren: Run, manager: FakeManager) -> None:
+def test_lines_are_objects_for_who_wants_json(warren: Run, manager: InMemoryManager) -> None:
     manager.put(WEB)
-    manager.log_lines = [warren_pb2.LogLine(task_id="web-1-00001", line=b"one", stderr=True)]
-    manager.log_lines[0].time.FromJsonString("2026-06-01T12:00:00.5Z")
+    manager.hosts.log_lines = [warren_pb2.LogLine(task_id="web.1", line=b"one", stderr=True)]
+    manager.hosts.log_lines[0].time.FromJsonString("2026-06-01T12:00:00.5Z")
 
     ran = warren("service", "logs", "web", "-o", "json")
 
@@ -337,7 +343,7 @@ def test_several_files_are_applied_as_one(warren: Run, tmp_path: Path) -> None:
 
 
 def test_a_dry_run_shows_changes_and_plan(
-    warren: Run, manager: FakeManager, tmp_path: Path
+    warren: Run, manager: InMemoryManager, tmp_path: Path
 ) -> None:
     manager.put(WEB)
     file = tmp_path / "web.yml"
@@ -360,7 +366,7 @@ def test_a_dry_run_shows_changes_and_plan(
 
 
 def test_nothing_of_a_file_is_applied_if_one_service_is_wrong(
-    warren: Run, manager: FakeManager, tmp_path: Path
+    warren: Run, manager: InMemoryManager, tmp_path: Path
 ) -> None:
     file = tmp_path / "shop.yml"
     file.write_text(
@@ -424,7 +430,7 @@ def test_wrong_usage_has_another_code(warren: Run) -> None:
 
 
 def test_options_may_stand_between_the_words_of_a_new_service(
-    warren: Run, manager: FakeManager
+    warren: Run, manager: InMemoryManager
 ) -> None:
     options = ("--replicas", "2", "-e", "A=1")
 
@@ -448,7 +454,7 @@ def test_an_option_of_the_process_is_told_apart_in_one_line(warren: Run) -> None
     )
 
 
-def test_a_node_is_changed_label_by_label(warren: Run, manager: FakeManager) -> None:
+def test_a_node_is_changed_label_by_label(warren: Run, manager: InMemoryManager) -> None:
     warren("node", "update", "m1", "--label-add", "zone=north", "--label-add", "disk=ssd")
 
     ran = warren("node", "update", "m1", "--label-rm", "disk", "--availability", "drain")
@@ -459,10 +465,12 @@ def test_a_node_is_changed_label_by_label(warren: Run, manager: FakeManager) -> 
 
 
 def test_join_tokens_are_made_listed_and_revoked(warren: Run) -> None:
-    assert warren("cluster", "join-token", "create", "--role", "worker").out == "warren-1-w-text\n"
-    assert warren("cluster", "join-token", "ls").out.splitlines()[1].startswith("token0  worker")
-    assert warren("cluster", "join-token", "rm", "token0").out == "token0\n"
-    assert warren("cluster", "join-token", "rm", "token0").code == 1
+    made = warren("cluster", "join-token", "create", "--role", "worker")
+    token_id, role, *_ = warren("cluster", "join-token", "ls").out.splitlines()[1].split()
+
+    assert (made.out[:11], made.out.count("\n"), role) == ("warren-1-w-", 1, "worker")
+    assert warren("cluster", "join-token", "rm", token_id).out == f"{token_id}\n"
+    assert warren("cluster", "join-token", "rm", token_id).code == 1
 
 
 def test_the_cluster_is_shown_at_a_glance(warren: Run) -> None:
@@ -556,7 +564,7 @@ def test_an_issued_context_is_added_and_removed(warren: Run, tmp_path: Path) -> 
     ],
 )
 def test_words_are_completed(
-    warren: Run, manager: FakeManager, words: list[str], candidates: list[str]
+    warren: Run, manager: InMemoryManager, words: list[str], candidates: list[str]
 ) -> None:
     manager.put(WEB)
 

@@ -5,7 +5,7 @@ import json
 from warren.model.services import RestartCondition, RestartPolicy, ServiceSpec
 from warren.model.tasks import TaskState
 
-from tests.modules.fake_manager import FakeManager
+from tests.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Run
 
 MIGRATE = ServiceSpec(
@@ -16,12 +16,12 @@ MIGRATE = ServiceSpec(
 )
 
 
-def complete(manager: FakeManager, *names: str) -> None:
+def complete(manager: InMemoryManager, *names: str) -> None:
     for name in names:
         manager.change_task(name, state=TaskState.COMPLETE, exit_code=0, message="exit code 0")
 
 
-def test_deploying_one_again_finds_nothing_to_do(warren: Run, manager: FakeManager) -> None:
+def test_deploying_one_again_finds_nothing_to_do(warren: Run, manager: InMemoryManager) -> None:
     manager.put(MIGRATE)
     complete(manager, "migrate.1", "migrate.2")
 
@@ -31,7 +31,7 @@ def test_deploying_one_again_finds_nothing_to_do(warren: Run, manager: FakeManag
     assert ran.err == "migrate: 2 tasks complete\n"
 
 
-def test_lists_show_what_is_complete(warren: Run, manager: FakeManager) -> None:
+def test_lists_show_what_is_complete(warren: Run, manager: InMemoryManager) -> None:
     manager.put(MIGRATE)
     complete(manager, "migrate.1")
     some = warren("service", "ls").out.splitlines()[1].split()

@@ -7,7 +7,7 @@ import pytest
 import yaml
 from warren.model.services import ServiceSpec
 
-from tests.modules.fake_manager import FakeManager
+from tests.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Ran, Run
 
 FILE = """
@@ -46,7 +46,7 @@ def file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 def test_an_application_is_deployed_in_the_order_of_its_file(
-    warren: Run, manager: FakeManager, file: Path
+    warren: Run, manager: InMemoryManager, file: Path
 ) -> None:
     planned = warren("compose", "up", "--dry-run")
     before = dict(manager.state.services)
@@ -79,7 +79,7 @@ def test_an_application_is_deployed_in_the_order_of_its_file(
 
 
 def test_changes_come_in_the_same_order_and_remove_nothing_that_comes_later(
-    warren: Run, manager: FakeManager, file: Path
+    warren: Run, manager: InMemoryManager, file: Path
 ) -> None:
     at_once = "x-warren: {update: {monitor: 0s}}"
     text = (
@@ -100,7 +100,7 @@ def test_changes_come_in_the_same_order_and_remove_nothing_that_comes_later(
 
 
 def test_what_is_not_in_the_file_any_more_goes_with_the_next_up(
-    warren: Run, manager: FakeManager, file: Path
+    warren: Run, manager: InMemoryManager, file: Path
 ) -> None:
     manager.put(ServiceSpec(name="other", image="other:1"))
     file.write_text(AT_ONCE)
@@ -126,7 +126,7 @@ def test_what_is_not_in_the_file_any_more_goes_with_the_next_up(
     "condition", ["service_started", "service_healthy", "service_completed_successfully"]
 )
 def test_a_dependency_that_fails_keeps_back_what_waits_for_it(
-    warren: Run, manager: FakeManager, file: Path, condition: str
+    warren: Run, manager: InMemoryManager, file: Path, condition: str
 ) -> None:
     depends = f"{{db: {{condition: {condition}}}}}"
     file.write_text(
@@ -143,7 +143,7 @@ def test_a_dependency_that_fails_keeps_back_what_waits_for_it(
 
 
 def test_all_refusals_are_told_and_nothing_is_deployed(
-    warren: Run, manager: FakeManager, file: Path
+    warren: Run, manager: InMemoryManager, file: Path
 ) -> None:
     socket = "/var/run/docker.sock"
     services = f"  a:\n    build: .\n  b:\n    image: b\n    volumes: ['{socket}:/x']"
@@ -163,7 +163,7 @@ def test_all_refusals_are_told_and_nothing_is_deployed(
 
 
 def test_an_application_is_removed_and_its_data_only_if_that_is_said(
-    warren: Run, manager: FakeManager, file: Path
+    warren: Run, manager: InMemoryManager, file: Path
 ) -> None:
     file.write_text(AT_ONCE)
     warren("compose", "up", "-d")
@@ -193,7 +193,7 @@ def test_an_application_is_removed_and_its_data_only_if_that_is_said(
 
 
 def test_tasks_and_logs_are_those_of_the_application(
-    warren: Run, manager: FakeManager, file: Path
+    warren: Run, manager: InMemoryManager, file: Path
 ) -> None:
     manager.put(ServiceSpec(name="other", image="other:1"))
     file.write_text(AT_ONCE)
@@ -215,7 +215,7 @@ def test_tasks_and_logs_are_those_of_the_application(
 
 
 def test_manifests_are_printed_as_apply_takes_them_without_values(
-    warren: Run, manager: FakeManager, file: Path, tmp_path: Path
+    warren: Run, manager: InMemoryManager, file: Path, tmp_path: Path
 ) -> None:
     converted = warren("compose", "convert")
     (tmp_path / "shop.yml").write_text(converted.out)

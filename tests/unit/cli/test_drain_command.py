@@ -3,11 +3,13 @@
 from warren.model.nodes import Availability
 from warren.model.services import Placement, ServiceSpec
 
-from tests.modules.fake_manager import FakeManager
+from tests.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Run
 
 
-def test_a_node_is_drained_when_its_last_task_is_gone(warren: Run, manager: FakeManager) -> None:
+def test_a_node_is_drained_when_its_last_task_is_gone(
+    warren: Run, manager: InMemoryManager
+) -> None:
     manager.put(ServiceSpec(name="web", image="web:1", replicas=3))
 
     drained = warren("node", "drain", "m3")
@@ -17,7 +19,7 @@ def test_a_node_is_drained_when_its_last_task_is_gone(warren: Run, manager: Fake
 
 
 def test_by_force_a_task_goes_that_no_other_node_has_room_for(
-    warren: Run, manager: FakeManager
+    warren: Run, manager: InMemoryManager
 ) -> None:
     placement = Placement(max_per_node=1)
     manager.put(ServiceSpec(name="web", image="web:1", replicas=3, placement=placement))
@@ -28,7 +30,9 @@ def test_by_force_a_task_goes_that_no_other_node_has_room_for(
     assert len([task for task in manager.state.tasks_of("web") if task.ready]) == 2
 
 
-def test_a_node_that_cannot_be_drained_takes_tasks_again(warren: Run, manager: FakeManager) -> None:
+def test_a_node_that_cannot_be_drained_takes_tasks_again(
+    warren: Run, manager: InMemoryManager
+) -> None:
     placement = Placement(max_per_node=1)
     manager.put(ServiceSpec(name="web", image="web:1", replicas=3, placement=placement))
 

@@ -10,9 +10,10 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from warren.api import warren_pb2
+from warren.drivers.ports import ExecOutput
+from warren.testing.builders import a_spec
 
-from tests.modules.fake_manager import FakeManager
+from tests.in_memory.manager import InMemoryManager
 
 OLD = (
     "warren: the manager is of an older release, which cannot do this: it gives commands no input; "
@@ -21,9 +22,10 @@ OLD = (
 
 
 @pytest.fixture(autouse=True)
-def answer(manager: FakeManager, endpoint: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def answer(manager: InMemoryManager, endpoint: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("WARREN_ENDPOINTS", endpoint)
-    manager.exec_response = warren_pb2.ExecResponse(stdout=b"out\xff", stderr=b"err", exit_code=7)
+    manager.put(a_spec("db"))
+    manager.hosts.commands.output = ExecOutput(stdout=b"out\xff", stderr=b"err", exit_code=7)
 
 
 def run(*words: str, **options: object) -> "subprocess.CompletedProcess[bytes]":
@@ -36,13 +38,13 @@ def start(*words: str, **options: Any) -> "subprocess.Popen[bytes]":
     return subprocess.Popen(command, start_new_session=True, **options)
 
 
-def test_what_is_piped_into_it_the_command_gets(manager: FakeManager) -> None:
+def test_what_is_piped_into_it_the_command_gets(manager: InMemoryManager) -> None:
     dump = bytes(range(256)) * 1000
 
     ran = run("db", "--", "psql", "-q", input=dump)
 
     assert (ran.returncode, ran.stdout, ran.stderr) == (7, b"out\xff" + dump, b"err")
-    assert manager.commands == [("psql", "-q")]
+    assert manager.hosts.commands.started == [("psql", "-q")]
 
 
 def test_so_it_does_with_a_file_and_with_an_i(tmp_path: Path) -> None:
@@ -76,39 +78,39 @@ def test_a_closed_input_is_an_empty_one_for_other_commands_too() -> None:
     assert without("<&-", *words) == without("</dev/null", *words)
 
 
-def test_an_older_manager_is_not_given_input_that_would_be_lost(manager: FakeManager) -> None:
-    manager.is_old = True
+def test_an_older_manager_is_not_given_input_that_would_be_lost(manager: InMemoryManager) -> None:
+    manager.faults.unimplemented = {"ExecStream"}
 
     ran = run("db", "psql", input=b"data")
 
     assert (ran.returncode, ran.stdout, ran.stderr.decode()) == (1, b"", OLD)
-    assert manager.commands == []
+    assert manager.hosts.commands.started == []
 
 
 @pytest.mark.parametrize("words", [("db", "ls"), ("-n", "db", "ls")])
-def test_an_older_manager_runs_what_needs_none(manager: FakeManager, words: tuple[str]) -> None:
-    manager.is_old = True
+def test_an_older_manager_runs_what_needs_none(manager: InMemoryManager, words: tuple[str]) -> None:
+    manager.faults.unimplemented = {"ExecStream"}
 
     ran = run(*words, stdin=subprocess.DEVNULL)
 
     assert (ran.returncode, ran.stdout, ran.stderr) == (7, b"out\xff", b"err")
 
 
-def test_at_a_terminal_the_command_has_one_of_the_same_size(manager: FakeManager) -> None:
+def test_at_a_terminal_the_command_has_one_of_the_same_size(manager: InMemoryManager) -> None:
     ours, theirs = pty.openpty()
     termios.tcsetwinsize(theirs, (40, 100))
     before = termios.tcgetattr(theirs)
     process = start("db", "sh", stdin=theirs, stdout=theirs, stderr=theirs)
 
     assert process.wait(60) == 7
-    assert manager.terminals == [(100, 40)]
+    assert manager.hosts.commands.terminals == [(100, 40)]
     assert termios.tcgetattr(theirs) == before
     os.close(ours)
     os.close(theirs)
 
 
-def test_the_command_hears_of_a_new_size_of_the_terminal(manager: FakeManager) -> None:
-    manager.ends_commands = "resize"
+def test_the_command_hears_of_a_new_size_of_the_terminal(manager: InMemoryManager) -> None:
+    manager.hosts.commands.ends_on = "resize"
     ours, theirs = pty.openpty()
     termios.tcsetwinsize(theirs, (40, 100))
     process = start("db", "sh", stdin=theirs, stdout=theirs, stderr=theirs)
@@ -118,16 +120,16 @@ def test_the_command_hears_of_a_new_size_of_the_terminal(manager: FakeManager) -
     process.send_signal(signal.SIGWINCH)  # as the kernel does to who is in the foreground
 
     assert process.wait(60) == 7, os.read(ours, 4000)
-    assert manager.terminals == [(100, 40), (120, 50)]
+    assert manager.hosts.commands.terminals == [(100, 40), (120, 50)]
     os.close(ours)
     os.close(theirs)
 
 
 @pytest.mark.parametrize("name", ["SIGINT", "SIGTERM"])
 def test_a_signal_is_for_the_command_whose_exit_code_counts(
-    manager: FakeManager, name: str
+    manager: InMemoryManager, name: str
 ) -> None:
-    manager.ends_commands = "signal"
+    manager.hosts.commands.ends_on = "signal"
     process = start("db", "sh", stdin=subprocess.PIPE, stdout=subprocess.PIPE)
     assert process.stdout is not None
     assert process.stdout.readline() == b"ready\n"
@@ -135,7 +137,7 @@ def test_a_signal_is_for_the_command_whose_exit_code_counts(
     process.send_signal(signal.Signals[name])
 
     process.communicate(timeout=60)
-    assert (process.returncode, manager.signals) == (7, [name])
+    assert (process.returncode, manager.hosts.commands.signals) == (7, [name])
 
 
 def test_a_terminal_that_is_not_there_cannot_be_given() -> None:
@@ -145,7 +147,7 @@ def test_a_terminal_that_is_not_there_cannot_be_given() -> None:
 
 
 def test_exec_is_a_command_of_its_own_and_takes_flags_as_people_type_them(
-    manager: FakeManager,
+    manager: InMemoryManager,
 ) -> None:
     ours, theirs = pty.openpty()
     termios.tcsetwinsize(theirs, (24, 80))
@@ -153,6 +155,9 @@ def test_exec_is_a_command_of_its_own_and_takes_flags_as_people_type_them(
     process = start(*words, stdin=theirs, stdout=theirs, stderr=theirs)
 
     assert process.wait(60) == 7
-    assert (manager.commands, manager.terminals) == ([("sh", "-it")], [(80, 24)])
+    assert (manager.hosts.commands.started, manager.hosts.commands.terminals) == (
+        [("sh", "-it")],
+        [(80, 24)],
+    )
     os.close(ours)
     os.close(theirs)

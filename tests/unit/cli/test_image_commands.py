@@ -2,16 +2,14 @@
 
 import json
 
-from tests.modules.fake_manager import FakeManager
+from tests.in_memory.manager import InMemoryManager
 from tests.modules.images import CURRENT, OLD, on
 from tests.unit.cli.command import Ran, Run
 
 
-def test_images_are_listed_with_why_they_stay(warren: Run, manager: FakeManager) -> None:
-    manager.node_images = {
-        "m1": on("m1", CURRENT, OLD),
-        "m2": on("m2", trouble="it is not connected"),
-    }
+def test_images_are_listed_with_why_they_stay(warren: Run, manager: InMemoryManager) -> None:
+    manager.hosts.images = {"m1": on("m1", CURRENT, OLD), "m3": on("m3")}
+    manager.disconnect("m2")
 
     listed, named = warren("node", "images"), warren("node", "images", "m2")
 
@@ -20,29 +18,32 @@ def test_images_are_listed_with_why_they_stay(warren: Run, manager: FakeManager)
         "NODE  IMAGE                   ID            SIZE   LAST USED  KEPT FOR\n"
         "m1    nginx:1.27              bbbbbbbbbbbb  1 GiB  1s         web.1\n"
         "m1    registry.example/web:1  aaaaaaaaaaaa  3 MiB  1s         -\n",
-        "m1: 4 GiB of 10 GiB are free\nm2: it is not connected\n",
+        "m1: 4 GiB of 10 GiB are free\nm2: it is not connected\nm3: 4 GiB of 10 GiB are free\n",
     )
     assert (named.code, named.err) == (1, "m2: it is not connected\n")
 
 
-def test_a_prune_says_what_goes_from_where(warren: Run, manager: FakeManager) -> None:
-    manager.node_images = {"m1": on("m1", CURRENT, OLD), "m2": on("m2", CURRENT)}
+def test_a_prune_says_what_goes_from_where(warren: Run, manager: InMemoryManager) -> None:
+    manager.hosts.images = {"m1": on("m1", CURRENT, OLD), "m2": on("m2", CURRENT), "m3": on("m3")}
 
     would, done = warren("node", "prune", "--all", "--dry-run"), warren("node", "prune", "--all")
 
     assert would.out.splitlines() == [
         "m1: would remove registry.example/web:1 (3 MiB)",
         "m2: nothing to remove, 4 GiB of 10 GiB are free",
+        "m3: nothing to remove, 4 GiB of 10 GiB are free",
     ]
     assert done.out.splitlines() == [
         "m1: removed registry.example/web:1 (3 MiB)",
         "m1: 3 MiB freed, 4 GiB of 10 GiB are free",
         "m2: nothing to remove, 4 GiB of 10 GiB are free",
+        "m3: nothing to remove, 4 GiB of 10 GiB are free",
     ]
 
 
-def test_a_prune_is_one_document_for_programs(warren: Run, manager: FakeManager) -> None:
-    manager.node_images = {"m1": on("m1", OLD), "m2": on("m2", trouble="it is not connected")}
+def test_a_prune_is_one_document_for_programs(warren: Run, manager: InMemoryManager) -> None:
+    manager.hosts.images = {"m1": on("m1", OLD)}
+    manager.disconnect("m2")
 
     ran = warren("node", "prune", "m1", "m2", "-o", "json")
 

@@ -9,11 +9,11 @@ from warren.api import warren_pb2
 from warren.model.jobs import JobPolicy
 from warren.model.services import ServiceMode, ServiceSpec
 
-from tests.modules.fake_manager import FakeManager
+from tests.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Run
 
 
-def migrate(manager: FakeManager, image: str = "shop:2", **policy: Any) -> None:
+def migrate(manager: InMemoryManager, image: str = "shop:2", **policy: Any) -> None:
     spec = ServiceSpec(name="migrate", image=image, mode=ServiceMode.JOB, job=JobPolicy(**policy))
     manager.put(spec)
 
@@ -31,7 +31,7 @@ def test_a_job_that_is_applied_says_when_it_runs(
     assert warren("apply", "-f", str(file)).out == f"tidy: created, revision 1, {told}\n"
 
 
-def test_a_run_is_waited_for(warren: Run, manager: FakeManager) -> None:
+def test_a_run_is_waited_for(warren: Run, manager: InMemoryManager) -> None:
     migrate(manager, completions=2)
 
     ran = warren("job", "run", "migrate", "-e", "TO=7", "--args", "up --fast")
@@ -43,10 +43,10 @@ def test_a_run_is_waited_for(warren: Run, manager: FakeManager) -> None:
 
 
 def test_a_failed_run_gives_its_exit_code_reason_and_last_lines(
-    warren: Run, manager: FakeManager
+    warren: Run, manager: InMemoryManager
 ) -> None:
     migrate(manager, "fails:1", backoff_limit=2)
-    manager.log_lines = [warren_pb2.LogLine(task_id="migrate-1-x", line=b"no such column")]
+    manager.hosts.log_lines = [warren_pb2.LogLine(task_id="migrate.1", line=b"no such column")]
 
     ran = warren("job", "run", "migrate", "-o", "json")
 
@@ -57,7 +57,7 @@ def test_a_failed_run_gives_its_exit_code_reason_and_last_lines(
     ]
 
 
-def test_a_key_begins_one_run(warren: Run, manager: FakeManager) -> None:
+def test_a_key_begins_one_run(warren: Run, manager: InMemoryManager) -> None:
     migrate(manager)
     warren("job", "run", "--key", "v7", "migrate")
 
@@ -67,7 +67,7 @@ def test_a_key_begins_one_run(warren: Run, manager: FakeManager) -> None:
     assert len(manager.state.services["migrate"].runs) == 1
 
 
-def test_a_run_that_goes_on_is_cancelled_and_listed(warren: Run, manager: FakeManager) -> None:
+def test_a_run_that_goes_on_is_cancelled_and_listed(warren: Run, manager: InMemoryManager) -> None:
     migrate(manager, "stays:1")
 
     assert warren("job", "run", "--dry-run", "migrate").out == "migrate: run 1 would be begun\n"
@@ -82,10 +82,10 @@ def test_a_run_that_goes_on_is_cancelled_and_listed(warren: Run, manager: FakeMa
     assert json.loads(warren("job", "show", "migrate", "1", "-o", "json").out) == listed[0]
 
 
-def test_logs_are_those_of_the_run(warren: Run, manager: FakeManager) -> None:
+def test_logs_are_those_of_the_run(warren: Run, manager: InMemoryManager) -> None:
     migrate(manager)
     warren("job", "run", "migrate")
-    manager.log_lines = [warren_pb2.LogLine(task_id="migrate-1-x", line=b"done")]
+    manager.hosts.log_lines = [warren_pb2.LogLine(task_id="migrate.1", line=b"done")]
 
     assert warren("job", "logs", "migrate", "1").out == "done\n"
 
@@ -100,7 +100,7 @@ def test_logs_are_those_of_the_run(warren: Run, manager: FakeManager) -> None:
     ],
 )
 def test_what_cannot_be_is_one_line(
-    warren: Run, manager: FakeManager, words: tuple[str, ...], message: str
+    warren: Run, manager: InMemoryManager, words: tuple[str, ...], message: str
 ) -> None:
     migrate(manager)
     manager.put(ServiceSpec(name="web", image="web:1"))
@@ -110,7 +110,7 @@ def test_what_cannot_be_is_one_line(
     assert (ran.code, ran.err) == (1, f"warren: {message}\n")
 
 
-def test_a_rollout_waits_for_its_job_and_says_so(warren: Run, manager: FakeManager) -> None:
+def test_a_rollout_waits_for_its_job_and_says_so(warren: Run, manager: InMemoryManager) -> None:
     migrate(manager, "stays:1")
     manager.put(ServiceSpec(name="web", image="web:1"))
 
@@ -125,7 +125,7 @@ def test_a_rollout_waits_for_its_job_and_says_so(warren: Run, manager: FakeManag
 
 
 def test_an_update_whose_job_fails_leaves_the_service_as_it_was(
-    warren: Run, manager: FakeManager
+    warren: Run, manager: InMemoryManager
 ) -> None:
     migrate(manager, "fails:1", backoff_limit=0)
     manager.put(ServiceSpec(name="web", image="web:1"))

@@ -3,7 +3,6 @@
 import json
 
 import pytest
-from warren.api import convert
 from warren.cli import listing
 from warren.model.errors import Unavailable
 from warren.model.events import Event, EventKind
@@ -11,7 +10,7 @@ from warren.model.jobs import JobPolicy
 from warren.model.services import ServiceMode, ServiceSpec
 from warren.testing.builders import NOON
 
-from tests.modules.fake_manager import FakeManager
+from tests.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Ran, Run
 
 DATA = {
@@ -25,7 +24,7 @@ DATA = {
 
 
 @pytest.fixture(autouse=True)
-def two_services(manager: FakeManager) -> None:
+def two_services(manager: InMemoryManager) -> None:
     manager.put(ServiceSpec(name="web", image="web:1", replicas=2, labels={"team": "shop"}))
     manager.put(ServiceSpec(name="db", image="db:1"))
 
@@ -77,7 +76,7 @@ def test_a_field_that_is_not_there_is_refused_with_those_that_are(warren: Run) -
 
 
 def test_a_field_that_only_some_have_leaves_out_the_others(
-    warren: Run, manager: FakeManager
+    warren: Run, manager: InMemoryManager
 ) -> None:
     """A service on every node has no number of replicas."""
     manager.put(ServiceSpec(name="all", image="all:1", mode=ServiceMode.GLOBAL))
@@ -105,7 +104,7 @@ def test_every_list_takes_the_same_options(warren: Run, words: tuple[str, ...]) 
     assert warren(*words, "--quiet", "--filter", "name=none") == Ran(0, "", "")
 
 
-def test_runs_are_told_as_other_commands_take_them(warren: Run, manager: FakeManager) -> None:
+def test_runs_are_told_as_other_commands_take_them(warren: Run, manager: InMemoryManager) -> None:
     manager.put(ServiceSpec(name="backup", image="backup:1", mode=ServiceMode.JOB, job=JobPolicy()))
     warren("job", "run", "backup")
     warren("job", "run", "backup")
@@ -113,17 +112,16 @@ def test_runs_are_told_as_other_commands_take_them(warren: Run, manager: FakeMan
     assert warren("job", "list", "backup", "-q") == Ran(0, "backup 2\nbackup 1\n", "")
 
 
-def test_events_are_filtered_as_they_come(warren: Run, manager: FakeManager) -> None:
-    manager.events = [
-        convert.to_message(
-            Event(index=1, at=NOON, kind=EventKind.NODE_DOWN, message=node, node=node)
+def test_events_are_filtered_as_they_come(warren: Run, manager: InMemoryManager) -> None:
+    for node in ("w1", "w2"):
+        event = Event(
+            index=manager.state.index, at=NOON, kind=EventKind.NODE_DOWN, message=node, node=node
         )
-        for node in ("w1", "w2")
-    ]
+        manager.record_events(event)
 
     kept, refused = warren("events", "--filter", "node=w2"), warren("events", "--filter", "x=1")
 
-    assert kept.out.splitlines() == ["2026-06-01T12:00:00.000Z  w2"]
+    assert kept == Ran(0, "2026-06-01T12:00:00.000Z  w2\n", "")
     assert refused.err == (
         "warren: --filter: there is no field x; there are at, kind, message, service, task, node\n"
     )
@@ -142,7 +140,7 @@ def test_tasks_of_all_services_are_listed_without_a_name(warren: Run) -> None:
 
 
 def test_watching_prints_what_has_changed_until_it_is_interrupted(
-    warren: Run, manager: FakeManager, monkeypatch: pytest.MonkeyPatch
+    warren: Run, manager: InMemoryManager, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     looks = iter([lambda: None, lambda: manager.put(ServiceSpec(name="api", image="api:1"))])
 

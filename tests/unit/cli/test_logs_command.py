@@ -10,18 +10,18 @@ from warren.cli import logs
 from warren.cli.main import main
 from warren.model.services import ServiceSpec
 
-from tests.modules.fake_manager import FakeManager
+from tests.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Ran, Run
 
 
 @pytest.fixture(autouse=True)
-def lines(manager: FakeManager) -> None:
+def lines(manager: InMemoryManager) -> None:
     manager.put(ServiceSpec(name="web", image="web:1", replicas=2))
-    manager.log_lines = [
-        warren_pb2.LogLine(task_id="web-1-00001", line=b"one"),
-        warren_pb2.LogLine(task_id="web-2-00002", line=b"two"),
+    manager.hosts.log_lines = [
+        warren_pb2.LogLine(task_id="web.1", line=b"one"),
+        warren_pb2.LogLine(task_id="web.2", line=b"two"),
     ]
-    for line, text in zip(manager.log_lines, ("10:00", "12:00"), strict=True):
+    for line, text in zip(manager.hosts.log_lines, ("10:00", "12:00"), strict=True):
         line.time.FromJsonString(f"2026-06-01T{text}:00Z")
 
 
@@ -40,12 +40,12 @@ def test_lines_of_a_time_are_shown(warren: Run, options: list[str], shown: str) 
 
 
 @pytest.fixture
-def two_services(manager: FakeManager) -> None:
+def two_services(manager: InMemoryManager) -> None:
     """`web` has written at 10:00 and 12:00, `db` at 11:00."""
     manager.put(ServiceSpec(name="db", image="db:1"))
-    between = warren_pb2.LogLine(task_id="db-1-00003", line=b"between")
+    between = warren_pb2.LogLine(task_id="db.1", line=b"between")
     between.time.FromJsonString("2026-06-01T11:00:00Z")
-    manager.log_lines.append(between)
+    manager.hosts.log_lines.append(between)
 
 
 @pytest.mark.usefixtures("two_services")

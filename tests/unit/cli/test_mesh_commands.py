@@ -7,7 +7,8 @@ import pytest
 from warren.cli.main import main
 from warren.testing.builders import a_mesh_key
 
-from tests.modules.fake_manager import FakeManager
+from tests.in_memory.manager import InMemoryManager
+from tests.in_memory.workers import rotated
 
 Run = Callable[..., tuple[int, str, str]]
 
@@ -39,9 +40,9 @@ def test_status_is_a_table_of_all_ways(warren: Run) -> None:
 
 
 def test_status_fails_when_something_is_wrong_and_names_it(
-    warren: Run, manager: FakeManager
+    warren: Run, manager: InMemoryManager
 ) -> None:
-    manager.cut_links = {("m2", "m1")}
+    manager.hosts.cut_links = {("m2", "m1")}
 
     code, out, err = warren("mesh", "status", "-o", "json")
 
@@ -50,15 +51,15 @@ def test_status_fails_when_something_is_wrong_and_names_it(
     assert json.loads(out)["links"][2]["reachable"] is False
 
 
-def test_keys_are_replaced_and_waited_for(warren: Run, manager: FakeManager) -> None:
+def test_keys_are_replaced_and_waited_for(warren: Run, manager: InMemoryManager) -> None:
     code, out, _ = warren("node", "rotate-key", "--all")
 
     assert (code, out) == (0, "m1: has a new key\nm2: has a new key\nm3: has a new key\n")
-    assert manager.state.nodes["m1"].mesh.public_key == a_mesh_key("m1") + " anew"
+    assert manager.state.nodes["m1"].mesh.public_key == rotated(a_mesh_key("m1"))
 
 
-def test_keys_are_not_waited_for_if_told_so(warren: Run, manager: FakeManager) -> None:
-    manager.keeps_rotating = True
+def test_keys_are_not_waited_for_if_told_so(warren: Run, manager: InMemoryManager) -> None:
+    manager.hosts.rotate_keys = False
 
     code, out, _ = warren("node", "rotate-key", "m2", "--wait-timeout", "0s")
 

@@ -2,13 +2,15 @@
 
 from warren.model.services import ServiceSpec
 
-from tests.modules.fake_manager import FakeManager
+from tests.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Run
 
 REBALANCE = ("cluster", "rebalance", "--budget", "5")
 
 
-def test_moves_are_shown_before_and_while_they_are_made(warren: Run, manager: FakeManager) -> None:
+def test_moves_are_shown_before_and_while_they_are_made(
+    warren: Run, manager: InMemoryManager
+) -> None:
     manager.put(ServiceSpec(name="web", image="web:1", replicas=6))
     warren("node", "drain", "m3")
     warren("node", "update", "m3", "--availability", "active")

@@ -6,7 +6,7 @@ import pytest
 from warren.client import waits
 from warren.model.services import JobPolicy, ServiceMode, ServiceSpec
 
-from tests.modules.fake_manager import FakeManager
+from tests.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Ran, Run
 
 
@@ -16,7 +16,9 @@ def at_once(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(waits, "STABLE_FOR", timedelta())
 
 
-def test_every_task_is_replaced_and_the_revision_stays(warren: Run, manager: FakeManager) -> None:
+def test_every_task_is_replaced_and_the_revision_stays(
+    warren: Run, manager: InMemoryManager
+) -> None:
     manager.put(ServiceSpec(name="web", image="web:1", replicas=2))
     before = {task.id for task in manager.state.tasks.values() if task.wanted}
 
@@ -29,7 +31,7 @@ def test_every_task_is_replaced_and_the_revision_stays(warren: Run, manager: Fak
     assert manager.calls.count("StopTask") == 2
 
 
-def test_none_is_restarted_if_one_is_not_there(warren: Run, manager: FakeManager) -> None:
+def test_none_is_restarted_if_one_is_not_there(warren: Run, manager: InMemoryManager) -> None:
     manager.put(ServiceSpec(name="web", image="web:1"))
 
     ran = warren("restart", "web", "wbe")
@@ -38,7 +40,7 @@ def test_none_is_restarted_if_one_is_not_there(warren: Run, manager: FakeManager
     assert "StopTask" not in manager.calls
 
 
-def test_a_job_is_run_instead(warren: Run, manager: FakeManager) -> None:
+def test_a_job_is_run_instead(warren: Run, manager: InMemoryManager) -> None:
     manager.put(ServiceSpec(name="tidy", image="tidy:1", mode=ServiceMode.JOB, job=JobPolicy()))
 
     ran = warren("restart", "tidy")

@@ -32,7 +32,7 @@ from warren.model.services import (
 )
 from warren.testing.builders import NOON
 
-from tests.modules.fake_manager import FakeManager
+from tests.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Run
 
 AT_ONCE = UpdatePolicy(parallelism="100%", monitor=timedelta())
@@ -43,19 +43,21 @@ CANARY = UpdatePolicy(
 )
 
 
-def web(manager: FakeManager, policy: UpdatePolicy, *images: str) -> None:
+def web(manager: InMemoryManager, policy: UpdatePolicy, *images: str) -> None:
     """A service of three tasks that has moved on from image to image."""
     for image in images:
         manager.put(ServiceSpec(name="web", image=image, replicas=3, update=policy))
 
 
-def rollout_id(manager: FakeManager) -> str:
+def rollout_id(manager: InMemoryManager) -> str:
     rollout = manager.state.services["web"].rollout
     assert rollout is not None
     return rollout.id
 
 
-def test_a_service_is_updated_and_its_rollout_waited_for(warren: Run, manager: FakeManager) -> None:
+def test_a_service_is_updated_and_its_rollout_waited_for(
+    warren: Run, manager: InMemoryManager
+) -> None:
     web(manager, AT_ONCE, "web:1")
 
     ran = warren("service", "update", "web", "--image", "web:2")
@@ -68,11 +70,11 @@ def test_a_service_is_updated_and_its_rollout_waited_for(warren: Run, manager: F
 
 
 def test_an_update_that_is_rolled_back_fails_with_the_tasks_last_lines(
-    warren: Run, manager: FakeManager
+    warren: Run, manager: InMemoryManager
 ) -> None:
     web(manager, UpdatePolicy(monitor=timedelta()), "web:1")
     lines = (b"reading", b"KeyError: DATABASE_URL")
-    manager.log_lines = [warren_pb2.LogLine(task_id="web-1-x", line=line) for line in lines]
+    manager.hosts.log_lines = [warren_pb2.LogLine(task_id="web.1", line=line) for line in lines]
 
     ran = warren("service", "update", "web", "--image", "fails")
 
@@ -85,7 +87,9 @@ def test_an_update_that_is_rolled_back_fails_with_the_tasks_last_lines(
     )
 
 
-def test_an_update_that_waits_for_a_promotion_says_so(warren: Run, manager: FakeManager) -> None:
+def test_an_update_that_waits_for_a_promotion_says_so(
+    warren: Run, manager: InMemoryManager
+) -> None:
     web(manager, CANARY, "web:1")
 
     ran = warren("service", "update", "web", "--image", "web:2")
@@ -97,7 +101,7 @@ def test_an_update_that_waits_for_a_promotion_says_so(warren: Run, manager: Fake
     )
 
 
-def test_options_of_an_update_change_what_they_name(warren: Run, manager: FakeManager) -> None:
+def test_options_of_an_update_change_what_they_name(warren: Run, manager: InMemoryManager) -> None:
     manager.put(
         ServiceSpec(
             name="web",
@@ -138,7 +142,9 @@ def test_options_of_an_update_change_what_they_name(warren: Run, manager: FakeMa
     )
 
 
-def test_how_a_service_is_updated_is_given_by_options(warren: Run, manager: FakeManager) -> None:
+def test_how_a_service_is_updated_is_given_by_options(
+    warren: Run, manager: InMemoryManager
+) -> None:
     ran = warren(
         "service", "create", "web", "web:1", "-p", "8080", "--strategy", "blue_green",
         "--parallelism", "25%", "--delay", "1s", "--order", "stop_first", "--monitor", "0s",
@@ -165,7 +171,7 @@ def test_how_a_service_is_updated_is_given_by_options(warren: Run, manager: Fake
     )
 
 
-def test_checks_of_a_canary_are_given_by_options(warren: Run, manager: FakeManager) -> None:
+def test_checks_of_a_canary_are_given_by_options(warren: Run, manager: InMemoryManager) -> None:
     ran = warren(
         "service", "create", "web", "web:1", "-p", "8080", "--strategy", "canary", "--step", "10",
         "--analysis-http", "/healthz", "--analysis-http", "/ready", "--analysis-port", "8081",
@@ -195,7 +201,7 @@ def test_checks_of_a_canary_are_given_by_options(warren: Run, manager: FakeManag
 
 
 def test_a_part_of_the_smoke_check_is_changed_and_another_kind_replaces_it(
-    warren: Run, manager: FakeManager
+    warren: Run, manager: InMemoryManager
 ) -> None:
     smoke = Analysis(http=HttpCheck(path="/ready", port=80), retries=7)
     web(manager, UpdatePolicy(strategy=Strategy.BLUE_GREEN, smoke=smoke), "web:1")
@@ -213,7 +219,7 @@ def test_a_part_of_the_smoke_check_is_changed_and_another_kind_replaces_it(
 
 
 def test_another_strategy_takes_nothing_along_of_the_last_one(
-    warren: Run, manager: FakeManager
+    warren: Run, manager: InMemoryManager
 ) -> None:
     analysis = Analysis(exec=ExecCheck(command=("check",)))
     web(manager, replace(CANARY, analysis=(analysis,), parallelism="2"), "web:1")
@@ -226,7 +232,9 @@ def test_another_strategy_takes_nothing_along_of_the_last_one(
     )
 
 
-def test_the_checks_of_a_canary_go_and_its_steps_stay(warren: Run, manager: FakeManager) -> None:
+def test_the_checks_of_a_canary_go_and_its_steps_stay(
+    warren: Run, manager: InMemoryManager
+) -> None:
     analysis = Analysis(exec=ExecCheck(command=("check",)))
     web(manager, replace(CANARY, analysis=(analysis,)), "web:1")
 
@@ -282,7 +290,7 @@ def test_the_checks_of_a_canary_go_and_its_steps_stay(warren: Run, manager: Fake
     ],
 )
 def test_a_wrong_value_is_one_line(
-    warren: Run, manager: FakeManager, words: list[str], sentence: str
+    warren: Run, manager: InMemoryManager, words: list[str], sentence: str
 ) -> None:
     web(manager, AT_ONCE, "web:1")
 
@@ -293,7 +301,7 @@ def test_a_wrong_value_is_one_line(
     assert ran.err.count("\n") == 1
 
 
-def test_rollouts_are_listed(warren: Run, manager: FakeManager) -> None:
+def test_rollouts_are_listed(warren: Run, manager: InMemoryManager) -> None:
     web(manager, CANARY, "web:1", "web:2")
 
     ran = warren("rollout", "ls")
@@ -305,7 +313,7 @@ def test_rollouts_are_listed(warren: Run, manager: FakeManager) -> None:
     )
 
 
-def test_only_what_is_under_way_is_listed_on_request(warren: Run, manager: FakeManager) -> None:
+def test_only_what_is_under_way_is_listed_on_request(warren: Run, manager: InMemoryManager) -> None:
     web(manager, AT_ONCE, "web:1", "web:2")
 
     every = json.loads(warren("rollout", "ls", "web", "-o", "json").out)
@@ -314,7 +322,7 @@ def test_only_what_is_under_way_is_listed_on_request(warren: Run, manager: FakeM
     assert ([each["state"] for each in every], live) == (["complete"], [])
 
 
-def test_the_status_is_a_picture(warren: Run, manager: FakeManager) -> None:
+def test_the_status_is_a_picture(warren: Run, manager: InMemoryManager) -> None:
     web(manager, CANARY, "web:1", "web:2")
 
     ran = warren("rollout", "status", "web")
@@ -322,7 +330,7 @@ def test_the_status_is_a_picture(warren: Run, manager: FakeManager) -> None:
     assert re.sub(r"for \d+m?s", "for 0s", ran.out) == (
         "web\n"
         "  revision   1 -> 2 (web:1 -> web:2)\n"
-        f"  rollout    {rollout_id(manager)}, canary, for 0s by alice\n"
+        f"  rollout    {rollout_id(manager)}, canary, for 0s by root\n"
         "  state      waiting, step 1 of 2\n"
         "  traffic    ####....................................  10 % to revision 2\n"
         "  new        1 task, 1 ready\n"
@@ -333,7 +341,7 @@ def test_the_status_is_a_picture(warren: Run, manager: FakeManager) -> None:
 
 
 def test_the_picture_says_who_is_pinned_while_the_trial_lasts(
-    warren: Run, manager: FakeManager
+    warren: Run, manager: InMemoryManager
 ) -> None:
     pin = Pin(sources=("192.0.2.0/24", "10.0.0.7"), cookies={"canary": "yes"})
     web(manager, replace(CANARY, pin=pin), "web:1", "web:2")
@@ -346,7 +354,7 @@ def test_the_picture_says_who_is_pinned_while_the_trial_lasts(
     assert "pinned" not in complete
 
 
-def test_what_is_left_of_a_time_is_told(manager: FakeManager) -> None:
+def test_what_is_left_of_a_time_is_told(manager: InMemoryManager) -> None:
     minute = timedelta(seconds=72.4)
 
     assert rollout_text.time_left(NOON + minute, NOON) == "1m12s left"
@@ -354,7 +362,7 @@ def test_what_is_left_of_a_time_is_told(manager: FakeManager) -> None:
     assert rollout_text.time_left(None, NOON) == ""
 
 
-def test_watching_ends_well_with_the_rollout(warren: Run, manager: FakeManager) -> None:
+def test_watching_ends_well_with_the_rollout(warren: Run, manager: InMemoryManager) -> None:
     web(manager, UpdatePolicy(monitor=timedelta(milliseconds=100)), "web:1", "web:2")
 
     ran = warren("rollout", "status", "web", "--watch")
@@ -365,7 +373,7 @@ def test_watching_ends_well_with_the_rollout(warren: Run, manager: FakeManager) 
 
 
 def test_watching_a_rollout_that_went_back_fails_with_its_reason(
-    warren: Run, manager: FakeManager
+    warren: Run, manager: InMemoryManager
 ) -> None:
     web(manager, UpdatePolicy(monitor=timedelta()), "web:1", "fails")
 
@@ -390,7 +398,7 @@ def test_a_picture_is_drawn_over_on_a_terminal_only(monkeypatch: pytest.MonkeyPa
     assert terminal.getvalue() == "a\nb\n\x1b[2F\x1b[Ja\nc\n\x1b[2F\x1b[Jd\n"
 
 
-def test_a_canary_is_promoted_step_by_step(warren: Run, manager: FakeManager) -> None:
+def test_a_canary_is_promoted_step_by_step(warren: Run, manager: InMemoryManager) -> None:
     web(manager, CANARY, "web:1", "web:2")
 
     dry = warren("rollout", "promote", "web", "--dry-run")
@@ -405,7 +413,7 @@ def test_a_canary_is_promoted_step_by_step(warren: Run, manager: FakeManager) ->
     assert last.out == "web: changed, revision 1 -> 2, complete\n"
 
 
-def test_a_rollout_is_paused_resumed_and_aborted(warren: Run, manager: FakeManager) -> None:
+def test_a_rollout_is_paused_resumed_and_aborted(warren: Run, manager: InMemoryManager) -> None:
     web(manager, CANARY, "web:1", "web:2")
 
     paused = warren("rollout", "pause", "web", "-o", "json")
@@ -416,11 +424,11 @@ def test_a_rollout_is_paused_resumed_and_aborted(warren: Run, manager: FakeManag
     assert (shown["changed"], shown["rollout"]["state"]) == (True, "paused")
     assert resumed.out == "web: changed, revision 1 -> 2, waiting, step 1 of 2\n"
     assert aborted.out == "web: changed, revision 2 -> 1, rolled back\n"
-    assert aborted.err.endswith("; rolled back; aborted by alice: too slow\n")
+    assert aborted.err.endswith("; rolled back; aborted by root: too slow\n")
 
 
 def test_an_act_on_a_rollout_that_is_another_by_now_is_refused(
-    warren: Run, manager: FakeManager
+    warren: Run, manager: InMemoryManager
 ) -> None:
     web(manager, CANARY, "web:1", "web:2")
     old = rollout_id(manager)
@@ -432,7 +440,7 @@ def test_an_act_on_a_rollout_that_is_another_by_now_is_refused(
     assert f"superseded by {rollout_id(manager)}" in ran.err
 
 
-def test_a_service_is_rolled_back_to_a_revision(warren: Run, manager: FakeManager) -> None:
+def test_a_service_is_rolled_back_to_a_revision(warren: Run, manager: InMemoryManager) -> None:
     web(manager, AT_ONCE, "web:1", "web:2", "web:3")
 
     ran = warren("rollout", "rollback", "web", "--to", "1")
@@ -441,7 +449,7 @@ def test_a_service_is_rolled_back_to_a_revision(warren: Run, manager: FakeManage
     assert manager.state.services["web"].spec.image == "web:1"
 
 
-def test_the_reason_of_a_way_back_is_shown_later(warren: Run, manager: FakeManager) -> None:
+def test_the_reason_of_a_way_back_is_shown_later(warren: Run, manager: InMemoryManager) -> None:
     web(manager, AT_ONCE, "web:1", "web:2")
     warren("rollout", "rollback", "web", "--reason", "wrong prices")
 
@@ -454,7 +462,7 @@ def test_the_reason_of_a_way_back_is_shown_later(warren: Run, manager: FakeManag
     assert re.search(r"^2 .* rolled back  rolled back by \S+: wrong prices$", history.out, re.M)
 
 
-def test_the_history_lists_what_can_be_gone_back_to(warren: Run, manager: FakeManager) -> None:
+def test_the_history_lists_what_can_be_gone_back_to(warren: Run, manager: InMemoryManager) -> None:
     web(manager, UpdatePolicy(monitor=timedelta(), parallelism="100%"), "web:1", "web:2", "fails")
 
     ran = warren("service", "history", "web")
@@ -483,7 +491,7 @@ def test_the_history_lists_what_can_be_gone_back_to(warren: Run, manager: FakeMa
     ],
 )
 def test_words_are_completed(
-    warren: Run, manager: FakeManager, words: list[str], candidates: list[str]
+    warren: Run, manager: InMemoryManager, words: list[str], candidates: list[str]
 ) -> None:
     web(manager, AT_ONCE, "web:1")
 

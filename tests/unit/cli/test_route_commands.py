@@ -7,13 +7,15 @@ from pathlib import Path
 
 from warren.model.routes import NamedRoute, RateLimit, Route, RouteTls
 
-from tests.modules.fake_manager import FakeManager
+from tests.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Ran, Run
 
 SHOP = ("service", "create", "shop", "shop:1", "--detach", "-p", "8080", "--routes")
 
 
-def test_a_route_is_created_listed_changed_and_removed(warren: Run, manager: FakeManager) -> None:
+def test_a_route_is_created_listed_changed_and_removed(
+    warren: Run, manager: InMemoryManager
+) -> None:
     created = warren(
         *("route", "create", "www", "--host", "WWW.shop.example", "-l", "team=a"),
         *("--redirect", "https://shop.example", "--response-headers", "Server="),
@@ -48,7 +50,9 @@ def test_a_route_is_created_listed_changed_and_removed(warren: Run, manager: Fak
     assert twice == Ran(1, "", "warren: there is no route www\n")
 
 
-def test_a_service_has_the_routes_that_its_options_say(warren: Run, manager: FakeManager) -> None:
+def test_a_service_has_the_routes_that_its_options_say(
+    warren: Run, manager: InMemoryManager
+) -> None:
     created = warren(
         *SHOP,
         "host=shop.example,tls=off,allow=10.0.0.0/8,allow=192.0.2.7,rate_limit.requests=9",
@@ -88,7 +92,9 @@ routes:
 """
 
 
-def test_a_file_has_services_and_routes(warren: Run, manager: FakeManager, tmp_path: Path) -> None:
+def test_a_file_has_services_and_routes(
+    warren: Run, manager: InMemoryManager, tmp_path: Path
+) -> None:
     file = tmp_path / "shop.yml"
     file.write_text(FILE)
 
@@ -106,7 +112,7 @@ def test_a_file_has_services_and_routes(warren: Run, manager: FakeManager, tmp_p
     assert sorted(manager.state.routes) == ["old", "www"]
 
 
-def test_a_node_is_made_an_edge_node(warren: Run, manager: FakeManager) -> None:
+def test_a_node_is_made_an_edge_node(warren: Run, manager: InMemoryManager) -> None:
     name = next(iter(manager.state.nodes.values())).spec.name
     warren(*SHOP[:5], "-p", "80:8080")
     refused = warren("node", "update", name, "--edge")

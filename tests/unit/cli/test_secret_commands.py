@@ -9,7 +9,7 @@ import yaml
 from warren.model.secrets import ConfigReference, SecretReference
 from warren.model.services import ServiceSpec
 
-from tests.modules.fake_manager import FakeManager
+from tests.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Ran, Run
 
 MARKER = "marker-7e21c0"
@@ -22,7 +22,7 @@ def typed(monkeypatch: pytest.MonkeyPatch, data: bytes) -> None:
 
 
 def test_a_secret_is_created_from_a_file_rotated_from_stdin_and_removed(
-    warren: Run, manager: FakeManager, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    warren: Run, manager: InMemoryManager, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     file = tmp_path / "value"
     file.write_bytes(b"\0one\n")
@@ -42,7 +42,7 @@ def test_a_secret_is_created_from_a_file_rotated_from_stdin_and_removed(
 
 
 def test_a_service_names_the_secret_that_it_is_pulled_with(
-    warren: Run, manager: FakeManager
+    warren: Run, manager: InMemoryManager
 ) -> None:
     value = f'{{"username": "deploy", "password": "{MARKER}"}}'
     early = warren("service", "create", "web", "web:1", "--registry-secret", "registry")
@@ -63,7 +63,7 @@ def test_a_service_names_the_secret_that_it_is_pulled_with(
 
 
 def test_rotating_rolls_out_those_who_follow_and_waits_for_them(
-    warren: Run, manager: FakeManager
+    warren: Run, manager: InMemoryManager
 ) -> None:
     warren("secret", "create", "db", "--from-literal", "one")
     created = warren("service", "create", "web", "web:1", "--secret", "db,target=p,mode=0440")
@@ -79,7 +79,7 @@ def test_rotating_rolls_out_those_who_follow_and_waits_for_them(
     assert service.live_rollout is None
 
 
-def test_no_command_shows_a_value(warren: Run, manager: FakeManager) -> None:
+def test_no_command_shows_a_value(warren: Run, manager: InMemoryManager) -> None:
     warren("secret", "create", "db", "--from-literal", MARKER)
     manager.put(
         ServiceSpec(name="web", image="web:1", secrets=(SecretReference(name="db", pinned=1),))
@@ -123,7 +123,7 @@ def test_no_command_shows_a_value(warren: Run, manager: FakeManager) -> None:
     ],
 )
 def test_bad_input_is_one_clear_line(
-    warren: Run, manager: FakeManager, words: tuple[str, ...], refusal: str
+    warren: Run, manager: InMemoryManager, words: tuple[str, ...], refusal: str
 ) -> None:
     ran = warren(*words)
 
@@ -133,7 +133,7 @@ def test_bad_input_is_one_clear_line(
     assert manager.state.secrets == {}
 
 
-def test_a_secret_is_created_once(warren: Run, manager: FakeManager) -> None:
+def test_a_secret_is_created_once(warren: Run, manager: InMemoryManager) -> None:
     warren("secret", "create", "db", "--from-literal", "one")
 
     again = warren("secret", "create", "db", "--from-literal", "two")
@@ -142,7 +142,7 @@ def test_a_secret_is_created_once(warren: Run, manager: FakeManager) -> None:
     assert again == Ran(1, "", refusal)
 
 
-def test_a_config_can_be_read(warren: Run, manager: FakeManager) -> None:
+def test_a_config_can_be_read(warren: Run, manager: InMemoryManager) -> None:
     warren("config", "create", "nginx", "--from-literal", "one\n")
     updated = warren("config", "update", "nginx", "--from-literal", "two\n")
     created = warren(
@@ -161,7 +161,7 @@ def test_a_config_can_be_read(warren: Run, manager: FakeManager) -> None:
     )
 
 
-def test_the_keys_of_secrets_are_replaced(warren: Run, manager: FakeManager) -> None:
+def test_the_keys_of_secrets_are_replaced(warren: Run, manager: InMemoryManager) -> None:
     assert warren("secret", "rotate-key") == Ran(
         0, "no secret is sealed with a key of that age\n", ""
     )
@@ -175,7 +175,7 @@ def test_the_keys_of_secrets_are_replaced(warren: Run, manager: FakeManager) -> 
     assert [each.id for each in manager.state.secret_keys.keys] != [each.id for each in before.keys]
 
 
-def test_names_of_secrets_are_completed(warren: Run, manager: FakeManager) -> None:
+def test_names_of_secrets_are_completed(warren: Run, manager: InMemoryManager) -> None:
     warren("secret", "create", "db", "--from-literal", "one")
 
     assert warren("__complete", "secret", "rm", "").out == "db\n"

@@ -3,11 +3,11 @@
 import yaml
 from warren.model.security import Capabilities, Device, Security
 
-from tests.modules.fake_manager import FakeManager
+from tests.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Ran, Run
 
 
-def test_a_service_may_do_what_the_options_say(warren: Run, manager: FakeManager) -> None:
+def test_a_service_may_do_what_the_options_say(warren: Run, manager: InMemoryManager) -> None:
     created = warren(
         *("service", "create", "web", "web:1", "--detach", "--init", "--security-hardened"),
         *("--security-capabilities-add", "CHOWN", "--security-ulimits", "nofile=1024:4096"),

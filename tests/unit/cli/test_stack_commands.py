@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 from warren.model.services import ServiceSpec
 
-from tests.modules.fake_manager import FakeManager
+from tests.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Ran, Run
 
 FILE = """
@@ -19,7 +19,7 @@ volumes: {shop-data: {}}
 
 
 @pytest.fixture
-def shop(warren: Run, manager: FakeManager, tmp_path: Path) -> None:
+def shop(warren: Run, manager: InMemoryManager, tmp_path: Path) -> None:
     """A stack that its owner declares, and a service that is in none."""
     file = tmp_path / "shop.yml"
     file.write_text(FILE)
@@ -28,7 +28,7 @@ def shop(warren: Run, manager: FakeManager, tmp_path: Path) -> None:
 
 
 @pytest.mark.usefixtures("shop")
-def test_stacks_are_listed_with_what_does_not_run(warren: Run, manager: FakeManager) -> None:
+def test_stacks_are_listed_with_what_does_not_run(warren: Run, manager: InMemoryManager) -> None:
     manager.put(ServiceSpec(name="blog", stack="blog", image="fails"))
 
     listed = warren("stack", "ls")
@@ -68,7 +68,9 @@ def test_a_stack_that_is_not_there_is_named(warren: Run, verb: str) -> None:
 
 
 @pytest.mark.usefixtures("shop")
-def test_a_stack_is_removed_as_one_and_keeps_its_data(warren: Run, manager: FakeManager) -> None:
+def test_a_stack_is_removed_as_one_and_keeps_its_data(
+    warren: Run, manager: InMemoryManager
+) -> None:
     manager.put(ServiceSpec(name="shop-tool", stack="shop", image="tool:1"))
     keeps = "volume shop-data: stays: it keeps its data; --volumes removes both"
 
@@ -85,7 +87,7 @@ def test_a_stack_is_removed_as_one_and_keeps_its_data(warren: Run, manager: Fake
 
 
 @pytest.mark.usefixtures("shop")
-def test_data_goes_when_that_is_said_also_later(warren: Run, manager: FakeManager) -> None:
+def test_data_goes_when_that_is_said_also_later(warren: Run, manager: InMemoryManager) -> None:
     warren("stack", "rm", "shop")
 
     ran = warren("stack", "rm", "shop", "--volumes", "-o", "json")
@@ -96,7 +98,7 @@ def test_data_goes_when_that_is_said_also_later(warren: Run, manager: FakeManage
 
 @pytest.mark.usefixtures("shop")
 def test_a_service_that_another_owner_declares_stays(
-    warren: Run, manager: FakeManager, tmp_path: Path
+    warren: Run, manager: InMemoryManager, tmp_path: Path
 ) -> None:
     file = tmp_path / "tool.yml"
     file.write_text('services: {shop-tool: {stack: shop, image: "tool:1"}}')

@@ -10,7 +10,7 @@ from warren import config
 from warren.client import support
 from warren.config import Config
 
-from tests.modules.fake_manager import FakeManager
+from tests.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Run
 from tests.unit.store.audit_lines import some_lines
 
@@ -52,11 +52,11 @@ def unpacked(path: Path) -> dict[str, str]:
 
 
 def test_the_bundle_has_the_cluster_and_no_secret(
-    warren: Run, manager: FakeManager, tmp_path: Path
+    warren: Run, manager: InMemoryManager, tmp_path: Path
 ) -> None:
     (tmp_path / "app.yml").write_text(MANIFEST)
     applied = warren("apply", "-f", str(tmp_path / "app.yml"), "--owner", "shop")
-    manager.audit_lines = [some_lines(1)[0].line]
+    manager.write_audit([some_lines(1)[0].line])
     path = tmp_path / "help.tar.gz"
 
     written = warren("support-bundle", str(path), "--since", "100000d")

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from tests.modules.fake_manager import FakeManager
+from tests.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Ran, Run
 from tests.unit.swarm import answers
 from tests.unit.swarm.fake_engine import FakeEngine, running
@@ -58,7 +58,7 @@ def test_a_running_swarm_becomes_files(warren: Run, docker: FakeEngine) -> None:
 
 
 def test_the_steps_of_the_plan_bring_a_stack_into_the_cluster(
-    warren: Run, docker: FakeEngine, manager: FakeManager
+    warren: Run, docker: FakeEngine, manager: InMemoryManager
 ) -> None:
     nodes = answers.swarm()["nodes"]
     for node, name in zip(nodes, ("m1", "m2", "m3"), strict=True):  # as the cluster's are called

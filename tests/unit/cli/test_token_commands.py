@@ -15,8 +15,8 @@ def test_tokens_are_made_listed_and_revoked(warren: Run) -> None:
     assert own.code == 0
     assert listed[0] == ["ID", "NAME", "ROLE", "BY"]
     assert sorted(row[1:] for row in listed[1:]) == [
-        ["alice", "viewer", "alice"],
-        ["grafana", "viewer", "alice"],
+        ["grafana", "viewer", "root"],
+        ["root", "viewer", "root"],
     ]
     assert revoked.code == 0
     assert again.err == f"warren: there is no token {by_name['grafana']}\n"

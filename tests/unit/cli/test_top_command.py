@@ -1,18 +1,25 @@
 """`warren top`, against a manager in memory."""
 
 import json
+from dataclasses import replace
 
 import pytest
 from warren.cli import top
+from warren.testing.builders import a_spec
 
-from tests.modules.fake_manager import FakeManager
+from tests.in_memory.manager import InMemoryManager
 from tests.modules.usages import AFTER, BEFORE
 from tests.unit.cli.command import Ran, Run
 
 
 @pytest.fixture(autouse=True)
-def two_measurements(manager: FakeManager, monkeypatch: pytest.MonkeyPatch) -> None:
-    manager.usages = [BEFORE, AFTER]
+def two_measurements(manager: InMemoryManager, monkeypatch: pytest.MonkeyPatch) -> None:
+    state = manager.state
+    manager.state = replace(state, nodes={name: state.nodes[name] for name in ("m1", "m2")})
+    for name in ("web", "db"):
+        manager.put(a_spec(name, replicas=2))
+    manager.hosts.usages = {"m1": [BEFORE[0], AFTER[0]]}
+    manager.disconnect("m2")
     monkeypatch.setattr(top.time, "sleep", lambda _: None)
 
 
@@ -53,8 +60,8 @@ def test_what_is_shown_and_in_which_order(
     assert [each["name"] for each in json.loads(ran.out)] == names
 
 
-def test_it_measures_as_often_as_it_is_told(warren: Run, manager: FakeManager) -> None:
-    manager.usages = [BEFORE, AFTER, BEFORE]
+def test_it_measures_as_often_as_it_is_told(warren: Run, manager: InMemoryManager) -> None:
+    manager.hosts.usages["m1"].append(BEFORE[0])
 
     ran = warren("top", "web", "-n", "2")
 

@@ -5,11 +5,11 @@ from warren.model.services import MountSpec
 from warren.model.units import Bytes
 from warren.model.volumes import MountKind, VolumeSpec
 
-from tests.modules.fake_manager import FakeManager
+from tests.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Ran, Run
 
 
-def test_a_volume_is_created_listed_and_removed(warren: Run, manager: FakeManager) -> None:
+def test_a_volume_is_created_listed_and_removed(warren: Run, manager: InMemoryManager) -> None:
     created = warren("volume", "create", "data", "--uid", "999", "--mode", "0700", "-l", "team=a")
     stored = manager.state.volumes["data"].spec
     again = warren("volume", "create", "data")
@@ -29,7 +29,7 @@ def test_a_volume_is_created_listed_and_removed(warren: Run, manager: FakeManage
     assert manager.state.volumes == {}
 
 
-def test_a_service_mounts_what_the_options_say(warren: Run, manager: FakeManager) -> None:
+def test_a_service_mounts_what_the_options_say(warren: Run, manager: InMemoryManager) -> None:
     warren("volume", "create", "data")
     created = warren(
         *("service", "create", "pg", "pg:1", "--detach"),
@@ -56,7 +56,7 @@ def test_a_mount_that_says_nothing_of_use_is_refused(warren: Run) -> None:
     assert wrong == Ran(1, "", "warren: pg.mounts[0].tpye: unknown key (did you mean type?)\n")
 
 
-def test_a_volume_is_released_and_says_what_stays(warren: Run, manager: FakeManager) -> None:
+def test_a_volume_is_released_and_says_what_stays(warren: Run, manager: InMemoryManager) -> None:
     warren("volume", "create", "data", "--node", "m1")
     identity = manager.state.volumes["data"].id
 
@@ -71,7 +71,7 @@ def test_a_volume_is_released_and_says_what_stays(warren: Run, manager: FakeMana
     assert manager.state.volumes["data"].node_name == ""
 
 
-def test_a_volume_is_shown_in_full(warren: Run, manager: FakeManager) -> None:
+def test_a_volume_is_shown_in_full(warren: Run, manager: InMemoryManager) -> None:
     warren("volume", "create", "data", "--shared")
 
     shown = yaml.safe_load(warren("volume", "inspect", "data").out)

@@ -1,5 +1,5 @@
-"""A fake manager for each test, and nothing of the user's own configuration."""
+"""A manager in memory for each test, and nothing of the user's own configuration."""
 
-from tests.modules.fake_manager_fixtures import config_dir, endpoint, manager
+from tests.in_memory.fixtures import config_dir, endpoint, manager, start_manager
 
-__all__ = ["config_dir", "endpoint", "manager"]
+__all__ = ["config_dir", "endpoint", "manager", "start_manager"]

@@ -2,14 +2,13 @@
 
 import socket
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
-from typing import Any
 
 import pytest
-from warren.api import certificates, status, warren_pb2
+from warren.api import certificates, warren_pb2
 from warren.client import Client, connect
 from warren.client.answers import Executed, ServiceDeleted
 from warren.client.client import PASSED_ON
@@ -25,7 +24,7 @@ from warren.model.nodes import Availability, NodeRole, NodeSpec
 from warren.model.services import Port, ServiceSpec
 from warren.model.views import Change
 
-from tests.modules.fake_manager import FakeManager
+from tests.in_memory.manager import InMemoryManager
 
 WEB = ServiceSpec(name="web", image="web:1", replicas=3)
 
@@ -102,7 +101,7 @@ def test_a_node_that_is_there_needs_force(client: Client) -> None:
 def test_join_tokens_are_made_listed_and_revoked(client: Client) -> None:
     made = client.create_join_token(NodeRole.WORKER, timedelta(hours=1))
 
-    assert made.token == "warren-1-w-text"
+    assert made.token.startswith("warren-1-w-")
     assert made.expires_at - made.created_at > timedelta(minutes=59)
     assert [token.id for token in client.list_join_tokens()] == [made.id]
     assert client.delete_join_token(made.id)
@@ -115,39 +114,55 @@ def test_the_cluster_is_read_at_a_glance(client: Client) -> None:
     assert (view.spec.name, view.leader, view.nodes_ready) == ("demo", "m1", 3)
 
 
-def test_logs_come_line_by_line(client: Client, manager: FakeManager) -> None:
+def test_logs_come_line_by_line(client: Client, manager: InMemoryManager) -> None:
     client.apply_service(WEB, ("image",))
-    manager.log_lines = [
-        warren_pb2.LogLine(task_id="web-1-abcde", line=text) for text in (b"one", b"two")
+    manager.hosts.log_lines = [
+        warren_pb2.LogLine(task_id="web.1", line=text) for text in (b"one", b"two")
     ]
 
     assert [line.line for line in client.logs(service="web", tail=1)] == [b"two"]
 
 
-def test_a_command_in_a_task_is_not_repeated(client: Client, manager: FakeManager) -> None:
-    manager.unavailable = 1
+def test_a_command_in_a_task_is_not_repeated(client: Client, manager: InMemoryManager) -> None:
+    manager.put(WEB)
+    manager.faults.unavailable = 1
 
     with pytest.raises(Unavailable, match="no leader is known"):
         client.execute("web", ["true"], timeout=timedelta(seconds=1))
 
     assert manager.calls == ["Exec"]
     assert client.execute("web", ["true"], timeout=timedelta(seconds=1)) == Executed(
-        stdout=b"hello\n", stderr=b"", exit_code=0, task_id=""
+        stdout=b"hello\n", stderr=b"", exit_code=0, task_id="web-1-00001"
     )
 
 
-def test_other_calls_wait_for_a_leader(client: Client, manager: FakeManager) -> None:
-    manager.unavailable = 2
+def test_other_calls_wait_for_a_leader(client: Client, manager: InMemoryManager) -> None:
+    manager.faults.unavailable = 2
 
     assert client.get_cluster().leader == "m1"
     assert manager.calls == ["GetCluster"] * 3
 
 
-def test_waiting_for_a_leader_ends_with_the_timeout(endpoint: str, manager: FakeManager) -> None:
-    manager.unavailable = 1000
+def test_waiting_for_a_leader_ends_with_the_timeout(
+    endpoint: str, manager: InMemoryManager
+) -> None:
+    manager.faults.unavailable = 1000
 
     with (
-        connect(endpoints=[endpoint], timeout=0.5) as client,
+        connect(endpoints=[endpoint], timeout=2.0) as client,
+        pytest.raises(Unavailable, match=r"^no leader is known$"),
+    ):
+        client.get_cluster()
+
+
+def test_the_refusal_is_reported_when_the_timeout_cuts_the_next_attempt_short(
+    endpoint: str, manager: InMemoryManager, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("warren.client.attempts.FIRST_PATIENCE", 60.0)
+    manager.faults.unavailable, manager.faults.hanging = 1, True
+
+    with (
+        connect(endpoints=[endpoint], timeout=2.0) as client,
         pytest.raises(Unavailable, match=r"^no leader is known$"),
     ):
         client.get_cluster()
@@ -160,48 +175,34 @@ def test_the_next_manager_is_asked_when_one_is_away(endpoint: str, tmp_path: Pat
         assert client.get_cluster().leader == "m1"
 
 
-def test_goes_to_the_leader_when_its_calls_are_passed_on(endpoint: str, tmp_path: Path) -> None:
-    follower = _Follower(endpoint)
+def test_goes_to_the_leader_when_its_calls_are_passed_on(
+    start_manager: Callable[[], InMemoryManager], endpoint: str, tmp_path: Path
+) -> None:
+    follower = start_manager()
+    follower.faults.leader = endpoint
     asked = follower.listen_unix(tmp_path / "follower.sock")
-    try:
-        with Client(Connection(endpoints=(asked, endpoint), credentials=None, source="test")) as it:
-            for _ in range(PASSED_ON + 2):
-                it.get_cluster()
-    finally:
-        follower.stop()
 
-    assert follower.passed_on == PASSED_ON
+    with Client(Connection(endpoints=(asked, endpoint), credentials=None, source="test")) as it:
+        for _ in range(PASSED_ON + 2):
+            it.get_cluster()
+
+    assert follower.calls == ["GetCluster"] * PASSED_ON
 
 
-def test_stays_where_it_is_when_the_leader_is_no_endpoint_of_the_user(tmp_path: Path) -> None:
-    follower = _Follower("192.0.2.7:7443")
-    asked = follower.listen_unix(tmp_path / "follower.sock")
-    try:
-        with Client(Connection(endpoints=(asked,), credentials=None, source="test")) as it:
-            for _ in range(PASSED_ON + 2):
-                it.get_cluster()
-    finally:
-        follower.stop()
+def test_stays_where_it_is_when_the_leader_is_no_endpoint_of_the_user(
+    endpoint: str, manager: InMemoryManager
+) -> None:
+    manager.faults.leader = "192.0.2.7:7443"
 
-    assert follower.passed_on == PASSED_ON + 2
+    with Client(Connection(endpoints=(endpoint,), credentials=None, source="test")) as it:
+        for _ in range(PASSED_ON + 2):
+            it.get_cluster()
 
-
-class _Follower(FakeManager):
-    """Says of each answer that it is the leader's."""
-
-    def __init__(self, leader: str) -> None:
-        super().__init__()
-        self._leader = leader
-        self.passed_on = 0
-
-    def GetCluster(self, request: Any, context: Any) -> Any:  # noqa: N802 - name of an RPC
-        self.passed_on += 1
-        context.set_trailing_metadata(((status.LEADER_KEY, self._leader),))
-        return super().GetCluster(request, context)
+    assert manager.calls == ["GetCluster"] * (PASSED_ON + 2)
 
 
 def test_a_stream_that_breaks_says_which_manager_is_away(
-    client: Client, endpoint: str, manager: FakeManager
+    client: Client, endpoint: str, manager: InMemoryManager
 ) -> None:
     client.apply_service(WEB, ("image",))
     views = client.watch_service("web", timeout=60.0)
@@ -231,15 +232,15 @@ def test_says_of_each_manager_why_it_does_not_answer(tmp_path: Path) -> None:
 # ---------------------------------------------------------------- TLS
 
 
-def test_speaks_mutual_tls_with_a_manager(manager: FakeManager) -> None:
-    endpoint = manager.listen_tls(manager.authority)
+def test_speaks_mutual_tls_with_a_manager(manager: InMemoryManager) -> None:
+    endpoint = manager.listen_tls()
 
     with Client(_connection(_operator(manager.authority), endpoint)) as client:
         assert client.get_cluster().leader == "m1"
 
 
-def test_a_manager_of_another_cluster_is_recognised(manager: FakeManager) -> None:
-    endpoint = manager.listen_tls(manager.authority)
+def test_a_manager_of_another_cluster_is_recognised(manager: InMemoryManager) -> None:
+    endpoint = manager.listen_tls()
     other = certificates.create_authority("c2", "other", _now())
 
     error = _failure(_connection(_operator(other), endpoint))
@@ -249,8 +250,8 @@ def test_a_manager_of_another_cluster_is_recognised(manager: FakeManager) -> Non
     )
 
 
-def test_a_certificate_from_another_cluster_is_recognised(manager: FakeManager) -> None:
-    endpoint = manager.listen_tls(manager.authority)
+def test_a_certificate_from_another_cluster_is_recognised(manager: InMemoryManager) -> None:
+    endpoint = manager.listen_tls()
     foreign = _operator(certificates.create_authority("c2", "other", _now()))
     mixed = Credentials(
         ca_cert=manager.authority.certificate,
@@ -265,8 +266,8 @@ def test_a_certificate_from_another_cluster_is_recognised(manager: FakeManager) 
     )
 
 
-def test_an_expired_certificate_is_recognised(manager: FakeManager) -> None:
-    endpoint = manager.listen_tls(manager.authority)
+def test_an_expired_certificate_is_recognised(manager: InMemoryManager) -> None:
+    endpoint = manager.listen_tls()
     expired = _operator(manager.authority, now=_now() - timedelta(days=400))
 
     error = _failure(_connection(expired, endpoint))
@@ -274,8 +275,8 @@ def test_an_expired_certificate_is_recognised(manager: FakeManager) -> None:
     assert str(error) == f"{endpoint}: our certificate (context demo) has expired"
 
 
-def test_a_key_that_is_no_key_is_recognised(manager: FakeManager) -> None:
-    endpoint = manager.listen_tls(manager.authority)
+def test_a_key_that_is_no_key_is_recognised(manager: InMemoryManager) -> None:
+    endpoint = manager.listen_tls()
     good = _operator(manager.authority)
     broken = Credentials(ca_cert=good.ca_cert, client_cert=good.client_cert, client_key="nonsense")
 

@@ -51,7 +51,7 @@ def test_a_run_can_be_cancelled(client: Client) -> None:
 
     acted = client.cancel_run("migrate", reason="wrong day")
 
-    assert acted.view.run.reason == "cancelled by alice: wrong day"
+    assert acted.view.run.reason == "cancelled by root: wrong day"
 
 
 def test_declaring_a_job_runs_nothing(client: Client) -> None:

@@ -20,7 +20,7 @@ from warren.model.services import ServiceSpec
 from warren.model.tasks import TaskState
 from warren.model.views import RolloutView, ServiceApplied
 
-from tests.modules.fake_manager import FakeManager
+from tests.in_memory.manager import InMemoryManager
 
 LONG = timedelta(seconds=20)
 SHORT = timedelta(milliseconds=300)
@@ -40,7 +40,7 @@ def client(endpoint: str) -> Iterator[Client]:
 
 
 def begin(
-    client: Client, manager: FakeManager, policy: UpdatePolicy, image: str = "web:2"
+    client: Client, manager: InMemoryManager, policy: UpdatePolicy, image: str = "web:2"
 ) -> ServiceApplied:
     """A service of three tasks moves on to another image."""
     if "web" not in manager.state.services:
@@ -49,7 +49,7 @@ def begin(
 
 
 def test_a_change_is_done_when_its_rollout_is_complete(
-    client: Client, manager: FakeManager
+    client: Client, manager: InMemoryManager
 ) -> None:
     applied = begin(client, manager, AT_ONCE)
     seen: list[str] = []
@@ -65,7 +65,7 @@ def test_a_change_is_done_when_its_rollout_is_complete(
 
 
 def test_a_change_without_a_rollout_waits_for_the_service(
-    client: Client, manager: FakeManager
+    client: Client, manager: InMemoryManager
 ) -> None:
     manager.put(ServiceSpec(name="web", image="web:1"))
     applied = client.apply_service(ServiceSpec(name="web", image="", replicas=2), ("replicas",))
@@ -76,7 +76,7 @@ def test_a_change_without_a_rollout_waits_for_the_service(
 
 
 def test_a_rollout_that_was_rolled_back_fails_with_its_reason(
-    client: Client, manager: FakeManager
+    client: Client, manager: InMemoryManager
 ) -> None:
     applied = begin(client, manager, AT_ONCE, image="fails")
 
@@ -91,11 +91,11 @@ def test_a_rollout_that_was_rolled_back_fails_with_its_reason(
 
 
 def test_a_failure_is_explained_by_the_last_lines_of_the_task(
-    client: Client, manager: FakeManager
+    client: Client, manager: InMemoryManager
 ) -> None:
     applied = begin(client, manager, UpdatePolicy(monitor=timedelta()), image="fails")
     lines = (b"reading", b"KeyError: DATABASE_URL")
-    manager.log_lines = [warren_pb2.LogLine(task_id="web-1-x", line=line) for line in lines]
+    manager.hosts.log_lines = [warren_pb2.LogLine(task_id="web.1", line=line) for line in lines]
     with pytest.raises(RolloutWaitFailed) as failure:
         rollouts.wait_rollout(client, "web", applied.rollout, timeout=LONG)
 
@@ -110,7 +110,7 @@ def test_a_failure_is_explained_by_the_last_lines_of_the_task(
 
 
 def test_lines_that_are_gone_are_replaced_by_the_last_that_is_known(
-    client: Client, manager: FakeManager
+    client: Client, manager: InMemoryManager
 ) -> None:
     applied = begin(client, manager, UpdatePolicy(monitor=timedelta()), image="fails")
     with pytest.raises(RolloutWaitFailed) as failure:
@@ -122,7 +122,7 @@ def test_lines_that_are_gone_are_replaced_by_the_last_that_is_known(
     assert str(told) == str(failure.value)
 
 
-def test_a_paused_rollout_fails_the_wait(client: Client, manager: FakeManager) -> None:
+def test_a_paused_rollout_fails_the_wait(client: Client, manager: InMemoryManager) -> None:
     policy = UpdatePolicy(monitor=timedelta(), on_failure=FailureAction.PAUSE)
     applied = begin(client, manager, policy, image="fails")
 
@@ -131,7 +131,7 @@ def test_a_paused_rollout_fails_the_wait(client: Client, manager: FakeManager) -
 
 
 def test_a_superseded_rollout_fails_the_wait_and_names_the_other(
-    client: Client, manager: FakeManager
+    client: Client, manager: InMemoryManager
 ) -> None:
     first = begin(client, manager, CANARY)
     second = begin(client, manager, CANARY, image="web:3")
@@ -141,7 +141,7 @@ def test_a_superseded_rollout_fails_the_wait_and_names_the_other(
 
 
 def test_a_canary_is_waited_for_until_it_is_to_be_promoted(
-    client: Client, manager: FakeManager
+    client: Client, manager: InMemoryManager
 ) -> None:
     applied = begin(client, manager, CANARY)
 
@@ -161,7 +161,7 @@ def test_a_canary_is_waited_for_until_it_is_to_be_promoted(
 
 
 def test_a_switched_rollout_is_not_waited_for_until_the_old_set_is_gone(
-    client: Client, manager: FakeManager
+    client: Client, manager: InMemoryManager
 ) -> None:
     applied = begin(client, manager, BLUE_GREEN)
 
@@ -173,7 +173,7 @@ def test_a_switched_rollout_is_not_waited_for_until_the_old_set_is_gone(
 
 
 def test_an_abort_is_waited_for_until_only_the_revision_before_is_left(
-    client: Client, manager: FakeManager
+    client: Client, manager: InMemoryManager
 ) -> None:
     applied = begin(client, manager, CANARY)
 
@@ -182,11 +182,13 @@ def test_an_abort_is_waited_for_until_only_the_revision_before_is_left(
 
     assert acted.changed
     assert view.rollout.state is RolloutState.ROLLED_BACK
-    assert view.rollout.reason == "aborted by alice: too slow"
+    assert view.rollout.reason == "aborted by root: too slow"
     assert (view.tasks_new, view.ready_old) == (0, 3)
 
 
-def test_a_service_goes_back_to_the_revision_before(client: Client, manager: FakeManager) -> None:
+def test_a_service_goes_back_to_the_revision_before(
+    client: Client, manager: InMemoryManager
+) -> None:
     rollouts.wait_applied(client, begin(client, manager, AT_ONCE), timeout=LONG)
 
     acted = client.roll_back_service("web")
@@ -197,7 +199,7 @@ def test_a_service_goes_back_to_the_revision_before(client: Client, manager: Fak
     assert not client.roll_back_service("web", 1).changed
 
 
-def test_dry_runs_of_acts_change_nothing(client: Client, manager: FakeManager) -> None:
+def test_dry_runs_of_acts_change_nothing(client: Client, manager: InMemoryManager) -> None:
     applied = begin(client, manager, CANARY)
     before = manager.state
 
@@ -212,7 +214,7 @@ def test_dry_runs_of_acts_change_nothing(client: Client, manager: FakeManager) -
     assert client.get_rollout("web").rollout.id == applied.rollout
 
 
-def test_what_is_so_already_changes_nothing(client: Client, manager: FakeManager) -> None:
+def test_what_is_so_already_changes_nothing(client: Client, manager: InMemoryManager) -> None:
     begin(client, manager, CANARY)
     client.promote_rollout("web", step=1)
 
@@ -225,11 +227,11 @@ def test_what_is_so_already_changes_nothing(client: Client, manager: FakeManager
 
 
 def test_a_wait_survives_streams_that_end_and_managers_that_know_no_leader(
-    client: Client, manager: FakeManager
+    client: Client, manager: InMemoryManager
 ) -> None:
     applied = begin(client, manager, AT_ONCE, image="hangs")
-    manager.breaks_watches = 2
-    manager.unavailable = 3
+    manager.faults.broken_streams = 2
+    manager.faults.unavailable = 3
     looks: list[RolloutView] = []
 
     def start_all_at_the_third_look(view: RolloutView) -> None:
@@ -250,7 +252,7 @@ def test_a_wait_survives_streams_that_end_and_managers_that_know_no_leader(
 
 
 def test_the_wait_ends_at_its_timeout_and_says_what_the_rollout_waits_for(
-    client: Client, manager: FakeManager
+    client: Client, manager: InMemoryManager
 ) -> None:
     applied = begin(client, manager, AT_ONCE, image="hangs")
 
@@ -263,7 +265,7 @@ def test_the_wait_ends_at_its_timeout_and_says_what_the_rollout_waits_for(
     assert client.get_rollout("web").rollout.state is RolloutState.RUNNING
 
 
-def test_the_wait_goes_on_when_tasks_become_ready(client: Client, manager: FakeManager) -> None:
+def test_the_wait_goes_on_when_tasks_become_ready(client: Client, manager: InMemoryManager) -> None:
     applied = begin(client, manager, AT_ONCE, image="hangs")
     looks = iter(range(1, 4))
 
@@ -279,7 +281,7 @@ def test_the_wait_goes_on_when_tasks_become_ready(client: Client, manager: FakeM
 
 
 def test_the_rollouts_of_a_cluster_and_of_a_service_are_listed(
-    client: Client, manager: FakeManager
+    client: Client, manager: InMemoryManager
 ) -> None:
     first = begin(client, manager, CANARY)
     second = begin(client, manager, CANARY, image="web:3")
@@ -298,7 +300,7 @@ def test_the_rollouts_of_a_cluster_and_of_a_service_are_listed(
         client.get_rollout("api")
 
 
-def test_the_history_has_what_can_be_gone_back_to(client: Client, manager: FakeManager) -> None:
+def test_the_history_has_what_can_be_gone_back_to(client: Client, manager: InMemoryManager) -> None:
     rollouts.wait_applied(client, begin(client, manager, AT_ONCE), timeout=LONG)
 
     history = client.get_history("web")

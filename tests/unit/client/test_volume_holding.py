@@ -11,7 +11,7 @@ from warren.model.errors import FailedPrecondition, WaitFailed
 from warren.model.services import MountSpec, ServiceSpec
 from warren.model.volumes import VolumeSpec
 
-from tests.modules.fake_manager import FakeManager
+from tests.in_memory.manager import InMemoryManager
 
 PATIENCE = timedelta(seconds=30)
 
@@ -23,7 +23,7 @@ def client(endpoint: str) -> Iterator[Client]:
 
 
 @pytest.fixture(autouse=True)
-def services(manager: FakeManager, client: Client) -> None:
+def services(manager: InMemoryManager, client: Client) -> None:
     """Two services share a volume."""
     client.apply_volume(
         VolumeSpec(name="data", shared=True, labels={"mine": "1"}), ("shared", "labels")
@@ -37,15 +37,17 @@ def a_spec(name: str, replicas: int = 1, image: str = "app:1") -> ServiceSpec:
     return ServiceSpec(name=name, image=image, replicas=replicas, mounts=mounts)
 
 
-def replicas(manager: FakeManager) -> dict[str, int]:
+def replicas(manager: InMemoryManager) -> dict[str, int]:
     return {name: service.spec.replicas for name, service in manager.state.services.items()}
 
 
-def labels(manager: FakeManager) -> dict[str, str]:
+def labels(manager: InMemoryManager) -> dict[str, str]:
     return dict(manager.state.volumes["data"].spec.labels)
 
 
-def test_all_services_of_a_volume_stop_and_come_back(manager: FakeManager, client: Client) -> None:
+def test_all_services_of_a_volume_stop_and_come_back(
+    manager: InMemoryManager, client: Client
+) -> None:
     holding = volume_holding.find(client, "data")
     volume_holding.check(holding, Quiesce.STOP, exclusive=True)
 
@@ -59,7 +61,7 @@ def test_all_services_of_a_volume_stop_and_come_back(manager: FakeManager, clien
     assert (replicas(manager), labels(manager)) == ({"api": 2, "web": 1}, {"mine": "1"})
 
 
-def test_who_was_scaled_meanwhile_stays_so(manager: FakeManager, client: Client) -> None:
+def test_who_was_scaled_meanwhile_stays_so(manager: InMemoryManager, client: Client) -> None:
     volume_holding.stop(client, volume_holding.find(client, "data"), timeout=PATIENCE)
     client.apply_service(a_spec("api", 5), ("replicas",))
 
@@ -69,7 +71,7 @@ def test_who_was_scaled_meanwhile_stays_so(manager: FakeManager, client: Client)
     assert (replicas(manager), labels(manager)) == ({"api": 5, "web": 1}, {"mine": "1"})
 
 
-def test_a_service_that_had_no_replicas_gets_none(manager: FakeManager, client: Client) -> None:
+def test_a_service_that_had_no_replicas_gets_none(manager: InMemoryManager, client: Client) -> None:
     client.apply_service(a_spec("api", 0), ("replicas",))
 
     volume_holding.stop(client, volume_holding.find(client, "data"), timeout=PATIENCE)
@@ -78,7 +80,9 @@ def test_a_service_that_had_no_replicas_gets_none(manager: FakeManager, client: 
     assert replicas(manager) == {"api": 0, "web": 1}
 
 
-def test_giving_back_what_nobody_took_changes_nothing(manager: FakeManager, client: Client) -> None:
+def test_giving_back_what_nobody_took_changes_nothing(
+    manager: InMemoryManager, client: Client
+) -> None:
     before = manager.state
 
     started = volume_holding.start(client, volume_holding.find(client, "data"), timeout=PATIENCE)
@@ -89,9 +93,9 @@ def test_giving_back_what_nobody_took_changes_nothing(manager: FakeManager, clie
 
 
 def test_tasks_that_do_not_stop_are_named(
-    manager: FakeManager, client: Client, monkeypatch: pytest.MonkeyPatch
+    manager: InMemoryManager, client: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(manager, "_worker_step", lambda: False)
+    manager.hosts.stop_tasks = False
 
     with pytest.raises(
         WaitFailed, match=r"volume data: api\.1, api\.2, web\.1 did not stop within 0s"
@@ -100,7 +104,7 @@ def test_tasks_that_do_not_stop_are_named(
 
 
 def test_a_service_that_is_being_rolled_out_is_not_stopped(
-    manager: FakeManager, client: Client
+    manager: InMemoryManager, client: Client
 ) -> None:
     manager.put(a_spec("web", image="hangs:2"))
 
@@ -108,16 +112,16 @@ def test_a_service_that_is_being_rolled_out_is_not_stopped(
         volume_holding.check(volume_holding.find(client, "data"), Quiesce.STOP)
 
 
-def test_a_command_is_tried_in_all_tasks(manager: FakeManager, client: Client) -> None:
+def test_a_command_is_tried_in_all_tasks(manager: InMemoryManager, client: Client) -> None:
     said = volume_holding.run(
         client, volume_holding.find(client, "data"), ("sync",), timeout=PATIENCE
     )
 
     assert said == {"api.1": "hello", "api.2": "hello", "web.1": "hello"}
-    assert manager.commands == [("sync",)] * 3
+    assert manager.hosts.commands.started == [("sync",)] * 3
 
 
-def test_nothing_is_run_where_nothing_runs(manager: FakeManager, client: Client) -> None:
+def test_nothing_is_run_where_nothing_runs(manager: InMemoryManager, client: Client) -> None:
     for name in ("api", "web"):
         client.apply_service(a_spec(name, 0), ("replicas",))
 
@@ -125,7 +129,7 @@ def test_nothing_is_run_where_nothing_runs(manager: FakeManager, client: Client)
         volume_holding.check(volume_holding.find(client, "data"), Quiesce.EXEC)
 
 
-def test_other_marks_and_numbers_are_not_believed(manager: FakeManager, client: Client) -> None:
+def test_other_marks_and_numbers_are_not_believed(manager: InMemoryManager, client: Client) -> None:
     client.apply_service(a_spec("web", 0), ("replicas",))
     marked = VolumeSpec(name="data", labels={"warren.replicas-of/web": "many"})
     client.apply_volume(marked, ("labels",))

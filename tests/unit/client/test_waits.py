@@ -11,7 +11,7 @@ from warren.model.services import Bytes, ResourceReservations, Resources, Servic
 from warren.model.tasks import Health, TaskState
 from warren.model.views import ServiceView
 
-from tests.modules.fake_manager import FakeManager
+from tests.in_memory.manager import InMemoryManager
 
 SHORT = timedelta(milliseconds=200)
 LONG = timedelta(seconds=20)
@@ -24,7 +24,7 @@ def client(endpoint: str) -> Iterator[Client]:
 
 
 def test_a_running_service_is_waited_for_until_it_is_stable(
-    client: Client, manager: FakeManager
+    client: Client, manager: InMemoryManager
 ) -> None:
     manager.put(ServiceSpec(name="web", image="web:1", replicas=3))
 
@@ -35,7 +35,7 @@ def test_a_running_service_is_waited_for_until_it_is_stable(
 
 
 def test_an_unchanged_service_that_has_run_before_is_not_waited_for(
-    client: Client, manager: FakeManager
+    client: Client, manager: InMemoryManager
 ) -> None:
     manager.put(ServiceSpec(name="web", image="web:1"))
     waits.wait_service(client, "web", timeout=LONG, stable_for=SHORT)
@@ -46,7 +46,9 @@ def test_an_unchanged_service_that_has_run_before_is_not_waited_for(
     assert manager.calls == ["WatchService"]
 
 
-def test_a_service_that_becomes_running_is_waited_for(client: Client, manager: FakeManager) -> None:
+def test_a_service_that_becomes_running_is_waited_for(
+    client: Client, manager: InMemoryManager
+) -> None:
     manager.put(ServiceSpec(name="web", image="hangs"))
     seen: list[str] = []
 
@@ -64,7 +66,7 @@ def test_a_service_that_becomes_running_is_waited_for(client: Client, manager: F
 
 
 def test_a_task_that_keeps_failing_ends_the_wait_with_its_last_line(
-    client: Client, manager: FakeManager
+    client: Client, manager: InMemoryManager
 ) -> None:
     manager.put(ServiceSpec(name="web", image="fails"))
 
@@ -79,7 +81,7 @@ def test_a_task_that_keeps_failing_ends_the_wait_with_its_last_line(
 
 
 def test_a_task_that_is_not_healthy_is_named_at_the_timeout_with_what_its_check_said(
-    client: Client, manager: FakeManager
+    client: Client, manager: InMemoryManager
 ) -> None:
     manager.put(ServiceSpec(name="web", image="web:1"))
     said = "GET /healthz on 10.88.1.1:8080: 503"
@@ -94,7 +96,7 @@ def test_a_task_that_is_not_healthy_is_named_at_the_timeout_with_what_its_check_
 
 
 def test_a_task_that_keeps_getting_unhealthy_ends_the_wait_while_it_runs(
-    client: Client, manager: FakeManager
+    client: Client, manager: InMemoryManager
 ) -> None:
     manager.put(ServiceSpec(name="web", image="web:1"))
     manager.change_task("web.1", health=Health.STARTING, health_output="x", failures=3)
@@ -105,7 +107,7 @@ def test_a_task_that_keeps_getting_unhealthy_ends_the_wait_while_it_runs(
 
 @pytest.mark.parametrize("state", [TaskState.FAILED, TaskState.COMPLETE])
 def test_a_task_that_ended_for_good_ends_the_wait(
-    client: Client, manager: FakeManager, state: TaskState
+    client: Client, manager: InMemoryManager, state: TaskState
 ) -> None:
     manager.put(ServiceSpec(name="web", image="web:1"))
     manager.change_task("web.1", state=state, exit_code=0)
@@ -115,7 +117,7 @@ def test_a_task_that_ended_for_good_ends_the_wait(
 
 
 def test_a_task_that_nobody_can_take_says_why_at_the_timeout(
-    client: Client, manager: FakeManager
+    client: Client, manager: InMemoryManager
 ) -> None:
     too_much = Resources(reservations=ResourceReservations(memory=Bytes(512 * 2**30)))
     manager.put(ServiceSpec(name="web", image="web:1", resources=too_much))
@@ -132,7 +134,7 @@ def test_a_service_that_is_not_there_is_not_waited_for(client: Client) -> None:
         waits.wait_service(client, "web", timeout=LONG)
 
 
-def test_a_cluster_without_a_leader_is_waited_for(client: Client, manager: FakeManager) -> None:
+def test_a_cluster_without_a_leader_is_waited_for(client: Client, manager: InMemoryManager) -> None:
     manager.put(ServiceSpec(name="web", image="web:1"))
     manager.stop()
 
@@ -141,7 +143,7 @@ def test_a_cluster_without_a_leader_is_waited_for(client: Client, manager: FakeM
 
 
 def test_a_removed_service_is_waited_for_until_it_is_gone(
-    client: Client, manager: FakeManager
+    client: Client, manager: InMemoryManager
 ) -> None:
     manager.put(ServiceSpec(name="web", image="web:1"))
     client.delete_service("web")
@@ -151,7 +153,9 @@ def test_a_removed_service_is_waited_for_until_it_is_gone(
     assert client.list_services() == ()
 
 
-def test_a_service_that_stays_is_told_at_the_timeout(client: Client, manager: FakeManager) -> None:
+def test_a_service_that_stays_is_told_at_the_timeout(
+    client: Client, manager: InMemoryManager
+) -> None:
     manager.put(ServiceSpec(name="web", image="web:1"))
 
     with pytest.raises(ServiceWaitFailed, match=r"^web: not gone after 200ms"):

@@ -195,7 +195,11 @@ class ScriptedWorker:
     async def hears(self) -> warren_pb2.ManagerMessage:
         """The next message of the manager."""
         async with asyncio.timeout(10):
-            message = await self._from_manager.get()
+            return await self.receive()
+
+    async def receive(self) -> warren_pb2.ManagerMessage:
+        """Wait for the next message without a timeout."""
+        message = await self._from_manager.get()
         if isinstance(message, bytes):
             return warren_pb2.ManagerMessage.FromString(message)
         return message

@@ -91,6 +91,12 @@ async def test_a_fixed_setting_is_refused_with_its_value(path: str, *, dry_run: 
         )
 
 
+def nested(path: str, value: Any) -> dict[str, Any]:
+    """Return the settings in which only `path` is given."""
+    key, _, rest = path.partition(".")
+    return {key: nested(rest, value) if rest else value}
+
+
 def _paths(spec: Any) -> Iterator[str]:
     for field in fields(spec):
         value = getattr(spec, field.name)
@@ -103,9 +109,7 @@ def _paths(spec: Any) -> Iterator[str]:
 async def _apply(
     kit: Kit, path: str, value: Any, *, dry_run: bool = False
 ) -> warren_pb2.ApplyClusterResponse:
-    for key in reversed(path.split(".")):
-        value = {key: value}
-    spec, given = manifest.parse_cluster(value)
+    spec, given = manifest.parse_cluster(nested(path, value))
     request = warren_pb2.ApplyClusterRequest(
         spec=convert.to_message(spec), fields=given, dry_run=dry_run
     )

@@ -1,0 +1,51 @@
+"""Fixtures of the tests that call a manager. A conftest imports the ones that it needs."""
+
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+import pytest
+
+from tests.in_memory.loop import background_loop
+from tests.in_memory.manager import InMemoryManager, isolated
+
+__all__ = ["config_dir", "endpoint", "manager", "start_manager"]
+
+
+@pytest.fixture(autouse=True)
+def config_dir(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    """An empty directory of contexts, and no WARREN_ variable but that."""
+    for variable in ("ENDPOINTS", "CA_CERT", "CLIENT_CERT", "CLIENT_KEY", "CONTEXT"):
+        monkeypatch.delenv(f"WARREN_{variable}", raising=False)
+    directory = tmp_path / "config"
+    monkeypatch.setenv("WARREN_CONFIG_DIR", str(directory))
+    return directory
+
+
+@pytest.fixture
+def start_manager() -> Iterator[Callable[[], InMemoryManager]]:
+    """Starts the managers of separate clusters."""
+    with ExitStack() as stack:
+        stack.enter_context(isolated())
+        loop = stack.enter_context(background_loop())
+
+        def start() -> InMemoryManager:
+            # The path of a unix socket must be short, and `tmp_path` may not be.
+            started = InMemoryManager(loop, Path(stack.enter_context(TemporaryDirectory())))
+            stack.callback(started.stop)
+            return started
+
+        yield start
+
+
+@pytest.fixture
+def manager(start_manager: Callable[[], InMemoryManager]) -> InMemoryManager:
+    """Three nodes and no service. It does not listen yet."""
+    return start_manager()
+
+
+@pytest.fixture
+def endpoint(manager: InMemoryManager, tmp_path: Path) -> str:
+    """Its unix socket."""
+    return manager.listen_unix(tmp_path / "warren.sock")

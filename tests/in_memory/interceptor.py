@@ -1,0 +1,114 @@
+"""Stands between gRPC and the real router: records calls and injects faults.
+
+It never builds an answer. Each call waits until the cluster has reacted to the earlier ones, so a
+test sees the same state on a fast machine and on a busy one.
+"""
+
+import asyncio
+from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import aclosing
+from dataclasses import dataclass, field
+from typing import Any
+
+import grpc
+from warren.api import status
+from warren.manager.rpc import Context, Router, refuse
+from warren.model.errors import Unavailable
+
+
+@dataclass(kw_only=True)
+class Faults:
+    """What goes wrong with the next calls. Tests change it at any time."""
+
+    unavailable: int = 0
+    """This many calls fail as they do without a leader."""
+    hanging: bool = False
+    """The calls after those are never answered."""
+    broken_streams: int = 0
+    """This many streams end after their first message, as they do when the leader dies."""
+    unimplemented: set[str] = field(default_factory=set)
+    """Methods that are unknown, as they are to a manager of an older release."""
+    leader: str = ""
+    """If set, unary answers name this endpoint as the leader, as those of a follower do."""
+
+
+class Interceptor(grpc.GenericRpcHandler):  # type: ignore[type-arg]
+    """Serves the methods of a router."""
+
+    def __init__(
+        self,
+        router: Router,
+        faults: Faults,
+        calls: list[str],
+        settle: Callable[[], Awaitable[None]],
+    ) -> None:
+        self._router = router
+        self._faults = faults
+        self._calls = calls
+        self._settle = settle
+        self._passed: set[object] = set()
+        self._answers: dict[object, asyncio.Task[bytes]] = {}
+
+    def service(self, handler_call_details: grpc.HandlerCallDetails) -> Any:
+        handler: Any = self._router.service(handler_call_details)
+        service, _, name = handler_call_details.method.rpartition("/")
+        if handler is None or not service.endswith(".Control"):
+            return handler
+        if name in self._faults.unimplemented:
+            return None
+        if handler.unary_unary is not None:
+            return grpc.unary_unary_rpc_method_handler(self._unary(name, handler.unary_unary))
+        if handler.unary_stream is not None:
+            return grpc.unary_stream_rpc_method_handler(self._stream(name, handler.unary_stream))
+        return grpc.stream_stream_rpc_method_handler(self._stream(name, handler.stream_stream))
+
+    def _unary(self, name: str, handler: Any) -> Any:
+        async def serve(request: bytes, context: Context) -> bytes:
+            await self._begin(name, context)
+            answer = await self._answer_once(handler, request, context)
+            if self._faults.leader:
+                context.set_trailing_metadata(((status.LEADER_KEY, self._faults.leader),))
+            return answer
+
+        return serve
+
+    def _stream(self, name: str, handler: Any) -> Any:
+        async def serve(request: Any, context: Context) -> AsyncIterator[bytes]:
+            await self._begin(name, context)
+            async with aclosing(handler(request, context)) as messages:
+                async for message in messages:
+                    yield message
+                    if self._faults.broken_streams:
+                        self._faults.broken_streams -= 1
+                        return
+
+        return serve
+
+    async def _answer_once(self, handler: Any, request: bytes, context: Context) -> bytes:
+        """If the client repeats a call because the machine is slow, it gets the first answer."""
+        call = _call_id(context)
+        first = self._answers.get(call) if call is not None else None
+        if first is not None:
+            await asyncio.wait([first])
+            if first.exception() is None:
+                return first.result()
+        self._answers[call] = asyncio.create_task(handler(request, context))
+        return await asyncio.shield(self._answers[call])
+
+    async def _begin(self, name: str, context: Context) -> None:
+        call = _call_id(context)
+        # On a busy machine, the client repeats a call that is slow. That is still one call.
+        if call is None or call not in self._passed:
+            self._calls.append(name)
+        if self._faults.unavailable:
+            self._faults.unavailable -= 1
+            await refuse(context, name, Unavailable("no leader is known"))
+        if self._faults.hanging:
+            await asyncio.Event().wait()
+        self._passed.add(call)
+        await self._settle()
+
+
+def _call_id(context: Context) -> object:
+    """Return what all attempts of a call have in common, or None."""
+    return dict(context.invocation_metadata() or ()).get(status.CALL_KEY)

@@ -1,0 +1,299 @@
+"""The real `Manager` over the fake log, for synchronous tests.
+
+It is m1, the leader of the cluster `demo`, whose nodes m1, m2 and m3 are managers and workers.
+Every method returns after the manager and the simulated workers have finished reacting to it.
+"""
+
+import asyncio
+from collections.abc import Awaitable, Callable, Iterable, Iterator
+from contextlib import ExitStack, contextmanager
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
+from functools import partial
+from pathlib import Path
+from typing import Any
+from unittest import mock
+
+import grpc
+from warren.api import certificates, channels, convert
+from warren.bootstrap import node_files
+from warren.config import Config
+from warren.core import assignment, views
+from warren.core.rollouts import starts
+from warren.drivers.ports import ProbeResult
+from warren.manager.authorization import ROOT
+from warren.manager.cluster import ManagerContext, cluster_of
+from warren.manager.credentials import CredentialFiles
+from warren.manager.gateway import application  # noqa: F401 - its lazy import would block the loop
+from warren.manager.manager import Manager
+from warren.manager.reconciler import Reconciler
+from warren.model.events import Event
+from warren.model.nodes import Node
+from warren.model.services import ServiceSpec
+from warren.state.cluster import ClusterState
+from warren.store.audit_file import AuditFile
+from warren.store.locking import Keyring
+from warren.store.log import LogMember
+from warren.store.store import Store
+from warren.testing.builders import a_node, a_state, counting_ids
+from warren.worker.command_streams import CommandStreams
+
+from tests.in_memory.followers import LeaderLog, LocalForwarder
+from tests.in_memory.interceptor import Faults, Interceptor
+from tests.in_memory.loop import BackgroundLoop
+from tests.in_memory.workers import Hosts, SimulatedWorker
+from tests.unit.manager.manager_kit import BOTH, an_address
+
+NODES = ("m1", "m2", "m3")
+
+_DELAYS = {
+    "warren.manager.api.ca.LOOK": timedelta(milliseconds=10),
+    "warren.manager.api.watching.REST_SECONDS_MAX": 0,
+    "warren.manager.planning.BURST_PAUSE": 0,
+    "warren.manager.planning.GIVEN_WAY": 0,
+    "warren.manager.workers.dispatcher.WAITING": 0,
+    "warren.manager.workers.reports.PASSING_WAIT": timedelta(),
+}
+"""The manager uses these delays to batch work. With them, an idle loop could have work left."""
+
+
+@contextmanager
+def isolated() -> Iterator[None]:
+    """Remove the delays, and keep managers from contacting an ACME server or another host."""
+    with ExitStack() as stack:
+        for name, value in _DELAYS.items():
+            stack.enter_context(mock.patch(name, value))
+        stack.enter_context(mock.patch("warren.manager.issuer.Issuer.run", _do_nothing))
+        refusal = AssertionError("the manager in memory must not connect to another manager")
+        stack.enter_context(mock.patch.object(channels, "for_manager", side_effect=refusal))
+        yield
+
+
+class InMemoryManager:
+    """Starts at once, and accepts calls after `listen_unix` or `listen_tls`."""
+
+    def __init__(self, loop: BackgroundLoop, directory: Path) -> None:
+        self.calls: list[str] = []
+        """The names of the Control methods that were called."""
+        self.faults = Faults()
+        self.hosts = Hosts()
+        self.authority = certificates.create_authority("c1", "demo", datetime.now(UTC))
+        self.config = Config(
+            state_dir=directory / "state",
+            run_dir=directory / "run",
+            audit_dir=directory / "audit",
+            advertise_address=an_address(),
+            listen_address=an_address(),
+            metrics_address="off",
+        )
+        self._loop = loop
+        self._keyrings = {name: Keyring() for name in NODES}
+        self._servers: list[grpc.aio.Server] = []
+        self._workers: dict[str, SimulatedWorker] = {}
+        self._tasks: dict[str, asyncio.Task[None]] = {}
+        self._stop = asyncio.Event()
+        self._run(self._start)
+
+    @property
+    def state(self) -> ClusterState:
+        """The replicated state. Assigning to it installs a snapshot."""
+        return self._run(lambda: self._context.store.state)
+
+    @state.setter
+    def state(self, state: ClusterState) -> None:
+        snapshot = convert.to_message(replace(state, index=self.state.index + 1))
+        self._run(lambda: self._log.install_snapshot(snapshot.SerializeToString()))
+
+    def listen_unix(self, path: Path) -> str:
+        """Serve root's socket at `path`, and return the endpoint."""
+        self._run(lambda: self._listen(lambda server: server.add_insecure_port(f"unix:{path}")))
+        return f"unix://{path}"
+
+    def listen_tls(self) -> str:
+        """Serve mutual TLS on the loopback interface, and return the endpoint."""
+        return self._run(self._listen_tls)
+
+    def stop(self) -> None:
+        """Stop serving, and raise any error that ended the manager or a worker."""
+        self._run(self._shut_down)
+
+    def put(self, spec: ServiceSpec) -> None:
+        """Commit a service to the log without a call. A changed template starts a rollout."""
+        before = self.state.services.get(spec.name)
+        command = starts.change(
+            before,
+            spec,
+            expected_version=before.version if before else 0,
+            new_id=self._context.new_id(),
+            by=ROOT.name,
+            now=datetime.now(UTC),
+        )
+        self._run(lambda: self._context.store.commit(command))
+
+    def change_task(self, name: str, *, revision: int = 0, **values: Any) -> None:
+        """Have the worker report a new status for the task. `revision` chooses between two."""
+        task = next(
+            task
+            for task in self.state.tasks.values()
+            if task.name == name and task.wanted and revision in (0, task.revision)
+        )
+        self._run(lambda: self._workers[task.node_id].report(task, **values))
+
+    def disconnect(self, *names: str) -> None:
+        """End the sessions of these workers. Their nodes stay ready."""
+        for name in names:
+            self._run(self._workers[name].announce_restart)
+            self._run(self._tasks[name].cancel)
+
+    def reason(self, name: str) -> str:
+        """Return why the service has not converged."""
+        return views.service_view(self.state, name, datetime.now(UTC)).status.reason
+
+    def record_events(self, *events: Event) -> None:
+        """Add events to those that the manager has seen."""
+        self._run(lambda: self._manager._event_log._keep(*events))
+
+    def write_audit(self, lines: Iterable[str]) -> None:
+        """Replace the audit trail on the manager's disk."""
+        self.config.audit_dir.mkdir(exist_ok=True)
+        text = "".join(f"{line}\n" for line in lines)
+        (self.config.audit_dir / "0000000001.jsonl").write_text(text)
+
+    def restart_managers(self, *names: str) -> None:
+        """Make these managers forget the unlock key, as a restart does."""
+        for name in names:
+            self._run(self._keyrings[name].__init__)
+
+    def locked(self) -> list[str]:
+        """Return the names of the locked managers."""
+        keys = self.state.secret_keys
+        return [name for name, ring in self._keyrings.items() if ring.is_locked(keys)]
+
+    def _run(self, action: Callable[[], Any]) -> Any:
+        """Run a function or coroutine function in the loop while the cluster is at rest."""
+
+        async def run() -> Any:
+            await self._loop.wait_idle()
+            result = action()
+            if isinstance(result, Awaitable):
+                result = await result
+            await self._loop.wait_idle()
+            return result
+
+        return self._loop.run(run())
+
+    async def _start(self) -> None:
+        state = self._first_state()
+        spec, m1 = cluster_of(state).spec, state.nodes["m1"]
+        addresses = [assignment.manager_address(spec, node) for node in state.managers()]
+        membership = node_files.membership_of(m1, "c1", spec, addresses[:1])
+        membership = replace(membership, api_port=0, join_port=0)
+        node_files.install(self.config, membership, self._credentials(m1))
+        snapshot = convert.to_message(state).SerializeToString()
+        self._log = LeaderLog(membership.raft_address, snapshot=snapshot)
+        self._log.seat(*(LogMember(node_id=each.node_id, address=each.raft) for each in addresses))
+        self._context = ManagerContext(
+            config=self.config,
+            membership=membership,
+            store=Store(self._log, AuditFile(self.config.audit_dir)),
+            new_id=counting_ids(),
+            keyring=self._keyrings["m1"],
+        )
+        with mock.patch.multiple(
+            "warren.manager.manager",
+            Forwarder=partial(LocalForwarder, self._keyrings),
+            Reconciler=_reconciler_with_own_ids,
+        ):
+            self._manager = Manager(self._context, _PassingExaminer())
+        ready = asyncio.Event()
+        self._running = asyncio.create_task(self._manager.run(self._stop, ready.set))
+        self._running.add_done_callback(lambda _: ready.set())
+        await ready.wait()
+        if self._running.done():
+            self._running.result()
+        self._node_endpoint = await self._listen_tls()
+        for node in state.nodes.values():
+            self._start_worker(node)
+
+    def _first_state(self) -> ClusterState:
+        nodes = [a_node(name, roles=BOTH) for name in NODES]
+        state = a_state(nodes=nodes, name="demo")
+        cluster = replace(
+            cluster_of(state), ca_certificate=self.authority.certificate, ca_key=self.authority.key
+        )
+        return replace(state, cluster=cluster)
+
+    def _credentials(self, node: Node) -> node_files.Credentials:
+        key = certificates.new_key()
+        certificate = certificates.sign_node(
+            self.authority,
+            certificates.signing_request(key, node.spec.name),
+            node_id=node.id,
+            name=node.spec.name,
+            roles=[role.value for role in node.spec.roles],
+            now=datetime.now(UTC),
+        )
+        return node_files.Credentials(
+            ca_certificate=self.authority.certificate, certificate=certificate, key=key
+        )
+
+    def _start_worker(self, node: Node) -> None:
+        """The streams of commands use the worker's real code, over a TLS connection."""
+
+        def connect() -> grpc.aio.Channel:
+            own = self._credentials(node)
+            pems = (own.ca_certificate, own.key, own.certificate)
+            tls = grpc.ssl_channel_credentials(*(pem.encode() for pem in pems))
+            return channels.for_worker(self._node_endpoint, tls)
+
+        streams = CommandStreams(self.hosts.commands, lambda _: mock.sentinel.instance, connect)
+        worker = SimulatedWorker(node, self.hosts, self._manager.dispatcher, streams.begin)
+
+        async def run() -> None:
+            async with asyncio.TaskGroup() as group:
+                group.create_task(streams.run())
+                group.create_task(worker.run())
+
+        self._workers[node.id], self._tasks[node.id] = worker, asyncio.create_task(run())
+
+    async def _listen_tls(self) -> str:
+        tls = CredentialFiles(self.config).server(requires_client=True)
+        port = await self._listen(lambda server: server.add_secure_port("127.0.0.1:0", tls))
+        return f"127.0.0.1:{port}"
+
+    async def _listen(self, add_port: Callable[[grpc.aio.Server], int]) -> int:
+        server = grpc.aio.server(options=channels.server_options())
+        router, settle = self._manager._router, self._loop.wait_idle
+        server.add_generic_rpc_handlers((Interceptor(router, self.faults, self.calls, settle),))
+        port = add_port(server)
+        await server.start()
+        self._servers.append(server)
+        return port
+
+    async def _shut_down(self) -> None:
+        for server in self._servers:
+            await server.stop(None)
+        for task in self._tasks.values():
+            task.cancel()
+        await asyncio.wait(self._tasks.values())
+        self._stop.set()
+        await self._running
+        for task in self._tasks.values():
+            if not task.cancelled():
+                task.result()
+
+
+class _PassingExaminer:
+    """Passes every analysis of a rollout, because no task listens at its address."""
+
+    async def examine(self, analysis: object, address: str, port: int) -> ProbeResult:
+        return ProbeResult(healthy=True)
+
+
+def _reconciler_with_own_ids(context: ManagerContext, *others: Any) -> Reconciler:
+    """Number the tasks from 00001, however many IDs the handlers have used."""
+    return Reconciler(replace(context, new_id=counting_ids()), *others)
+
+
+async def _do_nothing(_self: object) -> None:
+    pass

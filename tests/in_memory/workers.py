@@ -1,0 +1,239 @@
+"""Simulated workers: each has a session with the real dispatcher, and runs no containers.
+
+A task does at once what the name of its image says. With `fails` it has failed three times, with
+`hangs` it stays at pulling the image, and with `ends` it succeeds. The task of a job succeeds
+unless the name contains `stays`. All other tasks run.
+"""
+
+import asyncio
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field, replace
+from datetime import UTC, datetime, timedelta
+from typing import Any
+
+import warren
+from warren.api import convert, warren_pb2
+from warren.core.assignment import apply_delta
+from warren.manager.workers.dispatcher import Dispatcher
+from warren.model.assignments import Assignment, AssignmentDelta
+from warren.model.images import ImageFindings
+from warren.model.nodes import Node, NodeMesh
+from warren.model.tasks import DesiredState, Task, TaskState, TaskStatus
+from warren.model.usages import NodeUsage
+from warren.model.views import MeshLink, NodeImages
+from warren.testing.builders import a_mesh_key
+
+from tests.in_memory.commands import ScriptedCommands
+from tests.unit.manager.manager_kit import ScriptedWorker
+
+HEARTBEAT_SECONDS = 1.0
+MTU = 1420
+
+
+@dataclass(kw_only=True)
+class Hosts:
+    """What the workers find on their hosts. Tests change it at any time."""
+
+    commands: ScriptedCommands = field(default_factory=ScriptedCommands)
+    log_lines: list[warren_pb2.LogLine] = field(default_factory=list)
+    """The `task_id` of a line is the name of the task that wrote it, such as `web.1`."""
+    images: dict[str, NodeImages] = field(default_factory=dict)
+    """By node."""
+    image_findings: dict[str, ImageFindings] = field(default_factory=dict)
+    """What the registry says, by image."""
+    usages: dict[str, list[NodeUsage]] = field(default_factory=dict)
+    """The next measurements, by node."""
+    cut_links: set[tuple[str, str]] = field(default_factory=set)
+    """Pairs of source and target between which the mesh carries nothing."""
+    rotate_keys: bool = True
+    stop_tasks: bool = True
+
+
+def rotated(public_key: str) -> str:
+    """Return the mesh key that follows this one."""
+    return a_mesh_key(public_key)
+
+
+class SimulatedWorker:
+    """The worker of one node."""
+
+    def __init__(
+        self, node: Node, hosts: Hosts, dispatcher: Dispatcher, begin_stream: Callable[[str], None]
+    ) -> None:
+        self._node = node
+        self._hosts = hosts
+        self._begin_stream = begin_stream
+        self._session = ScriptedWorker(dispatcher, node.id)
+        self._assignment: Assignment | None = None
+        self._statuses: dict[str, TaskStatus] = {}
+
+    async def run(self) -> None:
+        """Serve the session until this task is cancelled."""
+        description = replace(self._node.description, warren=warren.__version__, mtu=MTU)
+        self._session.say(
+            hello=warren_pb2.Hello(
+                description=convert.to_message(description),
+                serves_images=True,
+                takes_streams=True,
+                follows_ca=True,
+                guards=True,
+                examines_images=True,
+                measures_usage=True,
+            )
+        )
+        try:
+            async with asyncio.TaskGroup() as group:
+                group.create_task(self._send_heartbeats())
+                while True:
+                    self._handle(await self._session.receive())
+        finally:
+            self._session.session.cancel()
+            await asyncio.gather(self._session.session, return_exceptions=True)
+
+    def report(self, task: Task, **values: Any) -> None:
+        """Report the status of a task with these fields changed."""
+        before = self._statuses.get(task.id, task.status)
+        status = self._statuses[task.id] = replace(before, since=datetime.now(UTC), **values)
+        report = warren_pb2.TaskReport(task_id=task.id, status=convert.to_message(status))
+        self._session.say(status=warren_pb2.StatusReport(tasks=[report]))
+
+    def announce_restart(self) -> None:
+        """Ask the leader not to mark the node as down when the session ends."""
+        self._session.say(away=warren_pb2.Away())
+
+    async def _send_heartbeats(self) -> None:
+        while True:
+            await asyncio.sleep(HEARTBEAT_SECONDS)
+            self._session.say(heartbeat=warren_pb2.Heartbeat())
+
+    def _handle(self, message: warren_pb2.ManagerMessage) -> None:
+        match kind := message.WhichOneof("message"):
+            case "assignment":
+                self._follow(convert.from_message(message.assignment, Assignment))
+            case "delta":
+                assert self._assignment is not None, "the whole assignment comes first"
+                delta = convert.from_message(message.delta, AssignmentDelta)
+                self._follow(apply_delta(self._assignment, delta))
+            case "ca_trust":
+                self._session.say(ca_followed=warren_pb2.CaFollowed(step=message.ca_trust.step))
+            case "exec_stream":
+                self._begin_stream(message.exec_stream.stream)
+            case "heard" | "files" | "cancel":
+                pass
+            case _:
+                request = getattr(message, str(kind))
+                name, answer = self._answer(str(kind), request)
+                answer.request_id = request.request_id
+                self._session.say(**{name: answer})
+
+    def _follow(self, assignment: Assignment) -> None:
+        self._assignment = assignment
+        for task in assignment.tasks:
+            state = self._statuses.get(task.id, task.status).state
+            if state.terminal:
+                continue
+            if task.desired is not DesiredState.RUNNING:
+                if self._hosts.stop_tasks:
+                    self.report(task, state=TaskState.STOPPED, address="")
+            elif state is TaskState.ASSIGNED:
+                self.report(task, **_outcome(task))
+        if assignment.mesh.rotating and self._hosts.rotate_keys:
+            self._session.say(mesh_keys=_mesh_keys(assignment.mesh))
+        self._session.say(carried=warren_pb2.Carried(index=assignment.index))
+
+    def _answer(self, kind: str, request: Any) -> tuple[str, Any]:
+        """Return the name of the field in `WorkerMessage`, and its value."""
+        match kind:
+            case "logs":
+                return "logs", warren_pb2.LogChunk(lines=self._logs(request), end=True)
+            case "exec":
+                return "exec", warren_pb2.ExecResult(response=self._execute(request.command))
+            case "measure":
+                return "measured", warren_pb2.MeshMeasured(links=self._links())
+            case "measure_volumes" | "delete_volume":
+                return "volumes", warren_pb2.VolumesAnswer()
+            case "images":
+                images = convert.to_message(self._images(request))
+                return "images", warren_pb2.ImagesAnswer(images=images)
+            case "examine_image":
+                return "image_examined", self._examine(request.image)
+            case "fetch_image":
+                return "image_fetched", warren_pb2.ImageFetched()
+            case "measure_usage":
+                usage = self._hosts.usages[self._node.id].pop(0)
+                return "usage", warren_pb2.UsageAnswer(usage=convert.to_message(usage))
+        raise AssertionError(f"the simulated worker does not know the request {kind}")
+
+    def _logs(self, request: warren_pb2.LogsCommand) -> list[warren_pb2.LogLine]:
+        """Ignore the period, as the workers of the first release do."""
+        lines = []
+        for task_id in request.task_ids:
+            service, slot, _ = task_id.rsplit("-", 2)
+            own = [line for line in self._hosts.log_lines if line.task_id == f"{service}.{slot}"]
+            for line in own[-request.tail :] if request.tail > 0 else own:
+                lines.append(warren_pb2.LogLine.FromString(line.SerializeToString()))
+                lines[-1].task_id = task_id
+        return sorted(lines, key=lambda line: line.time.ToNanoseconds())
+
+    def _execute(self, command: Sequence[str]) -> warren_pb2.ExecResponse:
+        self._hosts.commands.started.append(tuple(command))
+        output = self._hosts.commands.output
+        return warren_pb2.ExecResponse(
+            stdout=output.stdout, stderr=output.stderr, exit_code=output.exit_code
+        )
+
+    def _examine(self, image: str) -> warren_pb2.ImageExamined:
+        findings = self._hosts.image_findings.get(image)
+        if findings is None:
+            return warren_pb2.ImageExamined(error="the registry does not answer")
+        return warren_pb2.ImageExamined(findings=convert.to_message(findings))
+
+    def _links(self) -> list[warren_pb2.MeshLink]:
+        assert self._assignment is not None
+        links = []
+        for peer in self._assignment.peers:
+            link = MeshLink(source=self._node.spec.name, target=peer.name, endpoint=peer.endpoint)
+            if (link.source, link.target) not in self._hosts.cut_links:
+                link = replace(
+                    link,
+                    reachable=True,
+                    latency=timedelta(milliseconds=0.5),
+                    mtu=MTU,
+                    handshake_age=timedelta(seconds=7),
+                )
+            links.append(convert.to_message(link))
+        return links
+
+    def _images(self, request: warren_pb2.ImagesCommand) -> NodeImages:
+        name = self._node.spec.name
+        found = self._hosts.images.get(name, NodeImages(node=name))
+        if not request.prune:
+            return found
+        unused = tuple(image for image in found.images if not image.kept_for)
+        if request.dry_run:
+            return replace(found, images=unused)
+        kept = tuple(image for image in found.images if image.kept_for)
+        self._hosts.images[name] = replace(found, images=kept)
+        return replace(found, images=unused, freed=sum(image.size for image in unused))
+
+
+def _outcome(task: Task) -> dict[str, Any]:
+    image = task.template.image
+    if "fails" in image:
+        return {
+            "state": TaskState.RESTARTING,
+            "failures": 3,
+            "exit_code": 1,
+            "last_log": "KeyError: DATABASE_URL\x1b[2J",
+        }
+    if "hangs" in image:
+        return {"state": TaskState.PREPARING, "message": "pulling the image"}
+    if "ends" in image or (task.run and "stays" not in image):
+        return {"state": TaskState.COMPLETE, "failures": 1, "exit_code": 0}
+    return {"state": TaskState.RUNNING, "address": f"10.88.1.{task.slot}"}
+
+
+def _mesh_keys(mesh: NodeMesh) -> warren_pb2.MeshKeys:
+    if mesh.switching:
+        return warren_pb2.MeshKeys(public_key=mesh.next_public_key)
+    return warren_pb2.MeshKeys(public_key=mesh.public_key, next_public_key=rotated(mesh.public_key))
