@@ -45,7 +45,7 @@ def test_a_backup_is_written_and_verified(
 
     assert (code, err) == (0, "")
     assert out.startswith(f"{file}: cluster demo as of 20")
-    assert "index 100, 3 nodes, 0 services" in out
+    assert f"index {manager.state.index}, 3 nodes, 0 services" in out
     assert verified[1].splitlines()[1] == "whole, and can be restored"
     assert stat.S_IMODE(file.stat().st_mode) == 0o600
     assert [path.name for path in file.parent.glob("*.backup*")] == ["demo.backup"]
