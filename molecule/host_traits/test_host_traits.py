@@ -156,8 +156,8 @@ def test_preflight_prints_the_documented_rules_that_ufw_lacks(hosts: Path) -> No
     done = play(hosts, "site.yml")
 
     printed = {
-        tuple(commands.split("; "))
-        for commands in re.findall(r"Warren needs\. Run: ([\w ./;]+)", done.stdout)
+        tuple(commands.split(" && "))
+        for commands in re.findall(r"\[ERROR\].* Run: (.*)", done.stdout + done.stderr)
     }
     assert done.returncode != 0
     assert printed == {tuple(documented_rules(host)) for host in HOSTS}

@@ -30,7 +30,7 @@ def problems(address: str, wanted: dict[str, Any], edge_ports: list[int]) -> lis
         task_network=wanted["ufw"]["task_network"],
         mesh_interface=wanted["ufw"]["mesh_interface"],
     )
-    commands = "; ".join(ufw.missing_commands(listing, needed))
+    commands = " && ".join(ufw.missing_commands(listing, needed))
     found = [f"ufw blocks traffic that Warren needs. Run: {commands}"] if commands else []
     return found + foreign_firewalls(checked=(IPTABLES_FORWARD,))
 
