@@ -114,7 +114,8 @@ def hosts(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
             install(host, "systemd-resolved")
             install(host, "ufw")
             on(host, "ln -sf /run/systemd/resolve/stub-resolv.conf /etc/resolv.conf")
-            on(host, "systemctl start dbus systemd-resolved")
+            # D-Bus read the policy of resolved before the package had created its user.
+            on(host, "systemctl reload dbus && systemctl restart systemd-resolved")
             on(host, "ufw allow 22/tcp && ufw --force enable")
         yield directory
     finally:
