@@ -106,7 +106,11 @@ def off(names: Sequence[str]) -> None:
     """Shut down those that run."""
     known = {each.name for each in fleets.existing(FLEET).hosts}
     with ThreadPoolExecutor(max_workers=len(names)) as pool:
-        list(pool.map(lambda name: host.stop(fleets.existing(FLEET), _host(name)), known & set(names)))
+        list(
+            pool.map(
+                lambda name: host.stop(fleets.existing(FLEET), _host(name)), known & set(names)
+            )
+        )
 
 
 def cut(name: str) -> None:

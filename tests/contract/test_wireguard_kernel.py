@@ -3,7 +3,7 @@
 Tests that need a WireGuard interface run on Debian's kernels: see tests/vm/guest/.
 """
 
-from pathlib import Path
+import os
 
 import pytest
 from warren.drivers.wireguard.kernel import KernelDevice
@@ -17,6 +17,6 @@ async def test_reading_a_missing_interface_reports_the_cause():
     # The request has loaded the module if the kernel has one.
     assert str(refused.value) == (
         "WireGuard refused absent0: No such device"
-        if Path("/sys/module/wireguard").exists()
+        if os.access("/sys/module/wireguard", os.F_OK)
         else 'the kernel of this node has no WireGuard: set mesh_driver = "userspace"'
     )
