@@ -5,6 +5,7 @@ Run it from the root of the repository, as root: `python3 -m tests.fleet up --ho
 
 import argparse
 import concurrent.futures
+import dataclasses
 import functools
 import os
 import sys
@@ -119,7 +120,7 @@ def status(options: argparse.Namespace) -> int:
 
 
 def start(options: argparse.Namespace) -> int:
-    return _on_host(options, _ensure_running)
+    return _on_host(options, _start_as_container if options.as_container else _ensure_running)
 
 
 def stop(options: argparse.Namespace) -> int:
@@ -177,6 +178,12 @@ def _ensure_running(fleet: Fleet, each: Host) -> bool:
         host.boot(fleet, each)
     host.wait_ready(fleet, each)
     return booted
+
+
+def _start_as_container(fleet: Fleet, each: Host) -> None:
+    if each.disk.exists():
+        raise FleetError(f"{each.name} has already booted as a VM, so its files are on its disk")
+    _ensure_running(fleet, dataclasses.replace(each, vm=False))
 
 
 def _on_host(options: argparse.Namespace, act: Callable[[Fleet, Host], object]) -> int:
@@ -258,6 +265,12 @@ def _add_host_verbs(verbs: Verbs) -> None:
     ):
         verb = _verb(verbs, name, act, summary)
         verb.add_argument("host", metavar="HOST")
+        if act is start:
+            verb.add_argument(
+                "--as-container",
+                action="store_true",
+                help="boot a new VM's files as a container, to install software without emulation",
+            )
         if act is open_shell:
             verb.add_argument("command", nargs=argparse.REMAINDER)
 

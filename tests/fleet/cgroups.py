@@ -70,9 +70,9 @@ def run(group: str, argv: Sequence[str], environment: Mapping[str, str]) -> str:
 
 
 def prioritize(group: str) -> None:
-    """Give the group twenty times the default CPU weight, so that it keeps a core under load."""
+    """Give the group four times the default CPU weight, so that it keeps a core under load."""
     for hierarchy in hierarchies():
-        for name, weight in (("cpu.shares", 20 * 1024), ("cpu.weight", 20 * 100)):
+        for name, weight in (("cpu.shares", 4 * 1024), ("cpu.weight", 4 * 100)):
             if (file := hierarchy / group / name).exists():
                 file.write_text(str(weight), encoding="ascii")
 

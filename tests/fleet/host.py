@@ -133,7 +133,7 @@ def wait_ready(fleet: Fleet, host: Host) -> None:
 
 def stop(fleet: Fleet, host: Host) -> None:
     """Power the host off cleanly, the way its power button would."""
-    if not host.vm:
+    if not host.disk.exists():  # a container, or a VM that was started as one
         inits = filter(cgroups.init_of_host, cgroups.processes(host.cgroup))
         cgroups.signal_all(inits, POWER_OFF)
     elif is_running(host):
