@@ -1,0 +1,1 @@
+"""Tests on Debian's own kernels, in virtual machines of the local fleet."""

@@ -1,0 +1,151 @@
+"""A fleet with virtual machines, operated as a user would: by playbooks, `warren` and ssh."""
+
+import dataclasses
+import json
+import os
+import subprocess
+import sys
+import time
+import urllib.request
+from contextlib import contextmanager
+from pathlib import Path
+
+import pytest
+import yaml
+
+from tests.fleet import fleets, ssh
+
+ROOT = Path(__file__).resolve().parents[2]
+TIMEOUT_S = 400
+"""How long one step may take on an emulated processor."""
+
+
+@dataclasses.dataclass(frozen=True, kw_only=True)
+class Cluster:
+    name: str
+    subnet: str
+    directory: Path
+
+    @property
+    def registry(self):
+        return f"{self.fleet.gateway}:5000"
+
+    @property
+    def fleet(self):
+        return fleets.existing(self.name)
+
+    def address(self, name):
+        return self.fleet.host(name).address
+
+    def fleet_command(self, verb, *arguments):
+        argv = (sys.executable, "-m", "tests.fleet", *verb.split(), "--name", self.name)
+        return self.run(*argv, *arguments)
+
+    def create_host(self, name, *options):
+        """Create a host without booting it."""
+        where = ("--subnet", self.subnet, "--names", name)
+        self.fleet_command("up", *where, "--compile-once", "--no-boot", *options)
+
+    def write_inventory(self, *, managers, workers, **variables):
+        groups = ("--managers", managers, "--workers", workers)
+        self.fleet_command("inventory", "--out", str(self.directory / "inventory"), *groups)
+        variables |= {
+            "warren_cluster_name": self.name,
+            "warren_bundle": str(ROOT / "bundle"),
+            "warren_containerd_registries": [{"host": self.registry, "insecure": True}],
+            # An emulated processor needs these longer limits.
+            "warren_cluster_node_down_after": "3m",
+            "warren_cluster_heartbeat_interval": "5s",
+            "warren_cluster_wait_timeout": TIMEOUT_S,
+        }
+        (self.directory / "inventory/group_vars").mkdir(exist_ok=True)
+        (self.directory / "inventory/group_vars/all.yml").write_text(yaml.safe_dump(variables))
+
+    @contextmanager
+    def booted_as_container(self, name):
+        """Run a VM's files as a container before its first boot, to install packages natively."""
+        self.fleet_command("start", "--as-container", name)
+        yield
+        self.fleet_command("stop", name)
+
+    def play(self, playbook, *arguments):
+        inventory = ("-i", str(self.directory / "inventory"))
+        return self.run("ansible-playbook", *inventory, playbook, *arguments)
+
+    def deploy(self, *services):
+        """Deploy services as the README does, and wait until they have converged."""
+        path = self.directory / "services.yml"
+        declaration = {"services": list(services), "deploy_wait_timeout": TIMEOUT_S}
+        path.write_text(yaml.safe_dump(declaration))
+        return self.play("deploy-service.yml", "-e", f"@{path}")
+
+    def warren(self, *arguments):
+        return self.run("warren", *arguments)
+
+    def warren_json(self, *arguments):
+        return json.loads(self.warren(*arguments, "-o", "json"))
+
+    def in_task(self, service, script):
+        """Run a shell script in a task of the service, and return its output."""
+        return self.warren("exec", service, "--", "/bin/busybox", "sh", "-c", script)
+
+    def on_host(self, name, script):
+        return self.run(*ssh.argv(self.fleet, self.fleet.host(name), script))
+
+    def get(self, name, port, *, site=None):
+        """Return the body of an HTTP request to a host, or the error if it fails."""
+        headers = {"Host": site} if site else {}
+        request = urllib.request.Request(f"http://{self.address(name)}:{port}/", headers=headers)
+        try:
+            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(
+                request, timeout=10
+            ) as response:
+                return response.read().decode().strip()
+        except OSError as error:
+            return repr(error)
+
+    def run(self, *argv):
+        done = self.attempt(*argv)
+        assert done.returncode == 0, f"{' '.join(argv)}\n{done.stdout[-6000:]}{done.stderr[-3000:]}"
+        return done.stdout.strip()
+
+    def attempt(self, *argv):
+        environment = {
+            **os.environ,
+            "ANSIBLE_CONFIG": str(ROOT / "ansible.cfg"),
+            "ANSIBLE_NOCOLOR": "1",
+            "WARREN_CONFIG_DIR": str(self.directory / "contexts"),
+            "WARREN_CONTEXT": self.name,
+        }
+        print(time.strftime("%T"), *argv)  # pytest shows this when a test fails
+        return subprocess.run(
+            argv,
+            cwd=ROOT,
+            env=environment,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            timeout=3600,
+        )
+
+
+@contextmanager
+def empty_cluster(name, subnet, directory):
+    """Provide a fleet without hosts and an up-to-date bundle, and remove the fleet afterwards."""
+    cluster = Cluster(name=name, subnet=subnet, directory=directory)
+    cluster.fleet_command("down")
+    try:
+        cluster.run("ansible-playbook", "bundle.yml")
+        yield cluster
+    finally:
+        cluster.fleet_command("down")
+
+
+def wait_for(read, accept):
+    """Poll `read` until `accept` takes its value, and return that value."""
+    deadline = time.monotonic() + TIMEOUT_S
+    while not accept(value := read()):
+        if time.monotonic() > deadline:
+            pytest.fail(f"timed out after {TIMEOUT_S} s; the last value was {value!r}")
+        time.sleep(1)
+    return value

@@ -1,0 +1,1 @@
+"""Scenarios on virtual machines that are too slow for every change."""

@@ -1,0 +1,249 @@
+"""The README's commands make a cluster of two bare VMs, which then goes through common failures.
+
+m1 runs Debian 13 and is the manager. w1 runs Debian 12 and also exports a directory by NFS. Both
+are workers and serve routes. The tests share the cluster and run in order.
+"""
+
+import re
+
+import pytest
+
+from tests.fleet import ssh
+from tests.load.running import Stream, load
+from tests.vm import services
+from tests.vm.cluster import empty_cluster, wait_for
+
+pytestmark = pytest.mark.fleet
+
+PORTS = {"m1": 8081, "w1": 8082}
+SECRET = "correct horse"
+RESERVE = 2
+BOOT_ID = "/proc/sys/kernel/random/boot_id"
+each_node = pytest.mark.parametrize("node", PORTS)
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory):
+    with empty_cluster("vm-full", "10.70.0.0/24", tmp_path_factory.mktemp("vm")) as cluster:
+        cluster.create_host("m1", "--vm", "--release", "trixie")
+        cluster.create_host("w1", "--vm", "--release", "bookworm")
+        cluster.fleet_command("up")
+        cluster.fleet_command("registry up")
+        cluster.run("examples/hello/build.sh", cluster.registry)
+        cluster.run("tests/postgres/build.sh", cluster.registry)
+        cluster.write_inventory(
+            managers="m1",
+            workers="m1,w1",
+            warren_ingress=True,
+            warren_sandbox_reserve=RESERVE,
+            warren_allow_capabilities=["SYS_ADMIN"],
+            warren_allow_apparmor_profiles=["unconfined"],
+        )
+        cluster.play("site.yml", "--check", "--diff")
+        cluster.play("site.yml")
+        cluster.warren("secret", "create", "word", "--from-literal", SECRET)
+        for node in PORTS:
+            cluster.warren("volume", "create", f"data-{node}", "--node", node)
+        cluster.deploy(*(web(cluster, node) for node in PORTS))
+        yield cluster
+
+
+def web(cluster, node):
+    return services.hello(
+        cluster,
+        f"web-{node}",
+        node,
+        ports=services.published(PORTS[node]),
+        routes=[{"host": f"{node}.example", "tls": "off"}],
+        secrets=[{"name": "word"}],
+        mounts=[{"source": f"data-{node}", "target": "/data"}],
+        resources={"limits": {"memory": "32MiB"}},
+    )
+
+
+def failing_requests(cluster):
+    """Request each service from each node, by published port and by route."""
+    return {
+        (node, target, way): body
+        for node in PORTS
+        for target, port in PORTS.items()
+        for way, body in (
+            ("port", cluster.get(node, port)),
+            ("route", cluster.get(node, 80, site=f"{target}.example")),
+        )
+        if not body.startswith(f"hello from web-{target}")
+    }
+
+
+def wait_until_served(cluster):
+    """Wait until every request is answered and commands run in the tasks of both nodes."""
+    wait_for(lambda: failing_requests(cluster), lambda failing: not failing)
+    for node in PORTS:
+        argv = ("warren", "exec", f"web-{node}", "--", "/bin/busybox", "true")
+        wait_for(lambda argv=argv: cluster.attempt(*argv), lambda done: done.returncode == 0)
+
+
+def empty_sandboxes(cluster, node):
+    """The network namespaces of sandboxes, less those in which a web server runs."""
+    script = "for pid in $(pgrep {}); do readlink /proc/$pid/ns/net; done"
+    sandboxes = cluster.on_host(node, script.format("--full '^/(pause|.*catatonit -P)'"))
+    used = cluster.on_host(node, script.format("--full '^busybox httpd'"))
+    return set(sandboxes.split()) - set(used.split())
+
+
+def test_a_second_run_of_site_changes_nothing(cluster):
+    recap = cluster.play("site.yml").rpartition("PLAY RECAP")[2]
+
+    assert set(re.findall(r"changed=(\d+)", recap)) == {"0"}
+
+
+def test_ports_and_routes_answer_on_both_nodes(cluster):
+    assert wait_for(lambda: failing_requests(cluster), lambda failing: not failing) == {}
+
+
+@each_node
+def test_tasks_and_hosts_resolve_service_names(cluster, node):
+    (other,) = set(PORTS) - {node}
+
+    page = cluster.in_task(f"web-{node}", f"busybox wget -qO- http://web-{other}:8080/healthz")
+
+    assert page == "ok"
+    assert cluster.on_host(node, f"getent hosts web-{other}.warren.internal").startswith("10.92.")
+
+
+@each_node
+def test_a_command_over_the_memory_limit_leaves_the_task_running(cluster, node):
+    server = services.process_id(cluster, node, "busybox httpd")
+    script = "busybox dd if=/dev/zero of=/dev/null bs=100M count=1; echo $?; kill -0 1; echo $?"
+
+    assert cluster.in_task(f"web-{node}", script).split() == ["137", "0"]
+    assert services.process_id(cluster, node, "busybox httpd") == server
+
+
+@each_node
+def test_a_new_task_takes_a_sandbox_from_the_reserve(cluster, node):
+    reserve = wait_for(lambda: empty_sandboxes(cluster, node), lambda found: len(found) == RESERVE)
+
+    cluster.deploy(services.hello(cluster, "late", node))
+
+    script = "busybox readlink /proc/1/ns/net; busybox hostname; busybox wget -qO- web-m1:8080"
+    namespace, hostname, page = cluster.in_task("late", script).splitlines()
+    cluster.warren("service", "rm", "late")
+    assert namespace in reserve
+    assert hostname.startswith("late")
+    assert page.startswith("hello from web-m1")
+
+
+@each_node
+def test_apparmor_denies_nothing_to_ordinary_tasks_and_daemons(cluster, node):
+    assert services.apparmor_denials(cluster, node) == []
+
+
+@each_node
+def test_only_an_unconfined_task_may_mount(cluster, node):
+    security = {"capabilities": {"add": ["SYS_ADMIN"]}}
+    cluster.deploy(
+        services.hello(cluster, "confined", node, security=security),
+        services.hello(cluster, "unconfined", node, security=security | {"apparmor": "unconfined"}),
+    )
+    script = "busybox mount -t tmpfs none /www && echo mounted || echo denied"
+
+    results = [cluster.in_task(name, script) for name in ("confined", "unconfined")]
+
+    cluster.warren("service", "rm", "confined", "unconfined")
+    assert results == ["denied", "mounted"]
+
+
+def test_no_request_fails_while_mesh_keys_are_rotated(cluster):
+    def keys():
+        return {cluster.on_host(node, "wg show warren0 public-key") for node in PORTS}
+
+    before = keys()
+    across_the_mesh = (
+        f"http://{cluster.address('m1')}:{PORTS['w1']}/",
+        f"http://{cluster.address('w1')}:{PORTS['m1']}/",
+    )
+
+    with load([Stream(urls=across_the_mesh, rate=10)]) as report:
+        cluster.play("rotate-mesh-keys.yml")
+
+    print(report)
+    assert report.sent > 0
+    assert report.failures == []
+    assert not keys() & before
+
+
+@each_node
+@pytest.mark.parametrize("unit", ["containerd", "warren-worker"])
+def test_tasks_survive_a_restart(cluster, node, unit):
+    server = services.process_id(cluster, node, "busybox httpd")
+
+    cluster.on_host(node, f"systemctl restart {unit}")
+
+    wait_until_served(cluster)
+    assert services.process_id(cluster, node, "busybox httpd") == server
+
+
+def test_an_nfs_volume_is_mounted_written_and_unmounted(cluster):
+    export = f"/srv/nfs {cluster.subnet}(rw,no_root_squash,no_subtree_check)"
+    cluster.on_host(
+        "w1",
+        f"mkdir -p /srv/nfs && echo '{export}' > /etc/exports"
+        " && printf '[nfsd]\\ngrace-time=10\\nlease-time=10\\n' >> /etc/nfs.conf"
+        " && systemctl start nfs-server",
+    )
+    options = ("--option", f"server={cluster.address('w1')}", "--option", "path=/srv/nfs")
+    cluster.warren("volume", "create", "remote", "--driver", "nfs", *options)
+    mounts = [{"source": "remote", "target": "/remote"}]
+    cluster.deploy(services.hello(cluster, "writer", "m1", mounts=mounts))
+
+    cluster.in_task("writer", "echo written > /remote/file")
+    cluster.warren("service", "rm", "writer")
+    cluster.warren("volume", "rm", "remote")
+
+    wait_for(lambda: cluster.on_host("m1", "findmnt -t nfs,nfs4 || true"), lambda found: not found)
+    assert cluster.on_host("w1", "cat /srv/nfs/file") == "written"
+
+
+def reboot(cluster, node):
+    def boot_id():
+        argv = ssh.argv(cluster.fleet, cluster.fleet.host(node), f"cat {BOOT_ID}")
+        return cluster.attempt(*argv).stdout
+
+    before = boot_id()
+    cluster.on_host(node, "systemd-run --quiet --on-active=1 systemctl start reboot.target")
+    wait_for(boot_id, lambda now: now not in ("", before))
+
+
+def cut_power(cluster, node):
+    cluster.fleet_command("kill", node)
+    cluster.fleet_command("start", node)
+
+
+@each_node
+@pytest.mark.parametrize("outage", [reboot, cut_power])
+def test_a_node_returns_with_its_volume_and_secret(cluster, node, outage):
+    mark = f"{outage.__name__}-{node}".replace("_", "-")
+    cluster.in_task(f"web-{node}", f"echo {mark} > /data/mark && busybox sync /data/mark /data")
+    redirect = ("--redirect", "http://m1.example", "--tls", "off")
+    # The route makes the nodes write files that may not have reached their disks at the outage.
+    cluster.warren("route", "create", mark, "--host", f"{mark}.example", *redirect)
+
+    outage(cluster, node)
+
+    wait_until_served(cluster)
+    kept = cluster.in_task(f"web-{node}", "busybox cat /data/mark /run/secrets/word")
+    assert kept.splitlines() == [mark, SECRET]
+    assert mark in cluster.warren("route", "ls")
+    assert cluster.on_host(node, "systemctl --failed --no-legend") == ""
+
+
+def test_postgresql_keeps_committed_rows_through_a_power_cut(cluster):
+    cluster.deploy(services.postgres(cluster, "w1"))
+    services.sql(cluster, "CREATE TABLE t AS SELECT 1", "CHECKPOINT", "INSERT INTO t VALUES (2)")
+
+    cut_power(cluster, "w1")
+
+    query = ("warren", "exec", "pg", "--", "psql", "-Atc", "TABLE t")
+    done = wait_for(lambda: cluster.attempt(*query), lambda done: done.returncode == 0)
+    assert done.stdout.split() == ["1", "2"]
