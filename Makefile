@@ -25,7 +25,7 @@ SEEDS ?= 500
 START ?= 1
 
 .PHONY: help setup apt generate lock lint types contracts unit simulation modules sanity molecule applications \
-        test test-quick test-repeat dashboard bench bench-quick bench-edge simulate simulate-rollouts simulate-jobs \
+        vm test test-quick test-full test-repeat dashboard bench bench-quick bench-edge simulate simulate-rollouts simulate-jobs \
         chaos demo demo-down fleet fleet-down drill traffic rollouts bundle release site test-release test-core format clean
 
 help: ## This list
@@ -55,14 +55,17 @@ demo: setup ## Three hosts, a cluster, a service that answers; run again any tim
 demo-down: ## Remove every trace of the demo
 	@tools/demo down
 
-test: setup ## Everything: linters, types, unit, simulation, contract, modules, sanity, molecule
+test: setup ## What CI runs: linters, types, unit, simulation, contract, modules, sanity, molecule, VMs
 	@tools/run-tests
 
 test-quick: setup ## Three minutes: what to run for every change
 	@tools/run-tests style+types+contracts unit
 
+test-full: setup ## What is too slow for every change (hours); STAGES="vm_full upgrade" selects some
+	@tools/run-tests $(or $(STAGES),--full)
+
 test-repeat: setup ## Each suite that chance can touch, TIMES=5 in a row; stops at the first failure
-	@tools/run-tests prepare $(foreach _,$(shell seq $(TIMES)),unit+contract modules+fleet molecule alone)
+	@tools/run-tests --fail-fast prepare $(foreach _,$(shell seq $(TIMES)),unit+contract modules+fleet molecule alone)
 
 bench: setup ## Measure Warren and Docker Swarm on the local fleet; writes the figures of docs/benchmark.md
 	@tools/bench.py
@@ -112,23 +115,20 @@ sanity: setup ## ansible-test sanity and units on the plugins
 molecule: setup ## The whole path on real hosts
 	@tools/run-tests molecule
 
+vm: setup ## The drivers and a worker on Debian's own kernels, in virtual machines
+	@tools/run-tests vm
+
 traffic: setup ## Count lost requests on real hosts while all kinds of things stop; WITHOUT_MANAGERS=40 seconds
-	@molecule converge -s cluster
-	@molecule verify -s traffic
-	@molecule destroy -s default
+	@tools/run-tests traffic
 
 applications: setup ## Deploy the applications of examples/compose on real hosts (minutes)
-	@molecule converge -s cluster
-	@molecule verify -s compose
-	@molecule destroy -s default
+	@tools/run-tests applications
 
 rollouts: setup ## Count lost requests on real hosts while good and bad revisions come (minutes)
-	@molecule converge -s cluster
-	@molecule verify -s rollouts
-	@molecule destroy -s default
+	@tools/run-tests rollouts
 
 drill: setup ## Upgrade, remove, replace, recover and restore managers on real hosts (half an hour)
-	@pytest -q -s -p no:cacheprovider molecule/recovery/tests
+	@tools/run-tests drill
 
 bundle: setup ## Build the offline bundle
 	@ansible-playbook bundle.yml
