@@ -50,6 +50,7 @@ class FleetCluster:
         """Replaces any earlier fleet of this name with bare hosts, a registry and an inventory."""
         self.fleet("down")
         shutil.rmtree(self.directory, ignore_errors=True)
+        Path(os.environ["WARREN_CONFIG_DIR"], f"contexts/{self.name}.yml").unlink(missing_ok=True)
         self.boot(*self.hosts)
         run("python3", "-m", "tests.fleet", "registry", "up", "--name", self.name)
         inventory = self.directory / "inventory"

@@ -11,6 +11,8 @@
 #                           never
 #   maintain_lease_timeout  seconds to wait while another play takes hosts down (1800)
 #   maintain_drain_timeout  seconds that a node has to give up its tasks (600)
+#   maintain_drain_deadline  after which its tasks stop, whether or not others have taken over, such
+#                           as 5m (default: never); a task with a local volume stops only then
 #   maintain_ready_timeout  seconds that it, and managers, have to be there again (300)
 #   maintain_break_because  take the lease from who has it, for this reason
 #   warren_context          name of the cluster's context (default: WARREN_ENDPOINTS or
@@ -28,7 +30,7 @@
     upgrade_os_answers: "{{ lookup('warren.core.answers', upgrade_os_reboot='needed') }}"
     maintain_answers: >-
       {{ lookup('warren.core.answers', maintain_lease_timeout=1800, maintain_drain_timeout=600,
-                maintain_ready_timeout=300, maintain_break_because='')
+                maintain_drain_deadline='', maintain_ready_timeout=300, maintain_break_because='')
          | combine({'maintain_nodes': [ansible_facts.warren_host.member.name],
                     'maintain_tasks': playbook_dir ~ '/tasks/upgrade_packages.yml',
                     'maintain_reason': 'upgrade of the operating system'}) }}

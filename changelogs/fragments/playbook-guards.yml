@@ -5,3 +5,5 @@ bugfixes:
   - rename-node.yml - refuse a name that the constraints of a service do not allow, unless ``rename_moves_tasks`` is set.
   - maintain.yml, canary-service.yml, blue-green-service.yml - refuse a missing or invalid task file before anything is
     changed. An invalid ``maintain_tasks`` file left the node drained.
+  - upgrade-os.yml - accept ``maintain_drain_deadline``, without which a node whose task has a local volume cannot be
+    drained.

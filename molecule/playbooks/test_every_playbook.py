@@ -215,7 +215,7 @@ def test_tasks_are_rebalanced(cluster: FleetCluster, client: Client) -> None:
 def test_maintenance_reboots_the_node_with_the_volume(cluster: FleetCluster) -> None:
     before = started_at(cluster, "m1", "systemd-journald")
 
-    cluster.play("maintain.yml", maintain_nodes="m1")
+    cluster.play("maintain.yml", maintain_nodes="m1", maintain_drain_deadline="5s")
 
     assert started_at(cluster, "m1", "systemd-journald") > before
 
@@ -231,13 +231,13 @@ def test_maintenance_runs_the_documented_tasks(cluster: FleetCluster) -> None:
 
 
 def test_the_operating_system_is_upgraded(cluster: FleetCluster) -> None:
-    cluster.ssh("m3", OFFER_UPGRADE)
-    before = started_at(cluster, "m3", "systemd-journald")
+    cluster.ssh("m1", OFFER_UPGRADE)
+    before = started_at(cluster, "m1", "systemd-journald")
 
-    cluster.play("upgrade-os.yml")
+    cluster.play("upgrade-os.yml", maintain_drain_deadline="5s")
 
-    assert cluster.ssh("m3", "dpkg-query --show probe") == "probe\t2"
-    assert started_at(cluster, "m3", "systemd-journald") > before
+    assert cluster.ssh("m1", "dpkg-query --show probe") == "probe\t2"
+    assert started_at(cluster, "m1", "systemd-journald") > before
 
 
 def test_a_dead_node_is_replaced(cluster: FleetCluster, client: Client) -> None:
