@@ -14,10 +14,10 @@
 - name: Daemons are restarted
   ansible.builtin.meta: flush_handlers
 
-- name: Node is ready
+- name: Wait until the node is ready and its subsystems work
   warren.core.warren_node:
     name: "{{ ansible_facts.warren_host.member.name }}"
-    wait: true
+    wait_conditions: true
     wait_timeout: "{{ upgrade_answers.upgrade_gate_timeout }}"
   vars:
     ansible_connection: warren.core.control_node
