@@ -124,3 +124,15 @@ def test_finds_the_processes_of_a_container_and_of_groups_that_it_made(
 
     assert cgroups.processes("web-1-aaaaa", "c0ffee") == (7, 8, 9)
     assert cgroups.processes("web-1-aaaaa", "absent") == ()
+
+
+def test_v2_denies_swap_to_a_task_with_a_memory_limit_if_the_kernel_accounts_it(v2: Path) -> None:
+    cgroups = TaskCgroups(parent="warren.slice", root=v2)
+    limited = Resources(limits=ResourceLimits(memory=32 * 2**20))
+    assert cgroups.unified(limited) == {}
+
+    (v2 / "system.slice").mkdir()
+    (v2 / "system.slice/memory.swap.max").write_text("max\n")
+
+    assert cgroups.unified(limited) == {"memory.swap.max": "0"}
+    assert cgroups.unified(Resources()) == {}

@@ -53,9 +53,14 @@ class TaskCgroups:
 
     def unified(self, resources: Resources) -> dict[str, str]:
         """Limits of the container that only v2 takes directly."""
-        if detect(self.root) is Hierarchy.V1 or not resources.limits.pids:
+        if detect(self.root) is Hierarchy.V1:
             return {}
-        return {"pids.max": str(resources.limits.pids)}
+        limits = {"pids.max": str(resources.limits.pids)} if resources.limits.pids else {}
+        # containerd already denies swap to a container with a memory limit, but Debian 12's runc
+        # does not pass that on to systemd, which then lifts it at its next reload.
+        if resources.limits.memory and any(self.root.glob("*/memory.swap.max")):
+            limits["memory.swap.max"] = "0"
+        return limits
 
     def prepare(self, task_id: str, resources: Resources, *, with_sandbox: bool = True) -> None:
         """Make the task's parent and set its limits; repeated, it sets them again. `with_sandbox`:
