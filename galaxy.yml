@@ -101,6 +101,7 @@ build_ignore:
   - tests/debs.py
   - tests/documented.py
   - tests/fleet
+  - tests/in_memory
   - tests/load
   - tests/modules
   - tests/postgres
@@ -109,3 +110,4 @@ build_ignore:
   - tests/simulation
   - tests/speed
   - tests/unit
+  - tests/vm

@@ -46,6 +46,7 @@ _CODES: tuple[tuple[type[errors.WarrenError], grpc.StatusCode], ...] = (
     (errors.RuntimeUnavailable, grpc.StatusCode.UNAVAILABLE),
     (errors.CredentialsRefused, grpc.StatusCode.FAILED_PRECONDITION),
     (errors.ImageUnavailable, grpc.StatusCode.FAILED_PRECONDITION),
+    (errors.PartlyApplied, grpc.StatusCode.INTERNAL),
     (errors.DriverError, grpc.StatusCode.INTERNAL),
 )
 """First match wins, so a subclass stands above its base."""

@@ -22,6 +22,7 @@ EVERY_KIND = [
     errors.DeadlineExceeded("no answer"),
     errors.WaitFailed("web.1 failed"),
     errors.DriverError("nft failed"),
+    errors.PartlyApplied("node w2 claims the subnet of this node"),
     errors.RuntimeUnavailable("containerd does not answer"),
     errors.ImageUnavailable("no such image"),
     errors.CredentialsRefused("registry refused the credentials"),
