@@ -183,7 +183,7 @@ async def test_tries_the_next_manager_when_one_does_not_lead(tmp_path: Path) -> 
 async def test_leaves_a_manager_that_is_silent(tmp_path: Path) -> None:
     silent, leader = await a_manager(), await a_manager()
     silent.answers_heartbeats = False
-    silent.assignment = an_assignment(managers=(silent.address, leader.address), heartbeat_ms=30)
+    silent.assignment = an_assignment(managers=(silent.address, leader.address), heartbeat_ms=300)
     leader.assignment = silent.assignment
 
     async with RunningWorker(tmp_path, silent.address):
