@@ -259,6 +259,19 @@ def test_a_node_is_removed_and_joins_again(cluster: FleetCluster, client: Client
     assert left == ["m1", "m2"]
 
 
+def test_a_manager_is_demoted_and_promoted_by_the_inventory(cluster: FleetCluster) -> None:
+    def run_site(managers: str) -> None:
+        out = ("--out", str(cluster.directory / "inventory"))
+        cluster.fleet("inventory", *out, "--managers", managers, "--workers", "m1,m2,m3")
+        cluster.play("site.yml", "--limit", "m3")
+
+    run_site("m1,m2")
+    left = cluster.ssh("m3", "find /var/lib/warren -maxdepth 1 -name 'raft*'")
+    run_site("m1,m2,m3")
+
+    assert left == ""
+
+
 def test_the_cluster_recovers_from_the_loss_of_two_managers(cluster: FleetCluster) -> None:
     for host in ("m2", "m3"):
         cluster.ssh(host, "systemctl stop warren-manager && rm -r /var/lib/warren/raft")

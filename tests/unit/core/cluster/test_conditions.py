@@ -75,9 +75,7 @@ def test_a_success_from_before_a_restart_does_not_count() -> None:
     starting = a_condition("mesh", "starting")
     stored = [a_condition("mesh"), a_condition("ingress")]
 
-    assert conditions.merge(stored, [starting]) == (
-        starting,
-    )
+    assert conditions.merge(stored, [starting]) == (starting,)
 
 
 @pytest.mark.parametrize(
