@@ -1,5 +1,8 @@
 """Manifests and scripts that the scenarios on virtual machines share."""
 
+# AppArmor lets signal 0 pass where it denies all others, so this sends real ones.
+SIGNAL = "busybox sleep 60 > /dev/null 2>&1 & kill $! && kill -CONT 1 && echo signalled"
+
 
 def hello(cluster, name, node, **fields):
     """The example web server, with one task on the given node."""

@@ -73,7 +73,7 @@ def test_postgresql_signals_its_own_processes(cluster):
 
 
 def test_a_task_is_confined_and_a_command_may_signal_it(cluster):
-    script = "busybox cat /proc/1/attr/current; kill -0 1 && echo signalled"
+    script = f"busybox cat /proc/1/attr/current; {services.SIGNAL}"
 
     label, signalled = cluster.in_task("web", script).splitlines()
 

@@ -112,12 +112,17 @@ def test_tasks_and_hosts_resolve_service_names(cluster, node):
 
 
 @each_node
+def test_the_processes_of_a_task_signal_each_other(cluster, node):
+    assert cluster.in_task(f"web-{node}", services.SIGNAL) == "signalled"
+
+
+@each_node
 def test_a_command_over_the_memory_limit_leaves_the_task_running(cluster, node):
     server = services.process_id(cluster, node, "busybox httpd")
     cluster.on_host(node, "systemctl daemon-reload")  # This resets limits that systemd lacks.
-    script = "busybox dd if=/dev/zero of=/dev/null bs=100M count=1; echo $?; kill -0 1; echo $?"
+    script = "busybox dd if=/dev/zero of=/dev/null bs=100M count=1; echo $?"
 
-    assert cluster.in_task(f"web-{node}", script).split() == ["137", "0"]
+    assert cluster.in_task(f"web-{node}", script) == "137"
     assert services.process_id(cluster, node, "busybox httpd") == server
 
 
