@@ -56,6 +56,7 @@ class Cluster:
             # An emulated processor needs these longer limits.
             "warren_cluster_node_down_after": "3m",
             "warren_cluster_heartbeat_interval": "5s",
+            "warren_preflight_max_clock_skew": 120,
             "warren_cluster_wait_timeout": TIMEOUT_S,
         }
         (self.directory / "inventory/group_vars").mkdir(exist_ok=True)

@@ -101,5 +101,11 @@ def test_a_command_over_the_memory_limit_is_killed_and_the_task_survives(cluster
     assert services.process_id(cluster, "w1", WEB_SERVER) == server
 
 
+def test_a_second_run_of_the_containerd_role_changes_nothing(cluster):
+    output = cluster.play("site.yml", "--tags", "containerd", "--limit", "w1")
+
+    assert " changed=0 " in output.rpartition("PLAY RECAP")[2]
+
+
 def test_apparmor_denies_nothing(cluster):
     assert services.apparmor_denials(cluster, "w1") == []
