@@ -147,6 +147,7 @@ from ansible_collections.warren.core.plugins.module_utils import (
     dpkg,
     firewalls,
     installed,
+    wireguard_ports,
 )
 from ansible_collections.warren.core.plugins.module_utils.programs import output
 
@@ -340,9 +341,11 @@ def package_problems(names: list[str], there: list[dpkg.Installed]) -> list[str]
 def port_problems(protocol: str, ports: list[int], need: str = "Warren needs it") -> list[str]:
     """Ports that somebody other than Warren listens on, with the name of who that is."""
     taken = listeners(protocol, set(ports))
+    # No process holds the socket of a kernel WireGuard interface, so WireGuard is asked first.
+    known = wireguard_ports.owners(MESH_INTERFACE, mesh_key()) if protocol == "udp" else {}
     found = []
     for port in sorted(taken):
-        owner = owner_of(taken[port])
+        owner = known[port] if port in known else owner_of(taken[port])
         if owner:
             found.append(f"port {port}/{protocol} is taken by {owner}, and {need}")
     return found
@@ -363,9 +366,6 @@ def listeners(protocol: str, ports: set[int]) -> dict[int, str]:
 
 def owner_of(inode: str) -> str:
     """Who holds a socket, or nothing when that is Warren."""
-    if inode == "0":  # a socket of the kernel: WireGuard's
-        ours = Path(f"/sys/class/net/{MESH_INTERFACE}").exists()
-        return "" if ours else "the kernel (another WireGuard interface)"
     for process in Path("/proc").glob("[0-9]*"):
         with contextlib.suppress(OSError):
             for descriptor in (process / "fd").iterdir():
@@ -374,7 +374,7 @@ def owner_of(inode: str) -> str:
                 if any(unit in (process / "cgroup").read_text() for unit in OUR_UNITS):
                     return ""
                 return f"{(process / 'comm').read_text().strip()} (pid {process.name})"
-    return "a process that this host does not show"
+    return "the kernel or a process that this host does not show"
 
 
 def network_problems(networks: dict[str, str], routes: str) -> list[str]:

@@ -101,8 +101,8 @@ def test_a_command_over_the_memory_limit_is_killed_and_the_task_survives(cluster
     assert services.process_id(cluster, "w1", WEB_SERVER) == server
 
 
-def test_a_second_run_of_the_containerd_role_changes_nothing(cluster):
-    output = cluster.play("site.yml", "--tags", "containerd", "--limit", "w1")
+def test_a_second_run_of_site_changes_nothing(cluster):
+    output = cluster.play("site.yml", "--limit", "w1")
 
     assert " changed=0 " in output.rpartition("PLAY RECAP")[2]
 
