@@ -259,13 +259,13 @@ def test_a_node_is_removed_and_joins_again(cluster: FleetCluster, client: Client
     assert left == ["m1", "m2"]
 
 
-def test_a_manager_is_demoted_and_promoted_by_the_inventory(cluster: FleetCluster) -> None:
+def test_managers_are_demoted_and_promoted_by_the_inventory(cluster: FleetCluster) -> None:
     def run_site(managers: str) -> None:
         out = ("--out", str(cluster.directory / "inventory"))
         cluster.fleet("inventory", *out, "--managers", managers, "--workers", "m1,m2,m3")
-        cluster.play("site.yml", "--limit", "m3")
+        cluster.play("site.yml")
 
-    run_site("m1,m2")
+    run_site("m1")
     left = cluster.ssh("m3", "find /var/lib/warren -maxdepth 1 -name 'raft*'")
     run_site("m1,m2,m3")
 
@@ -303,7 +303,9 @@ def test_a_mesh_connects_hosts_outside_the_cluster(cluster: FleetCluster, tmp_pa
         for host, address in addresses.items()
     }
     inventory = tmp_path / "mesh.yml"
-    inventory.write_text(yaml.safe_dump({"warren_mesh": {"hosts": hosts}}))
+    # The group warren_fleet has the variables that ssh needs.
+    groups = {"warren_fleet": {"children": {"warren_mesh": {"hosts": hosts}}}}
+    inventory.write_text(yaml.safe_dump(groups))
 
     cluster.play("mesh.yml", "-i", str(inventory))
 
