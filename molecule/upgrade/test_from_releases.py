@@ -22,7 +22,7 @@ FIRST_RELEASE = "c011b27"
 """Has no routes, jobs or `allow_from`."""
 RELEASES = (FIRST_RELEASE, "4087e76")
 REQUESTS_PER_SECOND = 20
-"""Of each stream."""
+"""Each stream sends at this rate."""
 PACKAGE_ON_HOST = "/opt/warren/venv/lib/python3*/site-packages/warren"
 
 

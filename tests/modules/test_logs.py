@@ -12,7 +12,7 @@ from tests.modules.conftest import Call, task
 
 @pytest.fixture(autouse=True)
 def lines(manager: InMemoryManager) -> None:
-    """Of web.1 and db.2."""
+    """Provides log lines for web.1 and db.2."""
     manager.put(ServiceSpec(name="web", image="web:1"))
     manager.put(ServiceSpec(name="db", image="db:1", replicas=2))
     written = (("web.1", 1, b"one"), ("db.2", 2, b"two\xff"), ("web.1", 3, b"three"))

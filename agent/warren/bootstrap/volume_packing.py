@@ -41,7 +41,7 @@ class Order:
     unpacks: bool = False
     """An archive is read, and `directory` is a temporary one that may be deleted."""
     header: str = ""
-    """Of the archive that is written, in base64."""
+    """The header of the archive that is written, in base64."""
     may_change: bool = False
     """What is packed may change meanwhile."""
 

@@ -22,7 +22,7 @@ class HostImage:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DiskSpace:
-    """Of a file system, such as the one that images are on. Sizes are in bytes."""
+    """The space on a file system, such as the one that holds images. Sizes are in bytes."""
 
     total: int
     available: int

@@ -148,7 +148,7 @@ class _Need:
 
     every: tuple[filters.Filter, ...]
     changing: tuple[filters.Filter, ...]
-    """Those that the conditions of nodes, or placing a task, can change."""
+    """The filters whose result depends on node conditions or on tasks placed so far."""
     suitable: tuple[filters.NodeUsage, ...]
     """Nodes that pass the others."""
     choice: preferences.Choice

@@ -68,7 +68,7 @@ class Session:
         self.edge: EdgeReport | None = None
         """What an edge node has made of its routes, as it said last."""
         self.conditions: tuple[NodeCondition, ...] = ()
-        """As last reported. Workers of older releases report none."""
+        """The conditions that the worker last reported. Older releases report none."""
         self.conditions_changed = asyncio.Event()
         self._outbox: deque[Outgoing] = deque()
         self._wake = asyncio.Event()
