@@ -237,7 +237,7 @@ class ManagerSession:
                 group.create_task(self._tell_ca_followed(sender)),
                 group.create_task(self._tell_edge_report(sender)),
                 group.create_task(self._tell_conditions(sender)),
-                group.create_task(self._close_in_order(call, sender)),
+                group.create_task(self._close_in_order(sender)),
             ]
             messages = aiter(call)
             while (message := await self._next(messages)) is not None:
@@ -372,11 +372,10 @@ class ManagerSession:
             except TimeoutError:
                 continue
 
-    async def _close_in_order(self, call: Call, sender: "_Sender") -> None:
+    async def _close_in_order(self, sender: "_Sender") -> None:
         await self._closing.wait()
-        if self._is_away:
-            await sender.send(warren_pb2.WorkerMessage(away=warren_pb2.Away()))
-        await call.done_writing()
+        away = warren_pb2.WorkerMessage(away=warren_pb2.Away())
+        await sender.finish(away if self._is_away else None)
 
 
 class _Sender:
@@ -393,6 +392,16 @@ class _Sender:
         write = asyncio.create_task(self._call.write(message))
         write.add_done_callback(lambda _: self._turn.release())
         await asyncio.shield(write)
+
+    async def finish(self, last: warren_pb2.WorkerMessage | None) -> None:
+        """Write the last message and close the stream for writing.
+
+        The lock is never released, so later senders wait until the session cancels them.
+        """
+        await self._turn.acquire()
+        if last is not None:
+            await self._call.write(last)
+        await self._call.done_writing()
 
 
 def _report(statuses: Mapping[str, TaskStatus], *, more: bool = False) -> warren_pb2.WorkerMessage:

@@ -393,13 +393,19 @@ async def test_a_change_is_told_as_a_delta_to_those_whom_it_concerns() -> None:
             await worker.session
 
 
-async def test_a_worker_that_will_be_back_is_not_missed_meanwhile() -> None:
+@pytest.mark.parametrize(
+    "late", [None, {"heartbeat": warren_pb2.Heartbeat()}, {"carried": warren_pb2.Carried(index=1)}]
+)
+async def test_a_worker_that_will_be_back_is_not_missed_meanwhile(late) -> None:
+    """Workers of earlier releases can send another message after `away`."""
     async with a_leader() as leader:
         worker = ScriptedWorker(leader.dispatcher, "w1")
         worker.say(hello=warren_pb2.Hello())
         await worker.hears_assignment()
 
         worker.say(away=warren_pb2.Away())
+        if late:
+            worker.say(**late)
         worker.leave()
         await worker.session
 

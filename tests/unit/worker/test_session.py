@@ -74,8 +74,17 @@ async def test_removes_what_a_restore_that_was_broken_off_has_left(tmp_path: Pat
 
 @pytest.mark.parametrize("host_ends", [False, True])
 async def test_says_that_it_will_be_back_unless_its_host_ends(
-    tmp_path: Path, host_ends: bool
+    tmp_path, host_ends, monkeypatch, caplog
 ) -> None:
+    """A write to the closed stream would cancel it, and the manager could miss `away`."""
+    caplog.set_level(logging.DEBUG, logger="warren.worker.session")
+    close = ManagerSession.close
+
+    def close_while_traffic_changes(session, **options):
+        close(session, **options)
+        asyncio.get_running_loop().call_soon(session._context.carriage.put, 99)
+
+    monkeypatch.setattr(ManagerSession, "close", close_while_traffic_changes)
     manager = await a_manager()
     manager.assignment = an_assignment(managers=(manager.address,))
 
@@ -86,6 +95,7 @@ async def test_says_that_it_will_be_back_unless_its_host_ends(
 
     last = manager.received[-1].WhichOneof("message")
     assert (last == "away") is not host_ends
+    assert "broke" not in caplog.text
 
 
 async def test_a_cluster_without_managers_is_told_once_for_each(

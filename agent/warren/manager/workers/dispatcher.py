@@ -109,7 +109,7 @@ class Dispatcher:
         session.conditions = conditions.read(hello.conditions)
         # Conditions are stored before the node counts as ready, or it could get tasks too early.
         await conditions.save(self._context.store, session)
-        self._hear(node.id)
+        self._hear(session)
         self._contacts.note_guard(node.id, guards=hello.guards)
         if (previous := self._sessions.add(session)) is not None:
             previous.replace()
@@ -217,7 +217,7 @@ class Dispatcher:
 
     async def _read(self, session: Session, requests: Messages) -> None:
         async for message in requests:
-            self._hear(session.node_id)
+            self._hear(session)
             self._note_progress(session)
             match message.WhichOneof("message"):
                 case "heartbeat":
@@ -241,6 +241,7 @@ class Dispatcher:
                 case "ca_followed":
                     session.ca_followed = message.ca_followed.step
                 case "away":
+                    session.is_away = True
                     self._contacts.excuse(session.node_id, nodes.AWAY_MAX)
                 case kind if kind in _ANSWERS:
                     answer = getattr(message, kind)
@@ -312,10 +313,12 @@ class Dispatcher:
             self._contacts.report(session.node_id)
             self._contacts.carry(session.node_id, session.carried)
 
-    def _hear(self, node_id: str) -> None:
-        node = self._context.store.state.nodes.get(node_id)
+    def _hear(self, session: Session) -> None:
+        if session.is_away:  # A late message must not shorten the agent's time to return.
+            return
+        node = self._context.store.state.nodes.get(session.node_id)
         is_news = node is not None and node.status.state is not NodeState.READY
-        self._contacts.hear(node_id, is_news=is_news)
+        self._contacts.hear(session.node_id, is_news=is_news)
 
     async def _require_lead(self, stream: Stream) -> None:
         """Another manager sends the worker to the leader, if one is known."""
