@@ -93,7 +93,7 @@ def an_assignment(
 
 
 class FakeManager(warren_pb2_grpc.DispatcherServicer, warren_pb2_grpc.ManagersServicer):
-    """What a worker needs of one manager, on loopback, without TLS."""
+    """A scripted manager without TLS. `test_manager_contract.py` compares it with a real one."""
 
     def __init__(self) -> None:
         self.leader: str | None = None
@@ -101,7 +101,7 @@ class FakeManager(warren_pb2_grpc.DispatcherServicer, warren_pb2_grpc.ManagersSe
         self.lost_lead = ""
         """If set, it takes itself for the leader until the session, which it sends there."""
         self.assignment: Assignment | None = an_assignment()
-        """Sent after Hello."""
+        """Sent after the first status report of each session."""
         self.answers_heartbeats = True
         self.address = ""
         self.received: list[warren_pb2.WorkerMessage] = []
@@ -161,8 +161,6 @@ class FakeManager(warren_pb2_grpc.DispatcherServicer, warren_pb2_grpc.ManagersSe
         self.sessions += 1
         self._outgoing = asyncio.Queue()
         receiver = asyncio.create_task(self._receive(request_iterator))
-        if self.assignment is not None:
-            yield warren_pb2.ManagerMessage(assignment=convert.to_message(self.assignment))
         try:
             while True:
                 sender = asyncio.ensure_future(self._outgoing.get())
@@ -189,7 +187,12 @@ class FakeManager(warren_pb2_grpc.DispatcherServicer, warren_pb2_grpc.ManagersSe
         return warren_pb2.GetLeaderResponse(leader=address if leader else None)
 
     async def _receive(self, requests: AsyncIterator[warren_pb2.WorkerMessage]) -> None:
+        has_reported = False
         async for message in requests:
+            if message.HasField("status") and not has_reported:
+                has_reported = True
+                if self.assignment is not None:
+                    await self.assign(self.assignment)
             if message.WhichOneof("message") == "heartbeat":
                 self.heartbeats += 1
                 if self.answers_heartbeats:
