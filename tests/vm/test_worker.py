@@ -101,10 +101,11 @@ def test_a_command_over_the_memory_limit_is_killed_and_the_task_survives(cluster
     assert services.process_id(cluster, "w1", WEB_SERVER) == server
 
 
-def test_a_second_run_of_site_changes_nothing(cluster):
-    output = cluster.play("site.yml", "--limit", "w1")
+def test_preflight_accepts_the_port_of_the_running_mesh(cluster):
+    """No process holds the socket of kernel WireGuard. `full/` repeats the whole of site.yml."""
+    output = cluster.play("site.yml", "--limit", "w1", "--tags", "preflight")
 
-    assert " changed=0 " in output.rpartition("PLAY RECAP")[2]
+    assert " failed=0 " in output.rpartition("PLAY RECAP")[2]
 
 
 def test_apparmor_denies_nothing(cluster):

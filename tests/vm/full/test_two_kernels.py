@@ -37,7 +37,7 @@ def cluster(tmp_path_factory):
             warren_ingress=True,
             warren_sandbox_reserve=RESERVE,
             warren_allow_capabilities=["SYS_ADMIN"],
-            warren_allow_apparmor_profiles=["unconfined"],
+            warren_allow_apparmor_profiles=["unconfined", "custom"],
         )
         cluster.play("site.yml", "--check", "--diff")
         cluster.play("site.yml")
@@ -160,6 +160,20 @@ def test_only_an_unconfined_task_may_mount(cluster, node):
     assert results == ["denied", "mounted"]
 
 
+@each_node
+def test_a_task_runs_under_a_named_apparmor_profile(cluster, node):
+    profile = "profile custom flags=(attach_disconnected) { capability, file, network, signal, }"
+    cluster.on_host(node, f"echo '{profile}' | /sbin/apparmor_parser --replace")
+    command = ["/bin/busybox", "sleep", "3600"]
+    security = {"apparmor": "custom"}
+    cluster.deploy(services.hello(cluster, "named", node, command=command, security=security))
+
+    label = cluster.in_task("named", "busybox cat /proc/1/attr/current")
+
+    cluster.warren("service", "rm", "named")
+    assert "custom" in label
+
+
 def test_no_request_fails_while_mesh_keys_are_rotated(cluster):
     def keys():
         return {cluster.on_host(node, "wg show warren0 public-key") for node in PORTS}
@@ -253,3 +267,15 @@ def test_postgresql_keeps_committed_rows_through_a_power_cut(cluster):
     query = ("warren", "exec", "pg", "--", "psql", "-Atc", "TABLE t")
     done = wait_for(lambda: cluster.attempt(*query), lambda done: done.returncode == 0)
     assert done.stdout.split() == ["1", "2"]
+
+
+def test_reset_removes_the_mesh_the_rules_and_the_apparmor_profile(cluster):
+    script = (
+        "ip -brief link | grep warren; nft list tables | grep warren;"
+        "grep warren-default /sys/kernel/security/apparmor/profiles; true"
+    )
+    assert all("warren-default" in cluster.on_host(node, script) for node in PORTS)
+
+    cluster.play("reset.yml", "-e", "warren_reset_confirm=yes")
+
+    assert {node: cluster.on_host(node, script) for node in PORTS} == dict.fromkeys(PORTS, "")
