@@ -28,7 +28,6 @@ INVENTORY = ROOT / "inventory" / FLEET
 IMAGE = f"{SUBNET}.1:5000/hello:1"
 VARIABLES = f"""---
 warren_cluster_name: {FLEET}
-warren_bundle: {ROOT}/bundle
 warren_containerd_registries:
   - host: {SUBNET}.1:5000
     insecure: true
@@ -63,12 +62,12 @@ def lose(host: str) -> None:
     shutil.rmtree(fleets.existing(FLEET).host(host).root)
 
 
-def write_inventory(directory: Path, *hosts: str) -> None:
+def write_inventory(directory: Path, *hosts: str, bundle: Path = ROOT / "bundle") -> None:
     """All of them managers and workers."""
     names = ",".join(hosts)
     fleet("inventory", "--out", str(directory), "--managers", names, "--workers", names)
     (directory / "group_vars").mkdir(exist_ok=True)
-    (directory / "group_vars/all.yml").write_text(VARIABLES)
+    (directory / "group_vars/all.yml").write_text(f"{VARIABLES}warren_bundle: {bundle}\n")
 
 
 def environment() -> dict[str, str]:

@@ -13,10 +13,12 @@ from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
+import warren
 from conftest import ROOT, run, wait_until
 from recovery_hosts import (
     FLEET,
     HOSTS,
+    INVENTORY,
     boot,
     fleet,
     lose,
@@ -25,6 +27,7 @@ from recovery_hosts import (
     playbook,
     three_managers,
     wait_managers,
+    write_inventory,
 )
 from warren.client.client import Client, connect
 from warren.client.connection import Wanted, resolve
@@ -32,7 +35,7 @@ from warren.client.connection import Wanted, resolve
 from tests.chaos import checks, figures
 from tests.chaos.registers import Registers
 
-NEW_VERSION = "0.1.0.post1"
+NEW_VERSION = f"{warren.__version__}.post1"
 
 
 @pytest.fixture(scope="module")
@@ -68,13 +71,14 @@ def longest_wait(registers: Registers, begin: float) -> float:
 
 
 def test_an_upgrade_moves_the_lead_once_and_loses_no_write(client: Client, tmp_path: Path) -> None:
-    bundle = newer_bundle(tmp_path)
+    # The later tests keep this bundle. With the old one, site.yml would restart every manager.
+    write_inventory(INVENTORY, *HOSTS, bundle=newer_bundle(tmp_path))
     tasks = {task.id for task in client.get_service("hello").tasks}
     before = wait_managers(client, *HOSTS)
 
     with checked_clients() as registers:
         begin = time.monotonic()
-        play("site.yml", "-e", f"warren_bundle={bundle}")
+        play("site.yml")
         gap = longest_wait(registers, begin)
 
     after = wait_managers(client, *HOSTS)
