@@ -166,3 +166,8 @@
       ansible.builtin.file:
         path: "{{ replace_note }}"
         state: absent
+
+    - name: Wait for the conditions of the node
+      ansible.builtin.include_role:
+        name: warren.core.cluster
+        tasks_from: conditions

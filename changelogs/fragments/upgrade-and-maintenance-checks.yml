@@ -7,3 +7,5 @@ bugfixes:
     changed. An invalid ``maintain_tasks`` file left the node drained.
   - upgrade-os.yml - accept ``maintain_drain_deadline``, without which a node whose task has a local volume cannot be
     drained.
+  - maintain.yml, upgrade-os.yml, rename-node.yml - wait until the node's agent has reconnected. After a quick reboot,
+    the play went on to the next node while the previous one was only listed as ready.

@@ -42,13 +42,20 @@
           delegate_to: "{{ maintain_node | warren.core.host_of_node(groups, hostvars) }}"
       when: maintain_answers.maintain_tasks | length > 0 and not ansible_check_mode
 
+    # The state is not enough: after a quick reboot, the node is still listed as ready.
+    - name: Wait until the agent has reconnected and its subsystems work
+      warren.core.warren_node:
+        name: "{{ maintain_node }}"
+        lease: "{{ maintain_lease.claim }}"
+        wait_conditions: true
+        wait_timeout: "{{ maintain_answers.maintain_ready_timeout }}"
+      vars: *control_node
+
     - name: It takes tasks again
       warren.core.warren_node:
         name: "{{ maintain_node }}"
         availability: "{{ maintain_before.nodes[0].availability }}"
         lease: "{{ maintain_lease.claim }}"
-        wait: true
-        wait_timeout: "{{ maintain_answers.maintain_ready_timeout }}"
       vars: *control_node
   rescue:
     # Refused if another play has the lease by now: the node may be down for that one.

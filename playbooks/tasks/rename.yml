@@ -53,10 +53,10 @@
   loop: "{{ (['warren-manager.service'] if 'manager' in rename_member.roles else []) + ['warren-worker.service'] }}"
   when: not ansible_check_mode
 
-- name: Node is ready
+- name: Wait until the agent has reconnected and its subsystems work
   warren.core.warren_node:
     name: "{{ rename_to }}"
-    wait: true
+    wait_conditions: true
     wait_timeout: "{{ rename_answers.rename_timeout }}"
   vars: *control_node
   when: not ansible_check_mode

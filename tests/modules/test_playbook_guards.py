@@ -118,6 +118,26 @@ def test_bad_maintenance_tasks_are_refused_before_a_node_is_drained(
     assert str(path) in played.output
 
 
+def test_maintenance_does_not_go_on_until_the_agent_has_reconnected(
+    manager, playbook: Play, inventory: tuple[str, str], tmp_path: Path
+) -> None:
+    """After a quick reboot, the node is still listed as ready although its agent is not back."""
+    path = tmp_path / "work.yml"
+    path.write_text("- ansible.builtin.debug: {msg: work}\n")
+    timeouts = variables(maintain_ready_timeout=1, maintain_drain_timeout=1)
+    manager.disconnect("m3")
+
+    played = playbook(
+        "maintain.yml",
+        *inventory,
+        *timeouts,
+        *variables(maintain_nodes="m3", maintain_tasks=str(path)),
+    )
+
+    assert played.code != 0
+    assert "node m3: not ready after 1 s" in played.output
+
+
 @pytest.mark.parametrize(
     ("name", "variable"),
     [("canary-service.yml", "canary_analysis"), ("blue-green-service.yml", "blue_green_checks")],
