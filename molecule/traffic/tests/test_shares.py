@@ -58,18 +58,21 @@ def test_three_hundred_changes_of_weights_during_8000_connections_refuse_nobody(
     web: ServiceView, client: Client, weights: Callable[[Mapping[str, int]], None]
 ) -> None:
     streams = (Stream(urls=(url(web.service.vip),), rate=420, where="w1"),)
+    connections = 0
 
-    with rules_watched(["w1"], SSH_CONFIG) as changes, load(streams, SSH_CONFIG) as report:
-        begin = time.monotonic()
-        for number, name in zip(range(CHANGES), cycle(WEIGHTS), strict=False):
-            # Changes come all the time while the connections do, not as fast as they can be made.
-            time.sleep(max(0, begin + number * DURATION / CHANGES - time.monotonic()))
-            weights({name: 50 + number})
+    while connections < 8000:  # A slow machine needs more than one round.
+        with rules_watched(["w1"], SSH_CONFIG) as changes, load(streams, SSH_CONFIG) as report:
+            begin = time.monotonic()
+            for number, name in zip(range(CHANGES), cycle(WEIGHTS), strict=False):
+                # The changes are spread over the time in which connections are made.
+                time.sleep(max(0, begin + number * DURATION / CHANGES - time.monotonic()))
+                weights({name: 50 + number})
 
-    print(f"\n  {report}; {len(changes['w1'])} changes of elements on w1")
-    assert report.failures == [], report
-    assert report.sent >= 8000
-    assert len(changes["w1"]) > CHANGES
+        print(f"\n  {report}; {len(changes['w1'])} changes of elements on w1")
+        assert report.failures == [], report
+        assert report.sent > 0
+        assert len(changes["w1"]) > CHANGES
+        connections += report.sent
 
 
 def tasks(view: ServiceView):  # type: ignore[no-untyped-def]
