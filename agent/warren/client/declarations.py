@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 
-from warren.client import reports
+from warren.client import reports, volumes
 from warren.client.answers import DeclarationApplied
 from warren.model.declarations import PrunedObject
 from warren.model.errors import Conflict, FailedPrecondition, WarrenError
@@ -142,7 +142,10 @@ def remove_late(
     client: "Client", pruned: Sequence[PrunedObject], timeout: timedelta
 ) -> tuple[PrunedObject, ...]:
     """Remove what is to go later, as soon as nobody uses it. What then still is in use, or was
-    changed meanwhile, stays, and says why."""
+    changed meanwhile, stays, and says why.
+
+    This also waits until nodes have deleted the removed volumes, and raises WaitFailed otherwise.
+    """
     deadline = time.monotonic() + timeout.total_seconds()
     removals: dict[ObjectKind, Callable[..., bool]] = {
         ObjectKind.SECRET: client.delete_secret,
@@ -165,4 +168,7 @@ def remove_late(
                 why = error
                 break
         done.append(replace(each, later=False, stays=str(why)) if each.later else each)
+    for each in done:
+        if each.key.kind is ObjectKind.VOLUME and not each.stays:
+            volumes.wait_gone(client, each.key.name, timeout=timeout)
     return tuple(done)

@@ -17,6 +17,12 @@ def remove(client: "Client", name: str, *, timeout: timedelta = PATIENCE) -> boo
     """Remove a volume and wait until it is gone; answers whether there was one. WaitFailed says
     what it waits for."""
     existed = client.delete_volume(name)
+    return wait_gone(client, name, timeout=timeout) or existed
+
+
+def wait_gone(client: "Client", name: str, *, timeout: timedelta) -> bool:
+    """Wait until the node has deleted a removed volume. Returns whether it was still listed."""
+    existed = False
     deadline = time.monotonic() + timeout.total_seconds()
     while True:
         try:

@@ -192,6 +192,20 @@ def test_an_application_is_removed_and_its_data_only_if_that_is_said(
     assert nothing == Ran(1, "", "warren: there is no stack shop\n")
 
 
+def test_down_does_not_report_a_volume_as_removed_before_its_node_has_deleted_it(
+    warren: Run, manager: InMemoryManager, file: Path
+) -> None:
+    file.write_text(AT_ONCE)
+    warren("compose", "up", "-d")
+    warren("compose", "down")
+    manager.disconnect(manager.state.volumes["shop-data"].node_name)
+
+    ran = warren("compose", "down", "--volumes", "--wait-timeout", "1ms")
+
+    assert ran.code != 0
+    assert "volume shop-data is being removed" in ran.err
+
+
 def test_tasks_and_logs_are_those_of_the_application(
     warren: Run, manager: InMemoryManager, file: Path
 ) -> None:
