@@ -47,7 +47,8 @@ class Application:
                 *("-a", json.dumps(options), "-e", f"ansible_python_interpreter={sys.executable}"),
             ],
             cwd=ROOT,
-            env={**os.environ, "REGISTRY": REGISTRY, "ANSIBLE_NOCOLOR": "1"},
+            # Molecule forces colors, which would override ANSIBLE_NOCOLOR.
+            env={**os.environ, "REGISTRY": REGISTRY, "ANSIBLE_FORCE_COLOR": "0"},
             capture_output=True,
             text=True,
         )
