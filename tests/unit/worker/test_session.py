@@ -71,6 +71,8 @@ async def test_removes_what_a_restore_that_was_broken_off_has_left(tmp_path: Pat
         while part.exists():  # noqa: ASYNC110 - a thread removes it
             await asyncio.sleep(0.01)
 
+    assert list(part.parent.iterdir()) == []
+
 
 @pytest.mark.parametrize("host_ends", [False, True])
 async def test_says_that_it_will_be_back_unless_its_host_ends(
@@ -188,6 +190,8 @@ async def test_tries_the_next_manager_when_one_does_not_lead(tmp_path: Path) -> 
         await leader.wait(lambda m: m.sessions == 1)
     await lost.stop()
     await leader.stop()
+
+    assert (lost.sessions, leader.sessions) == (0, 1)
 
 
 async def test_leaves_a_manager_that_is_silent(tmp_path: Path) -> None:
