@@ -272,11 +272,16 @@ def test_managers_are_demoted_and_promoted_by_the_inventory(cluster: FleetCluste
     assert left == ""
 
 
-def test_the_cluster_recovers_from_the_loss_of_two_managers(cluster: FleetCluster) -> None:
+def test_the_cluster_recovers_from_the_loss_of_two_managers(
+    cluster: FleetCluster, client: Client
+) -> None:
+    before = settings(client), {task.id for task in client.get_service("web").tasks}
     for host in ("m2", "m3"):
         cluster.ssh(host, "systemctl stop warren-manager && rm -r /var/lib/warren/raft")
 
     cluster.play("recover.yml", warren_recover_confirm="yes")
+
+    assert (settings(client), {task.id for task in client.get_service("web").tasks}) == before
 
 
 def test_the_cluster_is_backed_up_reset_and_restored(
