@@ -50,6 +50,12 @@ def test_the_worker_runs_on_the_defaults_of_debian_13(cluster):
     assert cluster.on_host("w1", script).split() == ["cgroup2fs", "Y", "wireguard", "crun"]
 
 
+def test_the_kernel_settings_are_applied_at_boot(cluster):
+    settings = "ipv4/ip_forward netfilter/nf_conntrack_tcp_be_liberal"
+
+    assert cluster.on_host("w1", f"cd /proc/sys/net && cat {settings}").split() == ["1", "1"]
+
+
 def test_the_mesh_connects_both_nodes(cluster):
     links = cluster.warren_json("mesh", "status")["links"]
 

@@ -1,13 +1,14 @@
 ---
-# What they were is kept for reset.yml.
+# The first value of each setting is kept for reset.yml. A container cannot load modules.
 - name: Apply kernel settings
   ansible.builtin.shell:
     cmd: |
-      if [ ! -e /etc/warren/kernel-before ]; then
-        for setting in net/ipv4/ip_forward net/core/rmem_max; do
-          echo "$setting $(cat /proc/sys/$setting)"
-        done > /etc/warren/kernel-before
-      fi
+      /sbin/modprobe nf_conntrack
+      for setting in net/ipv4/ip_forward net/core/rmem_max net/netfilter/nf_conntrack_tcp_be_liberal; do
+        if [ -e /proc/sys/$setting ] && ! grep -qs "^$setting " /etc/warren/kernel-before; then
+          echo "$setting $(cat /proc/sys/$setting)" >> /etc/warren/kernel-before
+        fi
+      done
       /usr/lib/systemd/systemd-sysctl /etc/sysctl.d/60-warren.conf
   changed_when: true
   when: not ansible_check_mode

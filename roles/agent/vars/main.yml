@@ -53,6 +53,7 @@ __agent_files:
   /etc/systemd/system/warren-worker.service: >-
     {{ lookup('ansible.builtin.template', 'warren-worker.service.j2') }}
   /etc/sysctl.d/60-warren.conf: "{{ lookup('ansible.builtin.template', 'sysctl.conf.j2') }}"
+  /etc/modules-load.d/warren.conf: "# Warren sets a parameter of this module at boot.\nnf_conntrack\n"
   /etc/bash_completion.d/warren: "{{ lookup('ansible.builtin.template', 'completion.j2') }}"
 __agent_manager_files:
   /etc/systemd/system/warren-manager.service: >-

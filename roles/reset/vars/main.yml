@@ -19,6 +19,7 @@ __reset_paths:
   - /etc/cni/net.d/10-warren.conflist
   - /etc/cni/warren
   - /etc/sysctl.d/60-warren.conf
+  - /etc/modules-load.d/warren.conf
   - /etc/bash_completion.d/warren
   - /usr/local/bin/warren
   - /usr/local/bin/wrn

@@ -31,7 +31,8 @@ HOST = "w3"
 FOREIGN_NETWORK = "/etc/cni/net.d/10-containerd-net.conflist"
 STATE = """
 ip -4 -br address; ip -4 route show table all; nft list tables
-cat /proc/sys/net/ipv4/ip_forward /etc/resolv.conf
+cat /proc/sys/net/ipv4/ip_forward /proc/sys/net/netfilter/nf_conntrack_tcp_be_liberal
+cat /etc/resolv.conf
 systemctl list-unit-files --no-legend --state=masked
 find / -xdev -iname '*warren*' -not -path '/proc/*' -not -path '/var/log/journal/*'
 ls -d /sys/fs/cgroup/*/warren* /sys/fs/cgroup/warren* 2> /dev/null
