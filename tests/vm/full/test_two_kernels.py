@@ -30,6 +30,7 @@ def cluster(tmp_path_factory):
         cluster.fleet_command("up")
         cluster.fleet_command("registry up")
         cluster.run("examples/hello/build.sh", cluster.registry)
+        cluster.run("tests/load/image/build.sh", cluster.registry)
         cluster.run("tests/postgres/build.sh", cluster.registry)
         cluster.write_inventory(
             managers="m1",
@@ -175,18 +176,29 @@ def test_a_task_runs_under_a_named_apparmor_profile(cluster, node):
 
 
 def test_no_request_fails_while_mesh_keys_are_rotated(cluster):
+    """The servers are nginx: BusyBox's listen backlog of 9 overflows after a delay of seconds."""
+
     def keys():
         return {cluster.on_host(node, "wg show warren0 public-key") for node in PORTS}
 
+    ports = {"m1": 8091, "w1": 8092}
+    image = f"{cluster.registry}/web:1"
+    cluster.deploy(
+        *(
+            services.hello(cluster, f"nginx-{node}", node, image=image, ports=services.published(p))
+            for node, p in ports.items()
+        )
+    )
     before = keys()
     across_the_mesh = (
-        f"http://{cluster.address('m1')}:{PORTS['w1']}/",
-        f"http://{cluster.address('w1')}:{PORTS['m1']}/",
+        f"http://{cluster.address('m1')}:{ports['w1']}/",
+        f"http://{cluster.address('w1')}:{ports['m1']}/",
     )
 
     with load([Stream(urls=across_the_mesh, rate=10)]) as report:
         cluster.play("rotate-mesh-keys.yml")
 
+    cluster.warren("service", "rm", "nginx-m1", "nginx-w1")
     print(report)
     assert report.sent > 0
     assert report.failures == []

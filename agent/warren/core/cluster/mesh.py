@@ -4,6 +4,7 @@ Called by `assignment.py` for what nodes are told, and by `reconcile.py` for the
 rotation. The laws of a rotation:
  - a node switches only when every node that is there knows its next key: none would take it for a
    stranger;
+ - no node switches while another generates its key: that one would follow the switch late;
  - one node switches at a time, with a pause after it: whatever goes wrong concerns one node.
 All that a rotation knows is in the state, so a new leader goes on where the old one was.
 """
@@ -14,6 +15,7 @@ from datetime import datetime, timedelta
 from warren.core.decisions import Decision
 from warren.model.assignments import Peer
 from warren.model.clusters import ClusterSpec
+from warren.model.conditions import ConditionState, Subsystem
 from warren.model.nodes import Node, NodeState
 from warren.state.cluster import ClusterState
 from warren.state.commands import AllowKeySwitch
@@ -63,6 +65,8 @@ def decide(state: ClusterState, now: datetime, carried: Mapping[str, int]) -> De
     nodes = sorted(state.nodes.values(), key=lambda node: node.spec.name)
     if any(node.mesh.switching and node.status.state is not NodeState.DOWN for node in nodes):
         return Decision()
+    if any(map(_is_generating_key, nodes)):
+        return Decision()
     offered = frozenset(n.mesh.offered_index for n in nodes if n.mesh.next_public_key)
     switched = [node.mesh.key_since for node in nodes if node.mesh.key_since is not None]
     quiet_at = max(switched) + PAUSE if switched else now
@@ -79,6 +83,16 @@ def wants_new_key(node: Node, older_than: timedelta, now: datetime) -> bool:
     """Whether a rotation asked for at `now` concerns the node. One under way counts."""
     since = node.mesh.key_since or node.joined_at
     return node.mesh.rotating or now - since >= older_than
+
+
+def _is_generating_key(node: Node) -> bool:
+    """Whether the node will offer a key soon. A node that cannot must not block the others."""
+    if not node.mesh.rotating or node.mesh.next_public_key:
+        return False
+    return node.status.state is NodeState.READY and not any(
+        each.subsystem is Subsystem.MESH and each.state is ConditionState.FAILING
+        for each in node.conditions
+    )
 
 
 def _may_switch(node: Node, nodes: Iterable[Node], carried: Mapping[str, int]) -> bool:

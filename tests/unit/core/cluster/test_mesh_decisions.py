@@ -21,7 +21,7 @@ from warren.state.commands import (
     Rejected,
     RequestKeyRotation,
 )
-from warren.testing.builders import NOON, a_mesh_key, a_node, a_state
+from warren.testing.builders import NOON, a_condition, a_mesh_key, a_node, a_state
 
 
 def with_mtu(name: str, mtu: int) -> Node:
@@ -126,6 +126,28 @@ class TestRotation:
         state = replace(state, nodes={**state.nodes, "w3": w3})
 
         decision = mesh.decide(state, LATER, {"w2": state.index})
+
+        assert decision.commands == (AllowKeySwitch(node_id="w1", public_key="new"),)
+
+    def test_waits_for_a_node_that_is_still_generating_its_own_key(self) -> None:
+        state = after(self._offered("w1"), RequestKeyRotation(node_id="w2"))
+        carried = dict.fromkeys(state.nodes, 999)
+
+        assert mesh.decide(state, LATER, carried).commands == ()
+
+    @pytest.mark.parametrize(
+        "w2",
+        [
+            a_node("w2", state=NodeState.DOWN),
+            replace(a_node("w2"), conditions=(a_condition("mesh", "failing"),)),
+        ],
+        ids=["down", "failing mesh"],
+    )
+    def test_does_not_wait_for_a_node_that_cannot_generate_its_key(self, w2: Node) -> None:
+        state = self._offered("w1")
+        state = replace(state, nodes={**state.nodes, "w2": with_mesh(w2, rotating=True)})
+
+        decision = mesh.decide(state, LATER, dict.fromkeys(state.nodes, 999))
 
         assert decision.commands == (AllowKeySwitch(node_id="w1", public_key="new"),)
 
