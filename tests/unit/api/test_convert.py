@@ -1,6 +1,7 @@
 """The wire carries the whole vocabulary: every field of every dataclass, there and back."""
 
 import dataclasses
+import functools
 import inspect
 import types
 from collections.abc import Mapping
@@ -171,6 +172,7 @@ def _wire(hint: Any) -> str:
 WIRE_KINDS = [kind for kind in KINDS if kind not in (commands.Batch, commands.Transaction)]
 
 
+@functools.cache
 def values(hint: Any) -> st.SearchStrategy[Any]:
     """Any value of a type hint, within what the wire can carry."""
     hint = convert._plain(hint)
