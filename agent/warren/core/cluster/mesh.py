@@ -4,7 +4,7 @@ Called by `assignment.py` for what nodes are told, and by `reconcile.py` for the
 rotation. The laws of a rotation:
  - a node switches only when every node that is there knows its next key: none would take it for a
    stranger;
- - no node switches while another generates its key: that one would follow the switch late;
+ - no node switches while another node generates a key, because that node would react late;
  - one node switches at a time, with a pause after it: whatever goes wrong concerns one node.
 All that a rotation knows is in the state, so a new leader goes on where the old one was.
 """
