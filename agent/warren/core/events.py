@@ -12,7 +12,7 @@ from warren.core.certificates import views as certificate_views
 from warren.core.jobs import views as job_views
 from warren.core.plans import services
 from warren.model import units
-from warren.model.conditions import ConditionState
+from warren.model.conditions import ConditionState, subsystems_in
 from warren.model.events import Event, EventKind
 from warren.model.nodes import Availability, Node, NodeState
 from warren.model.rollouts import Rollout
@@ -176,7 +176,7 @@ def _node(old: Node | None, new: Node | None) -> Iterator[tuple[EventKind, str]]
 def _conditions(old: Node | None, new: Node | None) -> Iterator[tuple[EventKind, str]]:
     """The start and the end of a failure. A new message during one is not an event."""
     before = old.conditions if old is not None else ()
-    failed = {each.subsystem for each in before if each.state is ConditionState.FAILING}
+    failed = subsystems_in(ConditionState.FAILING, before)
     for condition in new.conditions if new is not None else ():
         name, has_failed = condition.subsystem.value, condition.subsystem in failed
         if condition.state is ConditionState.FAILING and not has_failed:

@@ -1,5 +1,6 @@
 """Node conditions: whether each subsystem of a node works, and why not."""
 
+from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import datetime
 from enum import Enum
@@ -40,3 +41,8 @@ class NodeCondition:
         """For example `mesh is failing: cannot create warren0`."""
         cause = f": {self.message}" if self.message else ""
         return f"{self.subsystem.value} is {self.state.value}{cause}"
+
+
+def subsystems_in(state: ConditionState, conditions: Iterable[NodeCondition]) -> set[Subsystem]:
+    """Return the subsystems whose condition has this state."""
+    return {each.subsystem for each in conditions if each.state is state}

@@ -15,7 +15,7 @@ from datetime import datetime, timedelta
 from warren.core.decisions import Decision
 from warren.model.assignments import Peer
 from warren.model.clusters import ClusterSpec
-from warren.model.conditions import ConditionState, Subsystem
+from warren.model.conditions import ConditionState, Subsystem, subsystems_in
 from warren.model.nodes import Node, NodeState
 from warren.state.cluster import ClusterState
 from warren.state.commands import AllowKeySwitch
@@ -89,10 +89,8 @@ def _is_generating_key(node: Node) -> bool:
     """Whether the node will offer a key soon. A node that cannot must not block the others."""
     if not node.mesh.rotating or node.mesh.next_public_key:
         return False
-    return node.status.state is NodeState.READY and not any(
-        each.subsystem is Subsystem.MESH and each.state is ConditionState.FAILING
-        for each in node.conditions
-    )
+    failing = subsystems_in(ConditionState.FAILING, node.conditions)
+    return node.status.state is NodeState.READY and Subsystem.MESH not in failing
 
 
 def _may_switch(node: Node, nodes: Iterable[Node], carried: Mapping[str, int]) -> bool:

@@ -15,7 +15,7 @@ from dataclasses import dataclass, field
 
 from warren.core.placement.filter_texts import counted
 from warren.core.placement.volume_filters import Usage
-from warren.model.conditions import ConditionState, Subsystem
+from warren.model.conditions import ConditionState, Subsystem, subsystems_in
 from warren.model.nodes import Node
 from warren.model.services import TaskTemplate
 from warren.state import mounts
@@ -38,7 +38,7 @@ class NotFailing:
     subsystem: Subsystem
 
     def passes(self, usage: Usage) -> bool:
-        return self.subsystem not in _in_state(usage.node, ConditionState.FAILING)
+        return self.subsystem not in subsystems_in(ConditionState.FAILING, usage.node.conditions)
 
     def explain(self, count: int, total: int) -> str:
         what = _FAILURES[self.subsystem]
@@ -52,7 +52,9 @@ class Started:
     subsystems: frozenset[Subsystem]
 
     def passes(self, usage: Usage) -> bool:
-        return self.subsystems.isdisjoint(_in_state(usage.node, ConditionState.STARTING))
+        return self.subsystems.isdisjoint(
+            subsystems_in(ConditionState.STARTING, usage.node.conditions)
+        )
 
     def explain(self, count: int, total: int) -> str:
         part = ("is still starting", "are still starting")
@@ -78,7 +80,7 @@ def of(
 
 def is_starting(node: Node) -> bool:
     """A subsystem that tasks need has not come up yet."""
-    return not _FAILURES.keys().isdisjoint(_in_state(node, ConditionState.STARTING))
+    return not _FAILURES.keys().isdisjoint(subsystems_in(ConditionState.STARTING, node.conditions))
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,11 +97,9 @@ def _reported(state: ClusterState) -> _Reported:
     if known.nodes is state.nodes:
         return known
     failing, starting = (
-        frozenset(each for node in state.nodes.values() for each in _in_state(node, wanted))
+        frozenset(
+            each for node in state.nodes.values() for each in subsystems_in(wanted, node.conditions)
+        )
         for wanted in (ConditionState.FAILING, ConditionState.STARTING)
     )
     return state.cache.keep(_Reported(state.nodes, failing, starting))
-
-
-def _in_state(node: Node, state: ConditionState) -> list[Subsystem]:
-    return [each.subsystem for each in node.conditions if each.state is state]
