@@ -6,6 +6,7 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
+from warren.drivers.balancer.nftables import Nftables
 from warren.drivers.ports import ExecOutput, Runtime
 from warren.drivers.runtime.cni import CniNetwork
 from warren.drivers.runtime.containerd import Containerd
@@ -89,6 +90,14 @@ def no_rules(balanced_network: Network) -> Iterator[None]:
     yield
     subprocess.run(["nft", "flush", "ruleset"], check=True)
     subprocess.run(["conntrack", "-F"], check=True, capture_output=True)
+
+
+@pytest.fixture
+async def nftables(balanced_network: Network, no_rules: None) -> AsyncIterator[Nftables]:
+    """The real balancer, which checks the open connections after every change."""
+    driver = Nftables(layout="ranges", pause_s=0, patience_s=30)
+    yield driver
+    await driver.close()
 
 
 @pytest.fixture(scope="package")

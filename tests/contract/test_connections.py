@@ -2,7 +2,7 @@
 
 import asyncio
 import subprocess
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
 
@@ -53,13 +53,6 @@ for _ in sys.stdin:
         except TimeoutError:
             print("silence", flush=True)
 """
-
-
-@pytest.fixture
-async def nftables(balanced_network: Network, no_rules: None) -> AsyncIterator[Nftables]:
-    driver = Nftables(layout="ranges", pause_s=0, patience_s=30)
-    yield driver
-    await driver.close()
 
 
 @pytest.fixture

@@ -11,7 +11,6 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
-from warren.drivers.balancer.nftables import Nftables
 
 from tests.contract import namespaces
 from tests.contract.balanced_network import CLIENT, FIRST, NODE, REMOTE, VIP, a_service, apply
@@ -35,13 +34,6 @@ def settings_of_the_agent_role(balanced_network):
     """Apply those kernel settings of the role that belong to a network namespace."""
     for name, value in re.findall(r"^-?(net\.(?!core)\S+) = (.*)", SYSCTLS.read_text(), re.M):
         Path("/proc/sys", *name.split(".")).write_text(value)
-
-
-@pytest.fixture
-async def nftables(balanced_network, no_rules):
-    driver = Nftables(layout="ranges", pause_s=0, patience_s=30)
-    yield driver
-    await driver.close()
 
 
 @pytest.mark.parametrize("sender", ["client", "server"])
