@@ -4802,7 +4802,9 @@ class CertificateOrder(_message.Message):
 
     URL_FIELD_NUMBER: _builtins.int
     KEY_FIELD_NUMBER: _builtins.int
+    DIRECTORY_FIELD_NUMBER: _builtins.int
     url: _builtins.str
+    directory: _builtins.str
     @_builtins.property
     def key(self) -> Global___SecretVersion: ...
     def __init__(
@@ -4810,10 +4812,11 @@ class CertificateOrder(_message.Message):
         *,
         url: _builtins.str = ...,
         key: Global___SecretVersion | None = ...,
+        directory: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["key", b"key"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["key", b"key", "url", b"url"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["directory", b"directory", "key", b"key", "url", b"url"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -4892,6 +4895,8 @@ class Certificate(_message.Message):
     WINDOW_FIELD_NUMBER: _builtins.int
     WARNED_FIELD_NUMBER: _builtins.int
     UNNEEDED_SINCE_FIELD_NUMBER: _builtins.int
+    DIRECTORY_FIELD_NUMBER: _builtins.int
+    RETRY_AFTER_FIELD_NUMBER: _builtins.int
     secret: _builtins.str
     host: _builtins.str
     version: _builtins.int
@@ -4901,6 +4906,7 @@ class Certificate(_message.Message):
     failures: _builtins.int
     reason: _builtins.str
     warned: _builtins.bool
+    directory: _builtins.str
     @_builtins.property
     def since(self) -> _timestamp_pb2.Timestamp: ...
     @_builtins.property
@@ -4911,6 +4917,8 @@ class Certificate(_message.Message):
     def window(self) -> Global___RenewalWindow: ...
     @_builtins.property
     def unneeded_since(self) -> _timestamp_pb2.Timestamp: ...
+    @_builtins.property
+    def retry_after(self) -> _timestamp_pb2.Timestamp: ...
     def __init__(
         self,
         *,
@@ -4928,15 +4936,19 @@ class Certificate(_message.Message):
         window: Global___RenewalWindow | None = ...,
         warned: _builtins.bool = ...,
         unneeded_since: _timestamp_pb2.Timestamp | None = ...,
+        directory: _builtins.str = ...,
+        retry_after: _timestamp_pb2.Timestamp | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_facts", b"_facts", "_order", b"_order", "_unneeded_since", b"_unneeded_since", "_window", b"_window", "facts", b"facts", "order", b"order", "since", b"since", "unneeded_since", b"unneeded_since", "window", b"window"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_facts", b"_facts", "_order", b"_order", "_retry_after", b"_retry_after", "_unneeded_since", b"_unneeded_since", "_window", b"_window", "facts", b"facts", "order", b"order", "retry_after", b"retry_after", "since", b"since", "unneeded_since", b"unneeded_since", "window", b"window"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_facts", b"_facts", "_order", b"_order", "_unneeded_since", b"_unneeded_since", "_window", b"_window", "facts", b"facts", "failures", b"failures", "host", b"host", "number", b"number", "order", b"order", "reason", b"reason", "secret", b"secret", "since", b"since", "state", b"state", "thumbprint", b"thumbprint", "unneeded_since", b"unneeded_since", "version", b"version", "warned", b"warned", "window", b"window"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_facts", b"_facts", "_order", b"_order", "_retry_after", b"_retry_after", "_unneeded_since", b"_unneeded_since", "_window", b"_window", "directory", b"directory", "facts", b"facts", "failures", b"failures", "host", b"host", "number", b"number", "order", b"order", "reason", b"reason", "retry_after", b"retry_after", "secret", b"secret", "since", b"since", "state", b"state", "thumbprint", b"thumbprint", "unneeded_since", b"unneeded_since", "version", b"version", "warned", b"warned", "window", b"window"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__facts: _TypeAlias = _typing.Literal["facts"]  # noqa: Y015
     _WhichOneofArgType__facts: _TypeAlias = _typing.Literal["_facts", b"_facts"]  # noqa: Y015
     _WhichOneofReturnType__order: _TypeAlias = _typing.Literal["order"]  # noqa: Y015
     _WhichOneofArgType__order: _TypeAlias = _typing.Literal["_order", b"_order"]  # noqa: Y015
+    _WhichOneofReturnType__retry_after: _TypeAlias = _typing.Literal["retry_after"]  # noqa: Y015
+    _WhichOneofArgType__retry_after: _TypeAlias = _typing.Literal["_retry_after", b"_retry_after"]  # noqa: Y015
     _WhichOneofReturnType__unneeded_since: _TypeAlias = _typing.Literal["unneeded_since"]  # noqa: Y015
     _WhichOneofArgType__unneeded_since: _TypeAlias = _typing.Literal["_unneeded_since", b"_unneeded_since"]  # noqa: Y015
     _WhichOneofReturnType__window: _TypeAlias = _typing.Literal["window"]  # noqa: Y015
@@ -4945,6 +4957,8 @@ class Certificate(_message.Message):
     def WhichOneof(self, oneof_group: _WhichOneofArgType__facts) -> _WhichOneofReturnType__facts | None: ...
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__order) -> _WhichOneofReturnType__order | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__retry_after) -> _WhichOneofReturnType__retry_after | None: ...
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__unneeded_since) -> _WhichOneofReturnType__unneeded_since | None: ...
     @_typing.overload

@@ -67,6 +67,8 @@ class CertificateOrder:
     url: str
     key: SecretVersion
     """Private key of the certificate to be, sealed as the next version of its secret is."""
+    directory: str = ""
+    """URL of the ACME directory where the order was placed; empty if that was not recorded."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -115,6 +117,10 @@ class Certificate:
     """That it expires soon was told."""
     unneeded_since: datetime | None = None
     """No route needs it."""
+    directory: str = ""
+    """URL of the ACME directory that issued `facts`; empty if that was not recorded."""
+    retry_after: datetime | None = None
+    """The CA asked, with the last failure, not to be contacted again before this time."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -15,7 +15,7 @@ from typing import Any
 
 from warren.model.accesses import Access
 from warren.model.audit import AuditLine
-from warren.model.certificates import Certificate
+from warren.model.certificates import Certificate, CertificateOrder
 from warren.model.clusters import CaRotation, Cluster, ClusterSpec
 from warren.model.conditions import NodeCondition
 from warren.model.jobs import Calendar, JobPolicy
@@ -212,6 +212,9 @@ FIELDS_SINCE: Mapping[tuple[type, str], int] = {
     (Security, "apparmor"): 6,
     (Allowances, "apparmor_profiles"): 6,
     (Node, "conditions"): 6,
+    (Certificate, "directory"): 6,
+    (Certificate, "retry_after"): 6,
+    (CertificateOrder, "directory"): 6,
 }
 """Fields that came after their type; they count only where they are not at their default."""
 
