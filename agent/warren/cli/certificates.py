@@ -5,6 +5,7 @@ from datetime import datetime, timedelta
 
 from warren.cli import common, listing
 from warren.cli.common import Nouns, Options
+from warren.model.certificates import shortened
 from warren.model.errors import InvalidInput
 
 
@@ -42,11 +43,11 @@ def list_certificates(options: Options) -> int:
     rows = [
         (
             view.secret,
-            ", ".join(view.hosts),
+            shortened(view.hosts),
             view.state.value,
             _day(view.expires_at),
             _day(view.renews_at),
-            ", ".join(view.routes),
+            shortened(view.routes),
             view.reason,
         )
         for view in found

@@ -90,7 +90,7 @@ def _of_certificates(before: ClusterState, after: ClusterState, now: datetime) -
     for name in sorted(maps.changed_keys(before.certificates, after.certificates)):
         new = after.certificates.get(name)
         old = before.certificates.get(name)
-        for kind, message in certificate_views.news(old, new) if new is not None else ():
+        for kind, message in certificate_views.news(old, new, now) if new is not None else ():
             yield Event(index=after.index, at=now, kind=kind, message=message)
 
 

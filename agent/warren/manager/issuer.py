@@ -13,7 +13,7 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 
 from warren.api import certificates as keys
-from warren.core.certificates import needs, orders, pem
+from warren.core.certificates import needs, orders, pem, views
 from warren.core.certificates.orders import Plan
 from warren.core.cluster import nodes
 from warren.drivers.ports import Authority
@@ -183,9 +183,11 @@ class Issuer:
             )
         seen = replace(certificate, number=secret.newest.number, reason="", warned=False)
         try:
-            return replace(seen, facts=pem.read(self._opener.newest(state, certificate.secret)))
+            bundle = pem.load(self._opener.newest(state, certificate.secret))
         except (InvalidInput, FailedPrecondition) as error:
             return replace(seen, facts=None, reason=f"secret {certificate.secret} {error}")
+        reason = views.incomplete_chain(bundle.missing_issuer) if bundle.missing_issuer else ""
+        return replace(seen, facts=bundle.facts, reason=reason)
 
     async def _after_order(self, state: ClusterState, certificate: Certificate) -> Certificate:
         try:

@@ -4,7 +4,7 @@ A certificate is a secret: PEM, the chain and then its key; its versions are its
 here is no secret: for whom it is, until when it is good, and how far its next order has come.
 """
 
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 from enum import Enum
@@ -15,6 +15,7 @@ from warren.model.meanings import Meaning
 from warren.model.secrets import SecretVersion
 
 LETS_ENCRYPT = "https://acme-v02.api.letsencrypt.org/directory"
+_NAMES_SHOWN = 3
 _EMAIL = Pattern(r"([^@\s]+@[^@\s]+)?", "an e-mail address")
 _HTTPS = Pattern(r"(https://\S+)?", "an address that begins with https://")
 _PEM = Pattern(r"(?s)(\s*-----BEGIN CERTIFICATE-----.*)?", "the text of certificates (PEM)")
@@ -142,3 +143,9 @@ def covers(names: Collection[str], host: str) -> bool:
     """A certificate for these is good for the host, or for all hosts of the wildcard."""
     parent = host.partition(".")[2]
     return host in names or (not host.startswith("*.") and f"*.{parent}" in names)
+
+
+def shortened(names: Sequence[str]) -> str:
+    """Lists names for a table or a message: `a, b, c and 249 more`."""
+    shown, more = ", ".join(names[:_NAMES_SHOWN]), len(names) - _NAMES_SHOWN
+    return f"{shown} and {more} more" if more > 0 else shown

@@ -1,5 +1,6 @@
 """`warren certificate …`, against a manager in memory."""
 
+import json
 import re
 from dataclasses import replace
 
@@ -55,3 +56,18 @@ def test_one_is_ordered_before_its_time(warren: Run, manager: InMemoryManager) -
     assert ordered == Ran(0, "certificate-shop-example: is ordered\n", "")
     assert neither.err == "warren: host: name hosts, or say --all\n"
     assert manager.state.certificates[FAILED.secret].state is CertificateState.WANTED
+
+
+def test_only_the_table_shortens_a_long_list_of_hosts(
+    warren: Run, manager: InMemoryManager
+) -> None:
+    names = [f"{number}.example" for number in range(252)]
+    facts = replace(certificate_facts(90), names=tuple(names))
+    own = replace(FAILED, host="", state=CertificateState.OWN, facts=facts)
+    manager.state = replace(manager.state, certificates={own.secret: own})
+
+    row = warren("certificate", "ls").out.splitlines()[1]
+    (listed,) = json.loads(warren("certificate", "ls", "-o", "json").out)
+
+    assert re.split("  +", row)[1] == "0.example, 1.example, 2.example and 249 more"
+    assert listed["hosts"] == names

@@ -6,7 +6,7 @@ import sys
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, replace
-from datetime import timedelta
+from datetime import datetime, timedelta
 
 import pytest
 from hypothesis import given, settings
@@ -17,6 +17,7 @@ from warren.manager import issuer
 from warren.manager.issuer import ACCOUNT, LOCKED, Issuer
 from warren.manager.workers.contacts import Contacts
 from warren.model.certificates import AcmeSettings, CertificateState, RenewalWindow
+from warren.model.events import EventKind
 from warren.model.routes import Route
 from warren.state.cluster import ClusterState
 from warren.state.commands import PutClusterSpec
@@ -24,6 +25,7 @@ from warren.store.sealing import Sealer
 from warren.testing.builders import NOON, a_service, a_state
 from warren.testing.fake_authority import FakeAuthority, a_chain
 
+from tests.certificate_files import a_bundle, a_leaf, a_pair
 from tests.unit.manager.manager_kit import M1, Kit, a_cluster_state, a_kit
 from tests.unit.manager.test_autolock import a_lock, lock, restarted, unlock
 from tests.unit.manager.test_secrets_api import an_apply, apply
@@ -162,7 +164,7 @@ async def test_a_users_own_is_looked_at_and_its_fault_told() -> None:
     async with a_cluster(Route(host="shop.example", tls_secret="own")) as it:
         await apply(it.kit, an_apply("own", f"{chain}{key}".encode()))
         await it.settle()
-        (view,) = views.views(it.kit.state, it.routes)
+        (view,) = views.views(it.kit.state, it.routes, NOON)
         assert (view.hosts, view.expires_at) == (("shop.example",), NOON + timedelta(days=20))
 
         await apply(it.kit, an_apply("own", f"{chain}{issuer.keys.new_key()}".encode()))
@@ -170,6 +172,45 @@ async def test_a_users_own_is_looked_at_and_its_fault_told() -> None:
 
         reason = "secret own holds a private key that does not fit the certificate"
         assert views.trouble(it.kit.state, it.routes["web.routes[0]"], NOON) == reason
+
+
+async def problems_of_own(value: bytes, now: datetime) -> list[str]:
+    """Returns what `route ls`, `certificate ls` and the events report of a served certificate."""
+    route = Route(host="shop.example", tls_secret="own")
+    async with a_cluster(route) as it:
+        await apply(it.kit, an_apply("own", value))
+        await it.settle()
+        state = it.kit.state
+    assert needs.served(state, route) is not None
+    (view,) = views.views(state, it.routes, now)
+    events = views.news(None, state.certificates["own"], now)
+    failures = [text for kind, text in events if kind is EventKind.CERTIFICATE_FAILED]
+    return [views.trouble(state, route, now), view.reason, *failures]
+
+
+async def test_an_incomplete_chain_is_served_and_reported() -> None:
+    root = a_pair("root")
+    leaf = a_leaf(issuer=root)
+    now = pem.read(a_bundle(leaf)).not_before
+
+    problem = (
+        "the certificate is served without that of its issuer, CN=root, so only clients that "
+        "already trust this issuer accept it: add the issuer's certificate to the secret"
+    )
+    event = f"certificate in secret own: {problem}"
+    assert await problems_of_own(a_bundle(leaf), now) == [problem, problem, event]
+    assert await problems_of_own(a_bundle(leaf, root), now) == ["", ""]
+
+
+async def test_a_certificate_outside_its_validity_period_is_served_and_reported() -> None:
+    value = a_bundle(a_leaf())
+    facts = pem.read(value)
+
+    early = f"the certificate is not valid before {facts.not_before:%Y-%m-%d %H:%M} UTC"
+    late = f"the certificate has expired at {facts.not_after:%Y-%m-%d %H:%M} UTC"
+    for now, problem in ((facts.not_before - timedelta(days=1), early), (facts.not_after, late)):
+        event = f"certificate in secret own: {problem}"
+        assert await problems_of_own(value, now) == [problem, problem, event]
 
 
 async def test_a_locked_leader_renews_as_soon_as_it_is_unlocked(

@@ -1,64 +1,135 @@
-"""What a secret must hold to be a certificate: PEM, the chain and its private key. Pure."""
+"""Reads the secrets that hold a certificate chain with its private key, or CA certificates.
 
-import re
+Managers call this at Apply and for `certificate ls`, and edge nodes before they pass a certificate
+to HAProxy. Each InvalidInput is a predicate ("holds …") that the caller puts after the secret's
+name. The functions are pure.
+"""
+
 from base64 import urlsafe_b64encode
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass, field
 
 from cryptography import x509
+from cryptography.exceptions import UnsupportedAlgorithm
 from cryptography.hazmat.primitives import serialization
-from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
+from cryptography.hazmat.primitives.asymmetric.types import PublicKeyTypes
 
-from warren.model.certificates import CertificateFacts, covers
+from warren.core.certificates import blocks, chains, strength
+from warren.model.certificates import CertificateFacts, covers, shortened
 from warren.model.errors import InvalidInput
 
-_BLOCK = re.compile(r"-----BEGIN ([A-Z0-9 ]+)-----.*?-----END \1-----", re.DOTALL)
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Bundle:
+    """A certificate chain and its private key that HAProxy can serve."""
+
+    facts: CertificateFacts
+    subject: str
+    missing_issuer: str
+    """The name of the leaf's issuer if the chain lacks its certificate, and otherwise empty."""
+    text: str = field(repr=False)
+    """Normalized PEM: the leaf, the rest of the chain in order, and the key."""
+
+
+def load(value: bytes) -> Bundle:
+    """Finds the leaf by the private key and orders the chain, or raises InvalidInput."""
+    with _reading_certificates():
+        certificates = _certificates(value)
+        key = blocks.private_key(value)
+        leaf = _leaf(certificates, _server_key(key))
+        chain = chains.ordered(leaf, certificates)
+        for certificate in chain:
+            strength.check_certificate(certificate)
+        has_issuer = any(chains.is_issued_by(leaf, each) for each in chain)
+        return Bundle(
+            facts=CertificateFacts(
+                names=_names(leaf),
+                not_before=leaf.not_valid_before_utc,
+                not_after=leaf.not_valid_after_utc,
+                identifier=_identifier(leaf),
+            ),
+            subject=chains.printable(leaf.subject),
+            missing_issuer="" if has_issuer else chains.printable(leaf.issuer),
+            text=_text(chain) + key,
+        )
 
 
 def read(value: bytes) -> CertificateFacts:
-    """What the first certificate says. InvalidInput if it is none, or its key does not fit."""
-    try:
-        certificate = x509.load_pem_x509_certificates(value)[0]
-    except (ValueError, IndexError):
-        raise InvalidInput("holds no certificate as PEM") from None
-    begin = value.find(b"PRIVATE KEY-----")
-    if begin < 0:
-        raise InvalidInput("holds no private key: put it below the certificate") from None
-    start = value.rfind(b"-----BEGIN", 0, begin)
-    try:
-        key = serialization.load_pem_private_key(value[start:], password=None)
-    except TypeError:
-        raise InvalidInput("holds a private key with a passphrase: take it off") from None
-    except ValueError:
-        raise InvalidInput("holds a private key that cannot be read") from None
-    if _public(key.public_key()) != _public(certificate.public_key()):
-        raise InvalidInput("holds a private key that does not fit the certificate")
-    return CertificateFacts(
-        names=_names(certificate),
-        not_before=certificate.not_valid_before_utc,
-        not_after=certificate.not_valid_after_utc,
-        identifier=_identifier(certificate),
-    )
+    """Returns what the leaf certificate says. Raises InvalidInput as `load` does."""
+    return load(value).facts
 
 
 def chain_and_key(value: bytes) -> str:
-    """Of what `read` has taken: these alone, in this order and without a blank line."""
-    blocks = {found[0]: found[1] for found in _BLOCK.finditer(value.decode(errors="replace"))}
-    chain = [block for block, kind in blocks.items() if kind.endswith("CERTIFICATE")]
-    keys = [block for block, kind in blocks.items() if kind.endswith("PRIVATE KEY")]
-    lines = (line.strip() for block in (*chain, keys[0]) for line in block.splitlines())
-    return "".join(f"{line}\n" for line in lines if line)
+    """Returns the PEM text for HAProxy. Raises InvalidInput as `load` does."""
+    return load(value).text
 
 
 def refusal(value: bytes, hosts: tuple[str, ...]) -> str:
-    """Why routes of these hosts cannot be served with it, in one line; empty: they can."""
+    """Says in one line why these hosts cannot be served with the value; empty if they can."""
     try:
-        facts = read(value)
+        bundle = load(value)
     except InvalidInput as error:
         return str(error)
+    names = bundle.facts.names
     for host in hosts:
-        if not covers(facts.names, host):
-            names = ", ".join(facts.names) or "no host"
-            return f"holds a certificate for {names}, not for {host}"
+        if not names:
+            return (
+                f"holds a certificate ({bundle.subject}) with no DNS name as subject alternative "
+                "name (SAN), and clients ignore the common name: "
+                f"have it reissued with the SAN {host}"
+            )
+        if not covers(names, host):
+            return f"holds a certificate for {shortened(names)}, not for {host}"
     return ""
+
+
+def authorities(value: bytes) -> str:
+    """Returns all certificates of a CA bundle as normalized PEM, or raises InvalidInput."""
+    with _reading_certificates():
+        return _text(_certificates(value))
+
+
+@contextmanager
+def _reading_certificates() -> Iterator[None]:
+    """The library parses names and extensions on first use, so any access can fail."""
+    try:
+        yield
+    except (
+        ValueError,
+        x509.InvalidVersion,
+        x509.DuplicateExtension,
+        x509.UnsupportedGeneralNameType,
+    ):
+        raise InvalidInput("holds a certificate that cannot be read") from None
+
+
+def _certificates(value: bytes) -> list[x509.Certificate]:
+    return [x509.load_pem_x509_certificate(each.encode()) for each in blocks.certificates(value)]
+
+
+def _server_key(block: str) -> PublicKeyTypes | None:
+    """Returns the public part of a private key that a server can use."""
+    try:
+        key = serialization.load_pem_private_key(block.encode(), password=None).public_key()
+    except UnsupportedAlgorithm:
+        key = None
+    except (ValueError, TypeError):
+        raise InvalidInput("holds a private key that cannot be read") from None
+    strength.check_server_key(key)
+    return key
+
+
+def _leaf(certificates: list[x509.Certificate], key: PublicKeyTypes | None) -> x509.Certificate:
+    """Several certificates fit a key that was reused for a renewal; the newest one is served."""
+    fitting = [each for each in certificates if strength.public_key(each) == key]
+    if not fitting:
+        raise InvalidInput("holds a private key that does not fit the certificate")
+    return max(fitting, key=lambda each: (bool(_names(each)), each.not_valid_after_utc))
+
+
+def _text(certificates: Iterable[x509.Certificate]) -> str:
+    return "".join(each.public_bytes(serialization.Encoding.PEM).decode() for each in certificates)
 
 
 def _names(certificate: x509.Certificate) -> tuple[str, ...]:
@@ -70,20 +141,12 @@ def _names(certificate: x509.Certificate) -> tuple[str, ...]:
 
 
 def _identifier(certificate: x509.Certificate) -> str:
-    """RFC 9773, 4.1: key identifier of the authority, and serial number."""
-    try:
-        found = certificate.extensions.get_extension_for_class(x509.AuthorityKeyIdentifier)
-    except x509.ExtensionNotFound:
-        return ""
+    """Joins the issuer's key identifier and the serial number, as RFC 9773, 4.1 specifies."""
     number = certificate.serial_number
-    serial = number.to_bytes(number.bit_length() // 8 + 1, "big")
-    key = found.value.key_identifier
+    serial = number.to_bytes(number.bit_length() // 8 + 1, "big", signed=True)
+    key = chains.authority_key_id(certificate)
     return f"{_base64url(key)}.{_base64url(serial)}" if key else ""
 
 
 def _base64url(data: bytes) -> str:
     return urlsafe_b64encode(data).rstrip(b"=").decode()
-
-
-def _public(key: object) -> bytes:
-    return key.public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)  # type: ignore[attr-defined,no-any-return]

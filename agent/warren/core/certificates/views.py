@@ -6,7 +6,12 @@ from datetime import datetime
 
 from warren.core.certificates import needs, orders, renewal
 from warren.core.certificates.needs import Routes
-from warren.model.certificates import Certificate, CertificateState, CertificateView
+from warren.model.certificates import (
+    Certificate,
+    CertificateFacts,
+    CertificateState,
+    CertificateView,
+)
 from warren.model.events import EventKind
 from warren.model.routes import Route
 from warren.state.cluster import ClusterState
@@ -26,14 +31,12 @@ def trouble(state: ClusterState, route: Route, now: datetime) -> str:
         reason = orders.obstacle(state.cluster.spec.acme, route.host)
     if facts is None or needs.served(state, route) is None:
         return reason or "no certificate yet"
-    if facts.not_after <= now:
-        return f"the certificate has expired at {_day(facts.not_after)}{_because(reason)}"
-    if reason:
+    if reason and not route.tls_secret and not _invalidity(facts, now):
         return f"the certificate expires at {_day(facts.not_after)}{_because(reason)}"
-    return ""
+    return _problem(facts, reason, now)
 
 
-def views(state: ClusterState, routes: Routes) -> tuple[CertificateView, ...]:
+def views(state: ClusterState, routes: Routes, now: datetime) -> tuple[CertificateView, ...]:
     """All certificates, by name of their secret."""
     users = defaultdict(list)
     for key, route in routes.items():
@@ -45,24 +48,50 @@ def views(state: ClusterState, routes: Routes) -> tuple[CertificateView, ...]:
             state=each.state,
             expires_at=each.facts.not_after if each.facts is not None else None,
             renews_at=renewal.renews_at(each) if each.host else None,
-            reason=_reason(state, each),
+            reason=_reason(state, each) if each.host else _problem(each.facts, each.reason, now),
             routes=tuple(users[name]),
         )
         for name, each in sorted(state.certificates.items())
     )
 
 
-def news(old: Certificate | None, new: Certificate) -> Iterator[tuple[EventKind, str]]:
+def news(
+    old: Certificate | None, new: Certificate, now: datetime
+) -> Iterator[tuple[EventKind, str]]:
     """What has happened to one."""
     what = f"certificate of {new.host}" if new.host else f"certificate in secret {new.secret}"
     facts, before = new.facts, old.facts if old is not None else None
     if facts is not None and facts != before:
         yield EventKind.CERTIFICATE_ISSUED, f"{what} is good until {_day(facts.not_after)}"
+        # A CA whose clock is a few seconds ahead of ours is no reason for an event.
+        if not new.host and (invalidity := _invalidity(facts, now)):
+            yield EventKind.CERTIFICATE_FAILED, f"{what}: {invalidity}"
     if new.reason and (old is None or (old.reason, old.failures) != (new.reason, new.failures)):
         yield EventKind.CERTIFICATE_FAILED, f"{what}: {new.reason}"
     if facts is not None and new.warned and not (old is not None and old.warned):
         reason = _because(new.reason)
         yield EventKind.CERTIFICATE_EXPIRES, f"{what} expires at {_day(facts.not_after)}{reason}"
+
+
+def incomplete_chain(issuer: str) -> str:
+    """Describes a chain that lacks the leaf's issuer. That is harmless if it is a private root."""
+    return (
+        f"the certificate is served without that of its issuer, {issuer}, so only clients that "
+        "already trust this issuer accept it: add the issuer's certificate to the secret"
+    )
+
+
+def _problem(facts: CertificateFacts | None, reason: str, now: datetime) -> str:
+    invalidity = _invalidity(facts, now) if facts is not None else ""
+    return f"{invalidity}{_because(reason)}" if invalidity else reason
+
+
+def _invalidity(facts: CertificateFacts, now: datetime) -> str:
+    if facts.not_after <= now:
+        return f"the certificate has expired at {_day(facts.not_after)}"
+    if now < facts.not_before:
+        return f"the certificate is not valid before {_day(facts.not_before)}"
+    return ""
 
 
 def _reason(state: ClusterState, certificate: Certificate) -> str:

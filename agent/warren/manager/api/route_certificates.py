@@ -37,7 +37,7 @@ class RouteCertificatesApi:
         self, request: warren_pb2.ListCertificatesRequest, caller: Caller
     ) -> warren_pb2.ListCertificatesResponse:
         state = await self._context.read(stale=request.stale)
-        found = views.views(state, needs.routes_of(state))
+        found = views.views(state, needs.routes_of(state), self._context.now())
         return warren_pb2.ListCertificatesResponse(certificates=map(convert.to_message, found))
 
     async def order_certificates(
