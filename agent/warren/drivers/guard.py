@@ -15,23 +15,18 @@ first packet only, so what is open goes on. They drop and do not refuse: news of
 on its way, and who sends again is let in then.
 """
 
-import asyncio
-import hashlib
 import json
-from collections.abc import Mapping, Sequence
-from ipaddress import IPv4Address, IPv4Network, IPv6Address
+from collections.abc import Sequence
+from ipaddress import IPv4Address, IPv4Network
 from typing import Any
 
-from warren.drivers.balancer import nftables_text as text
+from warren.drivers.balancer.set_table import Contents, SetTable
 from warren.drivers.commands import run
 from warren.drivers.ports import Dropped, GuardConfig
 from warren.model.callers import Callers
-from warren.model.errors import DriverError
 from warren.model.services import Protocol
 
 TABLE = "ip warren_guard"
-_Contents = Mapping[str, frozenset[str]]
-"""Elements of each set."""
 
 
 class NftablesGuard:
@@ -39,21 +34,10 @@ class NftablesGuard:
 
     def __init__(self, command: Sequence[str] = ("nft",)) -> None:
         self._command = tuple(command)
-        self._rules = ""
-        self._contents: _Contents | None = None
-        """What the kernel has; None: not known."""
-        self._lock = asyncio.Lock()
+        self._table = SetTable(TABLE, command)
 
     async def apply(self, config: GuardConfig, callers: Callers) -> None:
-        async with self._lock:
-            rules, contents = _rules(config), _contents(callers)
-            before = self._contents if rules == self._rules else None
-            self._rules, self._contents = rules, None
-            if before is None or before == contents:
-                await self._look_after(rules, contents)
-            else:
-                await self._change(rules, before, contents)
-            self._contents = contents
+        await self._table.apply(_rules(config), _contents(callers))
 
     async def dropped(self) -> Dropped:
         counters = await self._listed("counter", "list", "counters", "table", *_TABLE)
@@ -70,47 +54,8 @@ class NftablesGuard:
         found = json.loads(printed)["nftables"] if code == 0 else ()
         return [item[kind] for item in found if kind in item]
 
-    async def _look_after(self, rules: str, contents: _Contents) -> None:
-        """Nothing changed, or what the kernel has is not known: look, and load all if need be."""
-        listed = await self._marks(rules)
-        if listed is None or _mark(contents) not in listed.split():
-            await self._load(rules, contents, has_rules=listed is not None)
 
-    async def _change(self, rules: str, before: _Contents, after: _Contents) -> None:
-        marks = _name(rules)
-        gone = (
-            text.delete(name, sorted(before[name] - after[name]), table=TABLE) for name in after
-        )
-        come = (text.add(name, sorted(after[name] - before[name]), table=TABLE) for name in after)
-        mark = text.delete(marks, (_mark(before),), table=TABLE)
-        mark += text.add(marks, (_mark(after),), table=TABLE)
-        code, _, _ = await self._nft("".join((*gone, *come, mark)))
-        if code:  # somebody has changed the rules, or removed them
-            await self._load(rules, after, has_rules=await self._marks(rules) is not None)
-
-    async def _load(self, rules: str, contents: _Contents, *, has_rules: bool) -> None:
-        """Everything as one transaction; rules and counters stay, if they are as they should be."""
-        marks = _name(rules)
-        begin = rules + f"add set {TABLE} {marks} {{ type ipv6_addr; }}\n"
-        if has_rules:
-            begin = "".join(f"flush set {TABLE} {name}\n" for name in (*contents, marks))
-        added = (text.add(name, sorted(each), table=TABLE) for name, each in contents.items())
-        mark = text.add(marks, (_mark(contents),), table=TABLE)
-        code, _, complaint = await self._nft("".join((begin, *added, mark)))
-        if code:
-            raise DriverError(f"nftables refused the rules: {complaint}")
-
-    async def _marks(self, rules: str) -> str | None:
-        """The listing of the set with the mark; None if the table is not made from these rules."""
-        listing = (*self._command, "list", "set", *_TABLE, _name(rules))
-        code, printed, _ = await run(listing)
-        return printed if code == 0 else None
-
-    async def _nft(self, changes: str) -> tuple[int, str, str]:
-        return await run((*self._command, "-f", "-"), changes)
-
-
-def _contents(callers: Callers) -> _Contents:
+def _contents(callers: Callers) -> Contents:
     def ports(protocol: Protocol) -> frozenset[str]:
         return frozenset(str(port) for each, port in callers.ports if each is protocol)
 
@@ -129,18 +74,6 @@ def _contents(callers: Callers) -> _Contents:
         "clients_tcp": clients(Protocol.TCP),
         "clients_udp": clients(Protocol.UDP),
     }
-
-
-def _mark(contents: _Contents) -> str:
-    """Stands in the table for all that is in it."""
-    lines = (f"{name} {element}\n" for name in contents for element in sorted(contents[name]))
-    digest = hashlib.blake2b("".join(lines).encode(), digest_size=16).digest()
-    return str(IPv6Address(digest))
-
-
-def _name(rules: str) -> str:
-    """Of the set with the mark, made from the rules: a table that has it has these rules."""
-    return f"contents_{hashlib.sha256(rules.encode()).hexdigest()[:16]}"
 
 
 def _rules(config: GuardConfig) -> str:
