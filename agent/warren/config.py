@@ -21,7 +21,11 @@ _METRICS = re.compile(r"unix|off|mesh:([1-9][0-9]{0,4})")
 
 _HOST_NAME = re.compile(r"[A-Za-z0-9]([A-Za-z0-9.-]{0,251}[A-Za-z0-9])?")
 
-_CHOICES = {"mesh_driver": ("kernel", "userspace"), "log_format": ("text", "json")}
+_CHOICES = {
+    "mesh_driver": ("kernel", "userspace"),
+    "log_format": ("text", "json"),
+    "published_ipv6": ("auto", "always", "never"),
+}
 _COUNT_MIN = {"image_pulls_at_once": 1, "sandbox_reserve": 0}
 _COUNT_MAX = 100
 
@@ -70,6 +74,9 @@ class Config:
     cgroup_parent: str = "/warren"
     dns: bool = True
     """The host has a name server for services, in the unit warren-dns.service."""
+    published_ipv6: str = "auto"
+    """Whether published ports answer IPv6 clients: `always`, `never`, or `auto`, which is unless a
+    firewall of the host filters forwarded packets."""
     metrics_address: str = "unix"
     """Where a manager serves /metrics: `unix` (metrics.sock, root's), `mesh:PORT` (on its address
     inside the mesh, which only nodes reach), or `off`."""

@@ -307,4 +307,7 @@ def _row(view: NodeView) -> tuple[str, ...]:
 
 
 def _held(port: HeldPort) -> str:
-    return f"port {port.port}/{port.protocol.value} of {port.service} is held by {port.holder}"
+    name = f"port {port.port}/{port.protocol.value} of {port.service}"
+    if port.ipv6_reason:
+        return f"{name} is not answered over IPv6: {port.ipv6_reason}"
+    return f"{name} is held by {port.holder}"

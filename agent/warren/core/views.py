@@ -17,7 +17,7 @@ from warren.core.placement import eligible, slots
 from warren.core.rollouts import failures, views
 from warren.core.traffic import callers, drain, vips
 from warren.model import units
-from warren.model.nodes import Availability, Node, NodeState
+from warren.model.nodes import Availability, HeldPort, Node, NodeState
 from warren.model.pem import certificates_in
 from warren.model.services import Bytes, Service
 from warren.model.tasks import Health, Task, TaskState
@@ -110,12 +110,18 @@ def service_status(
 def _warnings(state: ClusterState, service: Service) -> tuple[str, ...]:
     published = {(port.published, port.protocol) for port in service.spec.ports}
     return tuple(
-        f"port {held.port}/{held.protocol.value} is not answered on node {node.spec.name}: "
-        f"{held.holder} of that host holds it"
+        _unanswered(held, node.spec.name)
         for node in sorted(state.nodes.values(), key=lambda node: node.spec.name)
         for held in node.held_ports
         if held.service == service.spec.name and (held.port, held.protocol) in published
     )
+
+
+def _unanswered(held: HeldPort, node: str) -> str:
+    port = f"port {held.port}/{held.protocol.value}"
+    if held.ipv6_reason:
+        return f"{port} is not answered over IPv6 on node {node}: {held.ipv6_reason}"
+    return f"{port} is not answered on node {node}: {held.holder} of that host holds it"
 
 
 def _unknown_callers(state: ClusterState, service: Service) -> Iterator[str]:

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Protocol
 
 from warren.model.assignments import Peer, ServiceTraffic
-from warren.model.callers import Callers
+from warren.model.callers import Callers, Ipv6Port
 from warren.model.certificates import RenewalWindow
 from warren.model.images import DiskSpace as DiskSpace
 from warren.model.images import HostImage as HostImage
@@ -312,6 +312,17 @@ class Balancer(Protocol):
 
     async def close(self) -> None:
         """Let go; the rules stay."""
+
+
+class Ipv6Ports(Protocol):
+    """Leads IPv6 clients to the ports that the balancer publishes."""
+
+    async def apply(self, ports: Sequence[Ipv6Port]) -> tuple[HeldPort, ...]:
+        """Answers on exactly these ports, if the host has IPv6. Open connections continue.
+
+        To be called every few seconds, too. A failure must not affect IPv4, so it is not raised:
+        the result names each port that is not answered, and why.
+        """
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -26,3 +26,14 @@ class Callers:
     """Published ports that answer only who is in `clients`."""
     clients: frozenset[tuple[Protocol, int, str]] = frozenset()
     """Such a port, and a network. Those of one port do not overlap."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Ipv6Port:
+    """A published port on which a node answers IPv6 clients."""
+
+    service: str
+    protocol: Protocol
+    port: int
+    clients: tuple[str, ...] | None = None
+    """The networks that may connect, without overlaps. None: all clients may."""

@@ -138,6 +138,9 @@ class ImagePruning:
     """Why the disk stays full; empty: it is not."""
 
 
+IPV6_ONLY = "IPv6: "
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class HeldPort:
     """A published port that a node leaves to a process of its own host."""
@@ -146,7 +149,13 @@ class HeldPort:
     port: int
     protocol: Protocol
     holder: str
-    """Name of the process, and its number: `sshd (pid 812)`."""
+    """Name of the process, and its number: `sshd (pid 812)`. If only IPv6 clients are not
+    answered, it is `IPV6_ONLY` followed by the reason."""
+
+    @property
+    def ipv6_reason(self) -> str:
+        """Why IPv6 clients are not answered; empty if IPv4 clients are not answered either."""
+        return self.holder.removeprefix(IPV6_ONLY) if self.holder.startswith(IPV6_ONLY) else ""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -78,6 +78,7 @@ async def _serve(config: Config, member: Membership) -> None:
 
 def _drivers(config: Config, member: Membership) -> Drivers:
     """Imported here, so that what needs no drivers does not pay for them."""
+    from warren.drivers.balancer.ipv6 import RelayedPorts
     from warren.drivers.balancer.nftables import Nftables
     from warren.drivers.edge.haproxy import HAProxy
     from warren.drivers.guard import NftablesGuard
@@ -122,6 +123,7 @@ def _drivers(config: Config, member: Membership) -> Drivers:
             resolver=Unbound() if config.dns else None,
             guard=NftablesGuard(),
             ingress=HAProxy(config.state_dir / "edge", EDGE_RUN_DIR),
+            ipv6=RelayedPorts(config.published_ipv6),
         ),
         files=HostTaskFiles(config.run_dir, config.state_dir),
         mounts=MountDrivers(

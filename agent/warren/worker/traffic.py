@@ -12,19 +12,21 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 
 from warren.core.tasks import endpoints
-from warren.core.traffic import callers, dns
+from warren.core.traffic import callers, dns, ipv6_ports
 from warren.drivers.ports import (
     Balancer,
     BalancerConfig,
     Guard,
     GuardConfig,
     Ingress,
+    Ipv6Ports,
     Resolver,
     ResolverConfig,
 )
 from warren.model.assignments import Assignment, ServiceTraffic
 from warren.model.callers import Callers
 from warren.model.conditions import Subsystem
+from warren.model.errors import WarrenError
 from warren.model.nodes import HeldPort
 from warren.model.tasks import Task
 from warren.worker.conditions import NewCheck, ignore, unchecked
@@ -47,6 +49,7 @@ class TrafficDrivers:
     resolver: Resolver | None = None
     guard: Guard | None = None
     ingress: Ingress | None = None
+    ipv6: Ipv6Ports | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
@@ -139,6 +142,8 @@ class Traffic:
             checked=new_check(Subsystem.BALANCER) if drivers.guard is not None else ignore,
         )
         self._choosy = callers.Choosy()
+        self._published = ipv6_ports.Published()
+        self._held_on_ipv4: tuple[HeldPort, ...] = ()
 
     def assign(self, assignment: Assignment) -> None:
         """This is how services are reached."""
@@ -241,7 +246,22 @@ class Traffic:
             gateway=dns.gateway(desired.assignment.mesh.subnet),
             ends_connections=desired.assignment.tells_draining,
         )
-        self._held(await self._drivers.balancer.apply(config, desired.services))
+        try:
+            self._held_on_ipv4 = await self._drivers.balancer.apply(config, desired.services)
+        except WarrenError:
+            # A change of `allow_from` must reach IPv6 clients even while the balancer fails.
+            await self._publish_on_ipv6(desired.services)
+            raise
+        self._held((*self._held_on_ipv4, *await self._publish_on_ipv6(desired.services)))
+
+    async def _publish_on_ipv6(
+        self, services: Mapping[str, ServiceTraffic]
+    ) -> tuple[HeldPort, ...]:
+        if self._drivers.ipv6 is None:
+            return ()
+        self._published = ipv6_ports.update(self._published, services, self._node_id)
+        ports = ipv6_ports.without(self._published.ports, self._held_on_ipv4)
+        return await self._drivers.ipv6.apply(ports)
 
     async def _keep_out(self, guarding: _Guarding) -> None:
         assert self._drivers.guard is not None, "it runs only with one"

@@ -11,6 +11,9 @@ warren_agent_log_level: info
 warren_agent_log_format: text
 # Where managers listen for the API and for joining.
 warren_agent_listen_address: 0.0.0.0
+# Whether published ports answer IPv6 clients: always, never, or auto, which is unless a firewall of the
+# host filters forwarded packets.
+warren_published_ipv6: auto
 # Names of a manager that browsers and scripts may use for it, besides its own name and addresses.
 warren_gateway_names: []
 # Files on a manager with a certificate for them, with its chain, and with its key; empty: one of the

@@ -99,3 +99,13 @@
   when:
     - not ansible_check_mode
     - ansible_facts.warren_host.member | length > 0
+
+# The relay runs only after an IPv6 client has connected. A reload keeps its open connections.
+- name: Reload the IPv6 relay
+  ansible.builtin.command:
+    argv: [systemctl, try-reload-or-restart, warren-relay.service]  # noqa: command-instead-of-module (it would start the unit)
+  changed_when: true
+  when:
+    - not ansible_check_mode
+    - ansible_facts.warren_host.member | length > 0
+  listen: Restart the worker

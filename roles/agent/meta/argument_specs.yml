@@ -28,6 +28,13 @@ argument_specs:
         type: str
         choices: [text, json]
         default: text
+      warren_published_ipv6:
+        description: >-
+          Whether published ports answer IPv6 clients. With auto they do, unless a firewall of the host
+          filters forwarded packets.
+        type: str
+        choices: [auto, always, never]
+        default: auto
       warren_agent_listen_address:
         description: Where managers listen for the API and for joining.
         type: str

@@ -16,6 +16,7 @@ __agent_config:
   mesh_driver: >-
     {{ __agent_host.wireguard if warren_wireguard_driver == 'auto' else warren_wireguard_driver }}
   dns: "{{ __agent_answers.warren_dns }}"
+  published_ipv6: "{{ warren_published_ipv6 }}"
   bind_paths: "{{ __agent_answers.warren_bind_paths }}"
   allow_privileged: "{{ __agent_answers.warren_allow_privileged }}"
   allow_capabilities: "{{ __agent_answers.warren_allow_capabilities }}"
@@ -52,6 +53,10 @@ __agent_files:
   /etc/warren/warren.toml: "{{ lookup('ansible.builtin.template', 'warren.toml.j2') }}"
   /etc/systemd/system/warren-worker.service: >-
     {{ lookup('ansible.builtin.template', 'warren-worker.service.j2') }}
+  /etc/systemd/system/warren-relay.socket: >-
+    {{ lookup('ansible.builtin.template', 'warren-relay.socket.j2') }}
+  /etc/systemd/system/warren-relay.service: >-
+    {{ lookup('ansible.builtin.template', 'warren-relay.service.j2') }}
   /etc/sysctl.d/60-warren.conf: "{{ lookup('ansible.builtin.template', 'sysctl.conf.j2') }}"
   /etc/modules-load.d/warren.conf: "# Warren sets a parameter of this module at boot.\nnf_conntrack\n"
   /etc/bash_completion.d/warren: "{{ lookup('ansible.builtin.template', 'completion.j2') }}"

@@ -20,7 +20,7 @@
     name: "{{ item }}"
     state: stopped
     enabled: false
-  loop: [warren-worker.service, warren-manager.service]
+  loop: [warren-worker.service, warren-manager.service, warren-relay.socket]
   register: __reset_stopped
   failed_when:
     - __reset_stopped is failed
@@ -81,9 +81,9 @@
 - name: Rules of services, and all routes of the cluster, are gone
   ansible.builtin.shell:
     cmd: |
-      for table in warren warren_guard; do
-        if nft list table ip $table > /dev/null 2>&1; then
-          nft delete table ip $table
+      for table in "ip warren" "ip warren_guard" "inet warren_ipv6"; do
+        if nft list table $table > /dev/null 2>&1; then
+          nft delete table $table
           echo removed
         fi
       done
@@ -93,10 +93,12 @@
           echo removed
         fi
       done
-      if [ -n "$(ip -4 addr show dev lo label lo:warren)" ]; then
-        ip -4 addr flush dev lo label lo:warren
-        echo removed
-      fi
+      for label in lo:warren lo:warren6; do
+        if [ -n "$(ip -4 addr show dev lo label $label)" ]; then
+          ip -4 addr flush dev lo label $label
+          echo removed
+        fi
+      done
   register: __reset_rules
   changed_when: "'removed' in __reset_rules.stdout"
 

@@ -6,6 +6,8 @@ __reset_paths:
   - /etc/apparmor.d/warren-default
   - /etc/systemd/system/warren-worker.service
   - /etc/systemd/system/warren-manager.service
+  - /etc/systemd/system/warren-relay.service
+  - /etc/systemd/system/warren-relay.socket
   - /etc/systemd/system/warren-wireguard.service
   - /etc/systemd/system/multi-user.target.wants/warren-worker.service
   - /etc/systemd/system/multi-user.target.wants/warren-manager.service

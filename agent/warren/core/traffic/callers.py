@@ -64,12 +64,12 @@ def _services_named(service: Service | None) -> frozenset[str]:
 
 
 def services_in(allow_from: Iterable[str]) -> Iterator[str]:
-    """The entries that are names of services: those have no dots."""
-    return (entry for entry in allow_from if "." not in entry)
+    """The entries that are names of services: those have no dots or colons."""
+    return (entry for entry in allow_from if "." not in entry and ":" not in entry)
 
 
 def _networks_in(allow_from: Iterable[str]) -> tuple[IPv4Network, ...]:
-    """The others, without overlaps."""
+    """The IPv4 networks, without overlaps."""
     return tuple(collapse_addresses(IPv4Network(e) for e in allow_from if "." in e))
 
 

@@ -15,12 +15,15 @@ from typing import Any
 from warren.drivers import netlink_dumps
 from warren.drivers.ports import BalancerConfig
 from warren.drivers.pyroute2_parts import AsyncIPRoute, NetlinkError
+from warren.drivers.relay import addresses
 from warren.model.errors import DriverError
 
 PROTOCOL = 88
 """Marks our route; the mesh's have 87."""
 LABEL = "lo:warren"
 """Marks our address."""
+ALIASES_LABEL = "lo:warren6"
+_LOOPBACK_INDEX = 1
 _MAIN_TABLE = 254
 _LINK, _HOST = 253, 254
 
@@ -38,6 +41,18 @@ async def ensure_route(config: BalancerConfig) -> None:
             raise DriverError(
                 f"cannot set the route to {config.vip_network}: {os.strerror(error.code)}"
             ) from error
+
+
+async def ensure_aliases() -> None:
+    """Adds the relay's entry address to `lo`, which makes all aliases local addresses, too."""
+    entry = {"address": addresses.ENTRY, "prefixlen": addresses.ALIASES.prefixlen}
+    async with AsyncIPRoute() as ipr:
+        try:
+            await ipr.addr("add", index=_LOOPBACK_INDEX, scope=_HOST, label=ALIASES_LABEL, **entry)
+        except NetlinkError as error:
+            if error.code != errno.EEXIST:
+                reason = os.strerror(error.code)
+                raise DriverError(f"cannot add {addresses.ENTRY} to lo: {reason}") from error
 
 
 async def local_addresses() -> frozenset[str]:

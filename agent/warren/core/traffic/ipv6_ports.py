@@ -1,0 +1,70 @@
+"""Decides which published ports of a node answer IPv6 clients, and which clients.
+
+A port answers over IPv6 when it leads to a task over IPv4. Without a task it stays closed, so that
+clients are refused instead of being accepted by the relay. A service with `allow_from` admits only
+the IPv6 networks that it lists. Called by `worker/traffic.py`; `drivers/balancer/ipv6.py` acts.
+"""
+
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field
+from ipaddress import IPv6Network, collapse_addresses
+
+from warren.model.assignments import ServiceTraffic
+from warren.model.callers import Ipv6Port
+from warren.model.nodes import HeldPort
+from warren.model.services import PortMode, Protocol
+from warren.state import maps
+
+_Claims = Mapping[tuple[Protocol, int], Ipv6Port | None]
+"""The ports that a service publishes on this node. None: it has no task for that port."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Published:
+    """Kept from one assignment to the next, so that only changed services are examined."""
+
+    services: Mapping[str, ServiceTraffic] = field(default_factory=dict)
+    claims: Mapping[str, _Claims] = field(default_factory=dict)
+    ports: tuple[Ipv6Port, ...] = ()
+
+
+def update(before: Published, services: Mapping[str, ServiceTraffic], node_id: str) -> Published:
+    """If two services claim a port, the first by name has it, as in the balancer."""
+    changed = {
+        name: _claims(services[name], node_id) if name in services else {}
+        for name in maps.changed_keys(before.services, services)
+    }
+    if all(claims == before.claims.get(name, {}) for name, claims in changed.items()):
+        return Published(services=services, claims=before.claims, ports=before.ports)
+    claims = {name: each for name, each in {**before.claims, **changed}.items() if each}
+    owners = {key: p for name in sorted(claims, reverse=True) for key, p in claims[name].items()}
+    return Published(services=services, claims=claims, ports=tuple(filter(None, owners.values())))
+
+
+def without(ports: tuple[Ipv6Port, ...], held: Iterable[HeldPort]) -> tuple[Ipv6Port, ...]:
+    """Leaves out the ports that a process of the host holds on IPv4."""
+    taken = {(each.protocol, each.port) for each in held}
+    return tuple(p for p in ports if (p.protocol, p.port) not in taken) if taken else ports
+
+
+def _claims(service: ServiceTraffic, node_id: str) -> _Claims:
+    claims: dict[tuple[Protocol, int], Ipv6Port | None] = {}
+    for port in service.ports:
+        if port.published and (
+            port.mode is PortMode.MESH or any(e.node_id == node_id for e in service.endpoints)
+        ):
+            answered = Ipv6Port(
+                service=service.name,
+                protocol=port.protocol,
+                port=port.published,
+                clients=_clients(service.allow_from),
+            )
+            claims[port.protocol, port.published] = answered if service.endpoints else None
+    return claims
+
+
+def _clients(allow_from: tuple[str, ...]) -> tuple[str, ...] | None:
+    if not allow_from:
+        return None
+    networks = collapse_addresses(IPv6Network(entry) for entry in allow_from if ":" in entry)
+    return tuple(map(str, networks))

@@ -1,0 +1,45 @@
+"""Finds packet filters of other programs that can drop forwarded IPv4 packets.
+
+Published ports are protected in a `forward` chain. IPv6 clients end at the relay and do not pass
+such a chain, so `ipv6.py` does not admit them on these hosts unless the host's owner says so.
+"""
+
+import json
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any
+
+from warren.drivers.commands import run
+from warren.model.errors import DriverError
+
+_OWN_TABLES = ("warren", "warren_guard")
+_LEGACY_TABLES = Path("/proc/net/ip_tables_names")
+
+
+async def find(command: Sequence[str]) -> str:
+    """Returns the name of the first chain that has rules or drops by default, or an empty text."""
+    for chain in await _list(command, "chain", "chains"):
+        if _is_foreign_forward_filter(chain):
+            place = (chain["family"], chain["table"], chain["name"])
+            if chain.get("policy") == "drop" or await _list(command, "rule", "chain", *place):
+                return f"chain {' '.join(place)}"
+    return "iptables-legacy" if _has_legacy_filter() else ""
+
+
+def _has_legacy_filter() -> bool:
+    return _LEGACY_TABLES.exists() and "filter" in _LEGACY_TABLES.read_text().split()
+
+
+def _is_foreign_forward_filter(chain: dict[str, Any]) -> bool:
+    is_ipv4 = chain["family"] in ("ip", "inet")
+    return is_ipv4 and chain.get("hook") == "forward" and chain["table"] not in _OWN_TABLES
+
+
+async def _list(command: Sequence[str], kind: str, *what: str) -> list[dict[str, Any]]:
+    code, printed, complaint = await run((*command, "-j", "list", *what))
+    if code:
+        raise DriverError(f"cannot list the packet filters: {complaint}")
+    try:
+        return [item[kind] for item in json.loads(printed)["nftables"] if kind in item]
+    except ValueError as error:
+        raise DriverError(f"cannot read the packet filters: {error}") from error

@@ -1,0 +1,176 @@
+"""Implements `ports.Ipv6Ports`: an nftables table hands IPv6 clients to the relay.
+
+The table uses TPROXY, so nothing binds a published port, and a socket of another program always
+gets its packets. The same table enforces `allow_from`: without it, no client reaches the relay.
+A host gets no table until it has an IPv6 address and a published port. The relay itself is in
+`drivers/relay/`.
+"""
+
+import asyncio
+import contextlib
+import logging
+from collections.abc import Sequence
+from pathlib import Path
+
+from warren.drivers.balancer import forward_filters, route
+from warren.drivers.balancer.listeners import Listeners
+from warren.drivers.balancer.set_table import Contents, SetTable
+from warren.drivers.commands import run
+from warren.drivers.relay import addresses
+from warren.model.callers import Ipv6Port
+from warren.model.errors import DriverError
+from warren.model.nodes import IPV6_ONLY, HeldPort
+from warren.model.services import Protocol
+
+log = logging.getLogger(__name__)
+
+TABLE = "inet warren_ipv6"
+_ADDRESSES = Path("/proc/net/if_inet6")
+_GLOBAL_SCOPE = "00"
+
+
+class RelayedPorts:
+    """`mode` is the setting `published_ipv6`: auto, always or never."""
+
+    def __init__(
+        self, mode: str = "auto", command: Sequence[str] = ("nft",), *, check_s: float = 4.0
+    ) -> None:
+        """`check_s`: for so long, a call with the same ports does not look at the host again."""
+        self._mode = mode
+        self._command = tuple(command)
+        self._check_s = check_s
+        self._table = SetTable(TABLE, command)
+        self._listeners = Listeners()
+        self._has_table: bool | None = None
+        """None: an earlier process may have left one."""
+        self._ports: Sequence[Ipv6Port] | None = None
+        self._checked_at = 0.0
+        self._unanswered: tuple[HeldPort, ...] = ()
+
+    async def apply(self, ports: Sequence[Ipv6Port]) -> tuple[HeldPort, ...]:
+        now = asyncio.get_running_loop().time()
+        if ports == self._ports and now - self._checked_at < self._check_s:
+            return self._unanswered
+        wanted = ports if self._mode != "never" and _has_ipv6() else ()
+        try:
+            unanswered = await self._publish(wanted)
+        except DriverError as error:
+            # Rules that are out of date could admit a client that `allow_from` no longer lists.
+            with contextlib.suppress(DriverError):
+                await run((*self._command, "delete", "table", *TABLE.split()))
+            self._has_table = None
+            unanswered = tuple(_unanswered(port, str(error)) for port in wanted)
+        for reason in {each.holder for each in unanswered} - {e.holder for e in self._unanswered}:
+            log.warning("a published port is not answered over %s", reason)
+        self._ports, self._checked_at, self._unanswered = ports, now, unanswered
+        return unanswered
+
+    async def _publish(self, ports: Sequence[Ipv6Port]) -> tuple[HeldPort, ...]:
+        obstacle = await self._obstacle() if ports else ""
+        if obstacle or not ports:
+            await self._close_all()
+            return tuple(_unanswered(port, obstacle) for port in ports)
+        self._has_table = True
+        await route.ensure_aliases()
+        await self._table.apply(_RULES, _contents(ports))
+        held = await self._listeners.held_on_ipv6({(port.protocol, port.port) for port in ports})
+        return tuple(
+            _unanswered(port, f"{held[port.protocol, port.port]} of that host holds it")
+            for port in ports
+            if (port.protocol, port.port) in held
+        )
+
+    async def _obstacle(self) -> str:
+        """Why no port can be published, or an empty text."""
+        if self._mode == "auto" and (chain := await forward_filters.find(self._command)):
+            return f"clients would bypass the firewall ({chain}); see warren_published_ipv6"
+        if not self._listeners.has_ipv6_loopback_listener(addresses.PORT):
+            return "warren-relay.socket is not active"
+        return ""
+
+    async def _close_all(self) -> None:
+        """A table that exists stays, because the relay's open connections still need it."""
+        if self._has_table is None:
+            code, _, _ = await run((*self._command, "list", "set", *TABLE.split(), "ports"))
+            self._has_table = code == 0
+        if self._has_table:
+            await self._table.apply(_RULES, _contents(()))
+
+
+def _has_ipv6() -> bool:
+    """The host has an address besides loopback and link-local ones."""
+    try:
+        lines = _ADDRESSES.read_text().splitlines()
+    except FileNotFoundError:
+        return False
+    return any(line.split()[3] == _GLOBAL_SCOPE for line in lines)
+
+
+def _unanswered(port: Ipv6Port, reason: str) -> HeldPort:
+    return HeldPort(
+        service=port.service, port=port.port, protocol=port.protocol, holder=IPV6_ONLY + reason
+    )
+
+
+def _contents(ports: Sequence[Ipv6Port]) -> Contents:
+    keys = {f"{port.protocol.value} . {port.port}": port for port in ports}
+    return {
+        "ports": frozenset(keys),
+        "open": frozenset(key for key, port in keys.items() if port.clients is None),
+        "clients_tcp": _clients(ports, Protocol.TCP),
+        "clients_udp": _clients(ports, Protocol.UDP),
+    }
+
+
+def _clients(ports: Sequence[Ipv6Port], protocol: Protocol) -> frozenset[str]:
+    own = (port for port in ports if port.protocol is protocol)
+    return frozenset(f"{port.port} . {network}" for port in own for network in port.clients or ())
+
+
+# The hook comes after destination NAT, so that ports which Docker publishes stay Docker's.
+# Only a SYN begins a TCP connection, so open connections continue when `allow_from` changes.
+# nft 1.0.6 cannot put `meta l4proto` into a key with intervals, so clients are in two sets.
+# The input chain refuses what the balancer has not sent to a task: the relay must never reach a
+# process of the host.
+_RULES = f"""\
+add table {TABLE}
+delete table {TABLE}
+table {TABLE} {{
+  set ports {{
+    type inet_proto . inet_service
+  }}
+  set open {{
+    type inet_proto . inet_service
+  }}
+  set clients_tcp {{
+    type inet_service . ipv6_addr
+    flags interval
+  }}
+  set clients_udp {{
+    type inet_service . ipv6_addr
+    flags interval
+  }}
+  chain relay {{
+    meta l4proto {{ tcp, udp }} tproxy ip6 to [::1]:{addresses.PORT} accept
+  }}
+  chain published {{
+    socket transparent 0 accept
+    tcp flags & syn == 0 goto relay
+    iifname "lo" goto relay
+    meta l4proto . th dport @open goto relay
+    tcp dport . ip6 saddr @clients_tcp goto relay
+    udp dport . ip6 saddr @clients_udp goto relay
+    counter drop
+  }}
+  chain prerouting {{
+    type filter hook prerouting priority -90; policy accept;
+    ip6 daddr != {{ ::1, fe80::/10 }} meta l4proto . th dport @ports fib daddr type local \
+goto published
+  }}
+  chain input {{
+    type filter hook input priority filter; policy accept;
+    ip daddr {addresses.ENTRY} meta l4proto tcp reject with tcp reset
+    ip daddr {addresses.ENTRY} meta l4proto udp reject
+  }}
+}}
+"""

@@ -1,0 +1,21 @@
+"""The addresses on which the relay and its nftables rules agree.
+
+The relay connects to the published port on `ENTRY`, a local IPv4 address, so the balancer treats it
+like any client. Its source is an alias: an address of a reserved network that is derived from the
+client's IPv6 address. An alias is no address of a node, so it gets none of a node's rights.
+"""
+
+import zlib
+from ipaddress import IPv4Network, IPv6Address
+
+PORT = 7448
+"""The relay listens on this port of ::1, for TCP and UDP; see warren-relay.socket."""
+ALIASES = IPv4Network("240.86.0.0/16")
+ENTRY = str(ALIASES[1])
+
+
+def alias(client: str) -> str:
+    """The same on every node, which `affinity: source` relies on. It is never `ENTRY`, nor the
+    first or last address of the network."""
+    number = zlib.crc32(IPv6Address(client).packed)
+    return str(ALIASES[2 + number % (ALIASES.num_addresses - 3)])

@@ -1,0 +1,120 @@
+"""Relays datagrams between IPv6 clients and the same port of `addresses.ENTRY`.
+
+A session is one client address and port that talks to one address and port of the node. Its first
+datagrams arrive at the listener, by TPROXY. The session then has a connected socket on the address
+that the client asked for, which sends the replies and receives the later datagrams.
+"""
+
+import asyncio
+import contextlib
+import socket
+from collections import OrderedDict
+from dataclasses import dataclass
+
+from warren.drivers.relay import addresses
+
+SESSIONS_MAX = 4096
+IDLE_SECONDS = 120.0
+"""As long as the kernel remembers a flow of UDP."""
+IPV6_TRANSPARENT = 75
+_IPV6_ORIGDSTADDR = 74
+_SOCKADDR_IN6_BYTES = 28
+_DATAGRAM_BYTES_MAX = 65535
+_TYPE = socket.SOCK_DGRAM | socket.SOCK_NONBLOCK
+
+_Client = tuple[str, int, int, int]
+_Key = tuple[_Client, tuple[str, int]]
+"""The client, and the address and port that it sends to."""
+
+
+@dataclass(slots=True, kw_only=True)
+class _Session:
+    client: socket.socket
+    task: socket.socket
+    used_at: float
+
+
+class UdpRelay:
+    """Begins sessions from its creation until `drain`. At the limit, a new session replaces the
+    one that has been idle for the longest time."""
+
+    def __init__(
+        self,
+        listener: socket.socket,
+        sessions_max: int = SESSIONS_MAX,
+        idle_seconds: float = IDLE_SECONDS,
+    ) -> None:
+        self._listener = listener
+        self._sessions_max = sessions_max
+        self._idle_seconds = idle_seconds
+        self._sessions: OrderedDict[_Key, _Session] = OrderedDict()
+        """The least recently used one is first."""
+        self._empty = asyncio.Event()
+        self._loop = asyncio.get_running_loop()
+        listener.setblocking(False)
+        listener.setsockopt(socket.IPPROTO_IPV6, _IPV6_ORIGDSTADDR, 1)
+        self._loop.add_reader(listener, self._receive_first)
+        self._expire()
+
+    async def drain(self) -> None:
+        """Closes the listener, and waits until all sessions have expired."""
+        self._loop.remove_reader(self._listener)
+        self._listener.close()
+        if self._sessions:
+            self._empty.clear()
+            await self._empty.wait()
+
+    def _receive_first(self) -> None:
+        with contextlib.suppress(OSError):  # The datagram is lost, as it may be anywhere.
+            space = socket.CMSG_SPACE(_SOCKADDR_IN6_BYTES)
+            data, ancillary, _, client = self._listener.recvmsg(_DATAGRAM_BYTES_MAX, space)
+            asked = ancillary[0][2]
+            address = socket.inet_ntop(socket.AF_INET6, asked[8:24])
+            key = (client, (address, int.from_bytes(asked[2:4])))
+            if key not in self._sessions:
+                self._open(key)
+            self._use(key).task.send(data)
+
+    def _open(self, key: _Key) -> None:
+        if len(self._sessions) >= self._sessions_max:
+            self._close_oldest()
+        peer, asked = key
+        with contextlib.ExitStack() as on_error:
+            task = on_error.enter_context(socket.socket(socket.AF_INET, _TYPE))
+            task.bind((addresses.alias(peer[0]), 0))
+            task.connect((addresses.ENTRY, asked[1]))
+            client = on_error.enter_context(socket.socket(socket.AF_INET6, _TYPE))
+            client.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            # The rules take every socket that is not transparent for that of another program.
+            client.setsockopt(socket.IPPROTO_IPV6, IPV6_TRANSPARENT, 1)
+            client.bind(asked)
+            client.connect(peer)
+            on_error.pop_all()
+        self._sessions[key] = _Session(client=client, task=task, used_at=self._loop.time())
+        self._loop.add_reader(client.fileno(), self._forward, key, client, task)
+        self._loop.add_reader(task.fileno(), self._forward, key, task, client)
+
+    def _forward(self, key: _Key, source: socket.socket, destination: socket.socket) -> None:
+        with contextlib.suppress(OSError):  # An ICMP error or a full buffer loses one datagram.
+            destination.send(source.recv(_DATAGRAM_BYTES_MAX))
+            self._use(key)
+
+    def _use(self, key: _Key) -> _Session:
+        self._sessions.move_to_end(key)
+        session = self._sessions[key]
+        session.used_at = self._loop.time()
+        return session
+
+    def _expire(self) -> None:
+        limit = self._loop.time() - self._idle_seconds
+        while self._sessions and next(iter(self._sessions.values())).used_at <= limit:
+            self._close_oldest()
+        if not self._sessions:
+            self._empty.set()
+        self._loop.call_later(self._idle_seconds / 4, self._expire)
+
+    def _close_oldest(self) -> None:
+        _, session = self._sessions.popitem(last=False)
+        for end in (session.client, session.task):
+            self._loop.remove_reader(end.fileno())
+            end.close()
