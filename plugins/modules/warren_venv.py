@@ -132,7 +132,10 @@ def content_digest(wheels: Path | None, package: str, pinned: str) -> str:
 def make(environment: Path, wheels: Path | None, package: str, pinned: str) -> None:
     """Make the environment. The mark that says it is complete is written last."""
     shutil.rmtree(environment, ignore_errors=True)
+    # The IPv6 relay runs from the environment as an unprivileged user, whatever root's umask is.
+    os.umask(0o022)
     environment.parent.mkdir(parents=True, exist_ok=True)
+    environment.parent.chmod(environment.parent.stat().st_mode | 0o011)
     python = str(environment / "bin" / "python")
     if wheels:
         # Pip is run from its own wheel: Debian's minimal Python has no pip to put there.

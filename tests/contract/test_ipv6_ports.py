@@ -347,14 +347,21 @@ async def test_a_process_on_both_families_is_reported_once(node: Node) -> None:
 
 
 @pytest.mark.usefixtures("relay")
-@pytest.mark.parametrize("filters", ["policy drop;", f"ip saddr != {NODE} tcp dport 8080 drop;"])
+@pytest.mark.parametrize(
+    ("hook", "filters"),
+    [
+        ("forward", "policy drop;"),
+        ("forward", f"ip saddr != {NODE} tcp dport 8080 drop;"),
+        ("prerouting", f"ip saddr != {NODE} tcp dport 80 drop;"),
+    ],
+)
 async def test_a_forward_filter_closes_ipv6_unless_the_owner_decides(
-    node: Node, filters: str
+    node: Node, hook: str, filters: str
 ) -> None:
-    chain = "table inet own { chain passing { type filter hook forward priority 0; %s }; }"
-    run("nft -f -", text=chain % "")
+    chain = "table inet own { chain passing { type filter hook %s priority 0; %s }; }"
+    run("nft -f -", text=chain % (hook, ""))
     assert await node.publish(a_service(FIRST)) == []
-    run("nft -f -", text=chain % filters)
+    run("nft -f -", text=chain % (hook, filters))
 
     reported = await node.publish(a_service(FIRST))
 
@@ -369,14 +376,14 @@ async def test_a_forward_filter_closes_ipv6_unless_the_owner_decides(
 
 @pytest.mark.usefixtures("relay")
 async def test_an_input_filter_sees_the_client_and_the_published_port(node: Node) -> None:
-    rule = f"type filter hook input priority 0; ip6 saddr {CLIENT6} tcp dport 80 reject;"
+    rule = f"type filter hook input priority 0; ip6 saddr {CLIENT6} tcp dport 80 drop;"
     run("nft -f -", text=f"table ip6 own {{ chain input {{ {rule} }}; }}")
 
     await node.publish(a_service(FIRST))
 
     assert answer(node.connect(source=CLIENTS[0]))[1] == FIRST
-    with pytest.raises(ConnectionRefusedError):
-        node.connect()
+    with pytest.raises(TimeoutError):
+        node.connect(timeout=0.3)
 
 
 @pytest.mark.usefixtures("relay")

@@ -175,6 +175,16 @@ def test_warns_of_ports_that_hosts_hold_while_the_service_wants_them() -> None:
     )
 
 
+def test_warns_of_a_port_that_only_ipv6_clients_do_not_reach() -> None:
+    held = HeldPort(service="web", port=80, protocol=Protocol.TCP, holder="IPv6: the reason")
+    node = replace(a_node("w1"), held_ports=(held,))
+    service = a_service(replicas=0, ports=(Port(target=8080, published=80),))
+
+    view = views.service_view(a_state(nodes=[node], services=[service]), "web", at(50))
+
+    assert view.status.warnings == ("port 80/tcp is not answered over IPv6 on node w1: the reason",)
+
+
 def test_during_a_rollout_counts_what_is_up_to_date() -> None:
     tasks = [a_task(1, "m1"), a_task(2, "m2"), a_task(1, revision=2, message="why")]
 

@@ -1,16 +1,16 @@
 """Traffic on fake drivers, in virtual time: what is applied when, and what is carried."""
 
 import asyncio
-from collections.abc import AsyncIterator, Mapping
+from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import replace
 
 from warren.drivers.ports import BalancerConfig
 from warren.model.assignments import Assignment, Endpoint, ServiceTraffic
-from warren.model.callers import Callers
+from warren.model.callers import Callers, Ipv6Port
 from warren.model.errors import DriverError
 from warren.model.nodes import HeldPort
-from warren.model.services import Port
+from warren.model.services import Port, Protocol
 from warren.model.tasks import Health, TaskState, TaskStatus
 from warren.testing.fake_balancer import FakeBalancer
 from warren.testing.fake_guard import FakeGuard
@@ -339,3 +339,42 @@ async def test_what_the_managers_only_confirm_is_not_applied_again() -> None:
         await asyncio.sleep(0.001)
 
         assert (len(host.balancer.configs), host.carried) == (1, [7, 8])
+
+
+class UnansweredIpv6:
+    """Records the ports of each call, and reports them as not answered."""
+
+    def __init__(self) -> None:
+        self.calls: list[Sequence[Ipv6Port]] = []
+
+    async def apply(self, ports: Sequence[Ipv6Port]) -> tuple[HeldPort, ...]:
+        self.calls.append(ports)
+        return tuple(
+            HeldPort(service=each.service, port=each.port, protocol=each.protocol, holder="IPv6: x")
+            for each in ports
+        )
+
+
+@in_virtual_time
+async def test_ipv6_is_applied_while_the_balancer_fails_and_its_problems_stop_nothing() -> None:
+    balancer, ipv6 = FakeBalancer(), UnansweredIpv6()
+    balancer.failures.append(DriverError("nftables refused the rules"))
+    carried: list[int] = []
+    held: list[tuple[HeldPort, ...]] = []
+    traffic = Traffic(
+        TrafficDrivers(balancer=balancer, ipv6=ipv6),
+        node_id="node-1",
+        mesh_interface="warren0",
+        reporter=Reporter(changed=lambda: None),
+        carried=carried.append,
+        held=held.append,
+    )
+    web = replace(WEB, ports=(Port(target=80, published=80),))
+
+    async with running(traffic.run()):
+        traffic.assign(replace(assigned(), services={"web": web}))
+        await asyncio.sleep(1)
+
+    assert ipv6.calls == [(Ipv6Port(service="web", protocol=Protocol.TCP, port=80),)] * 2
+    assert held == [(HeldPort(service="web", port=80, protocol=Protocol.TCP, holder="IPv6: x"),)]
+    assert carried == [7]

@@ -1,7 +1,8 @@
 """Finds packet filters of other programs that can drop forwarded IPv4 packets.
 
-Published ports are protected in a `forward` chain. IPv6 clients end at the relay and do not pass
-such a chain, so `ipv6.py` does not admit them on these hosts unless the host's owner says so.
+Published ports are protected in a `forward` or `prerouting` chain. What the relay sends for an IPv6
+client is not forwarded and has another source, so these rules do not apply to it. `ipv6.py` admits
+no IPv6 clients on such a host unless the host's owner says so.
 """
 
 import json
@@ -12,7 +13,7 @@ from typing import Any
 from warren.drivers.commands import run
 from warren.model.errors import DriverError
 
-_OWN_TABLES = ("warren", "warren_guard")
+_OWN_TABLES = ("warren", "warren_guard", "warren_ipv6")
 _LEGACY_TABLES = Path("/proc/net/ip_tables_names")
 
 
@@ -32,7 +33,8 @@ def _has_legacy_filter() -> bool:
 
 def _is_foreign_forward_filter(chain: dict[str, Any]) -> bool:
     is_ipv4 = chain["family"] in ("ip", "inet")
-    return is_ipv4 and chain.get("hook") == "forward" and chain["table"] not in _OWN_TABLES
+    filters = chain.get("type") == "filter" and chain["hook"] in ("prerouting", "forward")
+    return is_ipv4 and filters and chain["table"] not in _OWN_TABLES
 
 
 async def _list(command: Sequence[str], kind: str, *what: str) -> list[dict[str, Any]]:
