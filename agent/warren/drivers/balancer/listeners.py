@@ -12,6 +12,7 @@ import re
 import socket
 import struct
 from collections.abc import Callable, Iterable, Iterator, Mapping, Set
+from functools import partial
 from ipaddress import IPv6Address
 from pathlib import Path
 from typing import NamedTuple
@@ -55,11 +56,13 @@ class Listeners:
         return await self._holders(each for each in found if not self._is_ipv6_only.get(each.inode))
 
     async def held_on_ipv6(self, wanted: Set[Held]) -> dict[Held, str]:
-        """The same for the host's IPv6 addresses."""
-        found = _sockets(wanted, ("6",), _counts_on_ipv6, self._root)
+        """The same for the host's IPv6 addresses. It reads in a thread, because each UDP session
+        of the relay is listed, too."""
+        read = partial(_sockets, wanted, ("6",), _counts_on_ipv6, self._root)
+        found = await asyncio.to_thread(read)
         if found:
             # A UDP socket of the relay looks like a listener between its bind and its connect.
-            found &= _sockets(wanted, ("6",), _counts_on_ipv6, self._root)
+            found &= await asyncio.to_thread(read)
         return await self._holders(found)
 
     def has_ipv6_loopback_listener(self, port: int) -> bool:
