@@ -110,8 +110,8 @@ options:
     choices: [none, source]
   allow_from:
     description:
-      - Who may call the service, besides its own tasks and the nodes. Names of services, and IPv4 or
-        IPv6 addresses or networks. Replaces all that were given before.
+      - Who may call the service, besides its own tasks and the nodes. Names of services, and IPv4
+        or IPv6 addresses or networks. Replaces all that were given before.
       - Its published ports answer these networks only, and nobody when there are none.
       - Empty, the default of the cluster counts, and published ports answer everybody. See
         O(warren.core.warren_cluster#module:default_access).
