@@ -8,9 +8,10 @@ import socket
 import struct
 import subprocess
 import sys
+import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, suppress
 from dataclasses import replace
 
 import pytest
@@ -19,7 +20,7 @@ from warren.drivers.balancer.ipv6 import RelayedPorts
 from warren.drivers.balancer.nftables import Nftables
 from warren.drivers.relay import addresses
 from warren.drivers.relay.tcp import TcpRelay
-from warren.drivers.relay.udp import IPV6_TRANSPARENT, UdpRelay
+from warren.drivers.relay.udp import IDLE_SECONDS, IPV6_TRANSPARENT, UdpRelay
 from warren.model.assignments import ServiceTraffic
 from warren.model.services import Affinity, PortMode
 
@@ -104,6 +105,15 @@ def read_all(connection: socket.socket) -> bytes:
         return stream.read()
 
 
+def relays_of(relay: subprocess.Popen[bytes]) -> list[int]:
+    """The process itself, and those that serve connections from before a reload."""
+    found = []
+    for pid in namespaces.processes_with("warren.drivers.relay"):
+        with suppress(ProcessLookupError):
+            found += [pid] if os.getpgid(pid) == relay.pid else []
+    return found
+
+
 def held_by_this_process() -> str:
     name = run(f"cat /proc/{os.getpid()}/comm").strip()
     return f"{name} (pid {os.getpid()})"
@@ -137,22 +147,14 @@ def listeners(network: Network) -> Iterator[Listeners]:
         yield tcp, udp
 
 
-@contextmanager
-def started(listeners: Listeners) -> Iterator[subprocess.Popen[bytes]]:
+@pytest.fixture
+def relay(listeners: Listeners) -> Iterator[subprocess.Popen[bytes]]:
     """The relay, as warren-relay.service starts it."""
     tcp, udp = (each.fileno() for each in listeners)
     line = f"exec {sys.executable} -I -m warren.drivers.relay 3<&{tcp} 4<&{udp}"
     with subprocess.Popen(["bash", "-c", line], pass_fds=(tcp, udp), process_group=0) as process:
-        try:
-            yield process
-        finally:
-            os.killpg(process.pid, signal.SIGKILL)
-
-
-@pytest.fixture
-def relay(listeners: Listeners) -> Iterator[subprocess.Popen[bytes]]:
-    with started(listeners) as process:
         yield process
+        os.killpg(process.pid, signal.SIGKILL)
 
 
 @pytest.mark.usefixtures("relay")
@@ -318,14 +320,13 @@ async def test_an_open_connection_outlives_a_reload_a_new_worker_and_new_rules(
         relay.send_signal(signal.SIGHUP)
         node.ipv6 = RelayedPorts()
         await node.publish(replace(service, allow_from=(CLIENTS[0],)))
-        node.connect(source=CLIENTS[0])
-        server.accept()[0].close()
         client.send(b"?")
         task.send(task.recv(1))
 
         assert client.recv(1) == b"?"
-        assert relay.poll() is None
-        assert run(f"pgrep --count --parent {relay.pid}").strip() == "1"
+        node.connect(source=CLIENTS[0])
+        server.accept()[0].close()
+        assert len(relays_of(relay)) == 2
 
 
 @pytest.mark.usefixtures("relay")
@@ -451,10 +452,10 @@ async def test_connections_are_limited_in_total_and_for_each_network(
 
 
 async def test_a_new_udp_session_replaces_the_idlest_and_idle_ones_expire(
-    node: Node, listeners: Listeners
+    node: Node, listeners: Listeners, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     await node.publish(a_service(FIRST, protocol=UDP))
-    relay = UdpRelay(listeners[1], sessions_max=2, idle_seconds=2)
+    relay = UdpRelay(listeners[1], sessions_max=2)
     first, second, third = (node.connect(DATAGRAM, source=each) for each in CLIENTS[:3])
 
     def sessions() -> set[str]:
@@ -465,5 +466,6 @@ async def test_a_new_udp_session_replaces_the_idlest_and_idle_ones_expire(
         await asyncio.to_thread(answer, client)
 
     assert sessions() == {CLIENTS[0], CLIENTS[2]}
+    monkeypatch.setattr(asyncio.get_running_loop(), "time", lambda: time.monotonic() + IDLE_SECONDS)
     await relay.drain()
     assert sessions() == set()

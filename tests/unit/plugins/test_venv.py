@@ -1,5 +1,6 @@
 """The agent's environments, also where /opt is a link to another disk."""
 
+import os
 from pathlib import Path
 
 import pytest
@@ -37,3 +38,19 @@ def test_the_environment_before_stays_for_daemons_that_run_from_it(opt: Path) ->
         warren_venv.switch(link, an_environment(opt, name))
 
     assert sorted(path.name for path in opt.glob("venv-*")) == ["venv-2", "venv-3"]
+
+
+def test_other_users_can_run_the_environment_whatever_the_umask_is(tmp_path: Path) -> None:
+    (tmp_path / "warren").mkdir(mode=0o700)
+    (tmp_path / "pip-1.whl").write_bytes(b"PK\x05\x06" + bytes(18))
+    environment = tmp_path / "warren" / "venv-1"
+    before = os.umask(0o077)
+
+    try:
+        with pytest.raises(warren_venv.InstallError):  # The wheel of pip is empty.
+            warren_venv.make(environment, tmp_path, "warren-cluster", "")
+    finally:
+        os.umask(before)
+
+    modes = [path.stat().st_mode & 0o777 for path in (environment.parent, environment / "bin")]
+    assert modes == [0o711, 0o755]

@@ -38,15 +38,9 @@ class UdpRelay:
     """Begins sessions from its creation until `drain`. At the limit, a new session replaces the
     one that has been idle for the longest time."""
 
-    def __init__(
-        self,
-        listener: socket.socket,
-        sessions_max: int = SESSIONS_MAX,
-        idle_seconds: float = IDLE_SECONDS,
-    ) -> None:
+    def __init__(self, listener: socket.socket, sessions_max: int = SESSIONS_MAX) -> None:
         self._listener = listener
         self._sessions_max = sessions_max
-        self._idle_seconds = idle_seconds
         self._sessions: OrderedDict[_Key, _Session] = OrderedDict()
         """The least recently used one is first."""
         self._empty = asyncio.Event()
@@ -106,12 +100,12 @@ class UdpRelay:
         return session
 
     def _expire(self) -> None:
-        limit = self._loop.time() - self._idle_seconds
+        limit = self._loop.time() - IDLE_SECONDS
         while self._sessions and next(iter(self._sessions.values())).used_at <= limit:
             self._close_oldest()
         if not self._sessions:
             self._empty.set()
-        self._loop.call_later(self._idle_seconds / 4, self._expire)
+        self._loop.call_later(IDLE_SECONDS / 4, self._expire)
 
     def _close_oldest(self) -> None:
         _, session = self._sessions.popitem(last=False)
