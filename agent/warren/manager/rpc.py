@@ -79,6 +79,11 @@ class Router(grpc.GenericRpcHandler):  # type: ignore[type-arg]
         """gRPC asks which handler serves a call."""
         return self._handlers.get(handler_call_details.method)
 
+    async def authorize(self, method: Method, caller: Caller) -> None:
+        """Raises PermissionDenied if the caller may not call `method`, whatever the request."""
+        self._gate.meet(method, caller)
+        await self._gate.let_in(method, caller)
+
     async def answer(self, method: Method, data: bytes, caller: Caller, timeout: float) -> bytes:
         """The answer to a call that came otherwise than by gRPC, from who was proved to call.
 

@@ -25,12 +25,15 @@ _DURATIONS = {
     "d": timedelta(days=1),
 }
 _DURATION_PART = re.compile(r"(\d+(?:\.\d+)?)(ms|s|m|h|d)")
+_TEXT_LENGTH_MAX = 100
+"""The time that the patterns take grows with the square of the length, and they hold the GIL."""
 
 
 def parse_bytes(value: object) -> int:
     """Bytes from an int or text such as `256MiB`, `1.5GB`, `512m`."""
     if isinstance(value, int) and not isinstance(value, bool):
         return value
+    _require_short(value, "size")
     match = _BYTES_TEXT.fullmatch(value) if isinstance(value, str) else None
     if match is None or match[2].lower() not in _BYTES:
         raise ValueError(f"{value!r} is not a size: write 256MiB, 1.5GB or a number of bytes")
@@ -60,6 +63,7 @@ def parse_duration(value: object) -> timedelta:
     """A duration from a number of seconds or text such as `500ms`, `10s`, `2m30s`, `1d`."""
     if isinstance(value, int | float) and not isinstance(value, bool):
         return timedelta(seconds=value)
+    _require_short(value, "duration")
     text = value.strip() if isinstance(value, str) else ""
     if re.fullmatch(r"\d+(?:\.\d+)?", text):
         return timedelta(seconds=float(text))
@@ -78,3 +82,8 @@ def format_duration(value: timedelta) -> str:
         if count:
             parts.append(f"{count}{unit}")
     return "".join(parts) or "0s"
+
+
+def _require_short(value: object, noun: str) -> None:
+    if isinstance(value, str) and len(value) > _TEXT_LENGTH_MAX:
+        raise ValueError(f"is not a {noun}: it has more than {_TEXT_LENGTH_MAX} characters")

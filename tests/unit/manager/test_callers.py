@@ -9,7 +9,7 @@ from typing import Any
 
 import grpc
 import pytest
-from warren.api import certificates, duplex, status, warren_pb2
+from warren.api import certificates, channels, duplex, status, warren_pb2
 from warren.api.certificates import Authority
 from warren.api.methods import BACKUP, MANAGER, METHODS, OPERATOR, VIEWER, WORKER, Method
 from warren.bootstrap.node_files import Credentials
@@ -148,6 +148,20 @@ async def test_the_manual_says_who_may_call_what(
 
     assert set(ALL) - set(await refusals(running.channel)) == allowed["operator"]
     assert allowed == table()
+
+
+@pytest.mark.parametrize("method", ["Membership.Join", "Control.ApplyDeclaration"])
+async def test_the_join_port_refuses_a_large_message(running: RunningManager, method: str) -> None:
+    cluster = cluster_of(running.context.store.state)
+    trust = grpc.ssl_channel_credentials(cluster.ca_certificate.encode())
+    data = warren_pb2.JoinRequest(csr="x" * 2**16).SerializeToString()
+
+    async with channels.for_manager(f"{an_address()}:{PORTS[1]}", trust) as channel:
+        call: Any = channel.unary_unary(ALL[method].path, None, None)(data, timeout=10)
+        code, details = await call.code(), await call.details()
+
+    assert code is grpc.StatusCode.RESOURCE_EXHAUSTED
+    assert f"larger than max ({len(data)} vs. 65536)" in details
 
 
 @pytest.mark.parametrize("kind", REFUSED)

@@ -1,5 +1,6 @@
 """Sizes and durations as people write them."""
 
+from collections.abc import Callable
 from datetime import timedelta
 
 import pytest
@@ -68,6 +69,12 @@ def test_reads_durations(text: object, seconds: float) -> None:
 def test_refuses_what_is_no_duration(text: object) -> None:
     with pytest.raises(ValueError, match=r"is not a duration: write 500ms, 10s, 2m30s or seconds"):
         units.parse_duration(text)
+
+
+@pytest.mark.parametrize("parse", [units.parse_bytes, units.parse_duration])
+def test_refuses_long_text_without_matching_it(parse: Callable[[object], object]) -> None:
+    with pytest.raises(ValueError, match="it has more than 100 characters"):
+        parse("1" * 101 + "x")
 
 
 @given(st.integers(0, 10**12))

@@ -1,43 +1,32 @@
-"""The gateway as an application of starlette: its addresses, and what guards all of them."""
+"""The gateway as an application of starlette: its addresses, behind the guard."""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Collection
-from functools import cache
 
 from starlette.applications import Starlette
-from starlette.datastructures import MutableHeaders
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
-from starlette.types import ASGIApp, Message, Receive, Scope, Send
+from starlette.types import ASGIApp
 
 from warren.api import methods
 from warren.client import reports
 from warren.manager.authorization import Caller
 from warren.manager.cluster import ManagerContext, cluster_of
-from warren.manager.gateway import callers, failures, logins, openapi, streams
+from warren.manager.gateway import bodies, failures, logins, openapi, streams
 from warren.manager.gateway.callers import Callers
-from warren.manager.gateway.calls import Calls, body_of
+from warren.manager.gateway.calls import Calls
 from warren.manager.gateway.endpoints import ENDPOINTS, PREFIX, Endpoint
 from warren.manager.gateway.failures import as_json
 from warren.manager.gateway.feed import Feed
+from warren.manager.gateway.guard import Guard
 from warren.manager.gateway.logins import Codes
+from warren.manager.gateway.rate_limit import RateLimit
 from warren.manager.rpc import Router
 from warren.model.errors import InvalidInput, Unauthenticated, WarrenError
 
 Answer = Callable[[Request], Awaitable[Response]]
-
-POLICY = (
-    "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; "
-    "img-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
-)
-_HEADERS = {
-    "content-security-policy": POLICY,
-    "x-content-type-options": "nosniff",
-    "referrer-policy": "no-referrer",
-}
-"""No Strict-Transport-Security: it would concern all ports of the host, and so other services."""
 
 
 def make(
@@ -49,8 +38,8 @@ def make(
     pages: Collection[BaseRoute] = (),
 ) -> ASGIApp:
     """`names`: those that this manager is known by. `pages`: more routes, for browsers."""
-    who = Callers(context)
-    calls, sessions = Calls(context, router, who), _Sessions(context, who, codes)
+    who, rate_limit = Callers(context), RateLimit()
+    calls, sessions = Calls(context, router, who), _Sessions(context, who, codes, rate_limit)
 
     async def events(request: Request) -> Response:
         """As `Events` of the API: for whoever may call that."""
@@ -64,7 +53,7 @@ def make(
         return streams.events(feed.frames(_last_event(request), service, require))
 
     routes = [
-        Route(f"{PREFIX}/openapi.json", _described, methods=["GET"]),
+        Route(f"{PREFIX}/openapi.json", _Description().answer, methods=["GET"]),
         Route(f"{PREFIX}/events", sessions.renewing(events), methods=["GET"]),
         Route(f"{PREFIX}/session", sessions.renewing(sessions.show), methods=["GET"]),
         Route(f"{PREFIX}/session", sessions.begin, methods=["POST"]),
@@ -81,7 +70,7 @@ def make(
         HTTPException: failures.of_http,
         Exception: failures.of_defect,
     }
-    return _Guard(Starlette(routes=routes, exception_handlers=handlers), names)
+    return Guard(Starlette(routes=routes, exception_handlers=handlers), who, rate_limit, names)
 
 
 def _of(calls: Calls, endpoint: Endpoint) -> Answer:
@@ -91,14 +80,18 @@ def _of(calls: Calls, endpoint: Endpoint) -> Answer:
     return answer
 
 
-async def _described(_: Request) -> Response:
-    """The first time takes a third of a second, in which the manager has better things to do."""
-    return Response(await asyncio.to_thread(_description), media_type="application/json")
+class _Description:
+    """The OpenAPI document. It takes a third of a second to build, so one thread builds it once."""
 
+    def __init__(self) -> None:
+        self._building = asyncio.Lock()
+        self._data = b""
 
-@cache
-def _description() -> bytes:
-    return failures.written(openapi.document())
+    async def answer(self, _: Request) -> Response:
+        async with self._building:
+            if not self._data:
+                self._data = failures.written(await asyncio.to_thread(openapi.document))
+        return Response(self._data, media_type="application/json")
 
 
 def _last_event(request: Request) -> int | None:
@@ -111,55 +104,34 @@ def _last_event(request: Request) -> int | None:
     return int(text)
 
 
-class _Guard:
-    """Around all else: the names that requests may use, and what browsers may do with answers."""
-
-    def __init__(self, application: ASGIApp, names: Callable[[], Collection[str]]) -> None:
-        self._application = application
-        self._names = names
-
-    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        if scope["type"] != "http":
-            return
-        request = Request(scope)
-
-        async def send_guarded(message: Message) -> None:
-            if message["type"] == "http.response.start":
-                headers = MutableHeaders(scope=message)
-                for name, value in _HEADERS.items():
-                    headers.setdefault(name, value)
-                if request.url.path.startswith("/api/"):
-                    headers.setdefault("cache-control", "no-store")
-            await send(message)
-
-        try:
-            callers.require_host(request.headers.get("host", ""), self._names())
-            callers.require_own_page(request)
-        except WarrenError as error:
-            await failures.of_warren(request, error)(scope, receive, send_guarded)
-        else:
-            await self._application(scope, receive, send_guarded)
-
-
 class _Sessions:
     """Browsers that are signed in."""
 
-    def __init__(self, context: ManagerContext, who: Callers, codes: Codes) -> None:
+    def __init__(
+        self, context: ManagerContext, who: Callers, codes: Codes, rate_limit: RateLimit
+    ) -> None:
         self._context = context
         self._who = who
         self._codes = codes
+        self._rate_limit = rate_limit
 
     async def begin(self, request: Request) -> Response:
         """For a code of `warren ui`, or for a token."""
-        body = await body_of(request)
-        match body:
+        try:
+            caller = await self._signing_in(request)
+        except (WarrenError, HTTPException):
+            self._rate_limit.count(request)
+            raise
+        return self._signed(self._shown(caller, None), caller)
+
+    async def _signing_in(self, request: Request) -> Caller:
+        match bodies.parse(await bodies.read(request, bodies.SIGN_IN)):
             case {"code": str(code), **rest} if not rest:
-                caller = self._codes.trade(code)
+                return self._codes.trade(code)
             case {"token": str(token), **rest} if not rest:
-                caller = await self._who.by_token(token)
+                return await self._who.by_token(token)
             case _:
                 raise InvalidInput("give a code, or a token", path="body")
-        return self._signed(self._shown(caller, None), caller)
 
     async def show(self, request: Request) -> Response:
         """Who is signed in."""

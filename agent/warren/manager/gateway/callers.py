@@ -16,11 +16,11 @@ from starlette.requests import Request
 
 from warren.api import certificates
 from warren.bootstrap import access_tokens
+from warren.manager import authorization
 from warren.manager.authorization import Caller
 from warren.manager.cluster import ManagerContext, cluster_of
 from warren.manager.gateway import logins
 from warren.model import provenance
-from warren.model.accesses import Access
 from warren.model.errors import InvalidInput, PermissionDenied, Unauthenticated
 
 _CALL = re.compile(r"[A-Za-z0-9_-]{1,64}")
@@ -39,7 +39,9 @@ class Callers:
 
     async def of(self, request: Request) -> Caller:
         """Unauthenticated: nobody, or somebody whose time is over."""
-        caller = await self._proved(request)
+        if (token := _bearer_token(request)) is not None:
+            await self._wait_access(token.id)
+        caller = self._proved(request)
         self.require_time_left(caller)
         if key := request.headers.get("idempotency-key", ""):
             if not _CALL.fullmatch(key):
@@ -48,13 +50,20 @@ class Callers:
             caller = replace(caller, call=key, attempt=_REPEATED)
         return replace(caller, origin=provenance.cleaned(request.headers.get("warren-origin", "")))
 
-    async def _proved(self, request: Request) -> Caller:
-        kind, _, token = request.headers.get("authorization", "").partition(" ")
-        if kind:
-            if kind.lower() != "bearer":
-                raise Unauthenticated("give a token as `Authorization: Bearer TOKEN`")
-            return await self.by_token(token)
-        certificate: bytes = getattr(request.state, "certificate", b"")
+    def is_authenticated(self, request: Request) -> bool:
+        """Whether the request's credentials are valid in this manager's current state."""
+        try:
+            caller = self._proved(request)
+            self.require_time_left(caller)
+            authorization.as_of(caller, self._context.store.state)
+        except (Unauthenticated, PermissionDenied):
+            return False
+        return True
+
+    def _proved(self, request: Request) -> Caller:
+        if (token := _bearer_token(request)) is not None:
+            return self._holder(token)
+        certificate: bytes = request.state.certificate
         if cookie := request.cookies.get(logins.COOKIE):
             try:
                 return self.login(cookie).caller
@@ -65,6 +74,11 @@ class Callers:
             subject = certificates.subject_of(certificates.pem_from_der(certificate))
             roles = frozenset(subject.roles)
             return Caller(name=subject.name, roles=roles, access=subject.access)
+        if request.state.has_untrusted_certificate:
+            raise Unauthenticated(
+                "the client certificate has expired or is not from this cluster's CA: "
+                "sign in with `warren ui`, or give a token"
+            )
         raise Unauthenticated("sign in with `warren ui`, or give a token or a client certificate")
 
     def login(self, cookie: str) -> logins.Login:
@@ -74,19 +88,22 @@ class Callers:
 
     async def by_token(self, text: str) -> Caller:
         token = access_tokens.parse(text)
-        access = await self._access(token.id)
+        await self._wait_access(token.id)
+        return self._holder(token)
+
+    def _holder(self, token: access_tokens.Token) -> Caller:
+        access = self._context.store.state.accesses.get(token.id)
         if access is None or not hmac.compare_digest(access.token_hash, token.secret_hash):
             raise Unauthenticated("this token was revoked, or is of another cluster")
         return Caller(name=access.name, roles=frozenset({access.role.value}), access=access.id)
 
-    async def _access(self, access_id: str) -> Access | None:
+    async def _wait_access(self, access_id: str) -> None:
         """One that was just made may be on its way to this manager."""
         store = self._context.store
         with suppress(TimeoutError):
             async with asyncio.timeout(_ON_ITS_WAY):
                 while access_id not in store.state.accesses:
                     await store.changes.wait_newer(store.changes.count)
-        return store.state.accesses.get(access_id)
 
     def require_time_left(self, caller: Caller) -> None:
         """Unauthenticated: the access has ended."""
@@ -124,6 +141,15 @@ def name_in(host: str) -> str:
     if host.startswith("["):
         return host[1:].partition("]")[0].lower()
     return host.partition(":")[0].lower().rstrip(".")
+
+
+def _bearer_token(request: Request) -> access_tokens.Token | None:
+    kind, _, text = request.headers.get("authorization", "").partition(" ")
+    if not kind:
+        return None
+    if kind.lower() != "bearer":
+        raise Unauthenticated("give a token as `Authorization: Bearer TOKEN`")
+    return access_tokens.parse(text)
 
 
 def _when(moment: datetime) -> str:

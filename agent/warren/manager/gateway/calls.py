@@ -1,24 +1,22 @@
 """Requests as calls of the API: what is asked, by whom, and the answer as JSON."""
 
-import asyncio
-import json
 from collections.abc import AsyncGenerator, Callable, Collection
 from contextlib import aclosing
-from dataclasses import dataclass
-from typing import Any
+from dataclasses import dataclass, field
+from typing import Any, TypeVar
 
 from google.protobuf import message_factory
 from google.protobuf.message import Message
-from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
 
 from warren.api import convert, methods, warren_pb2
 from warren.client import reports
 from warren.client.answers import LogLine
+from warren.manager import planning
 from warren.manager.authorization import Caller
 from warren.manager.cluster import ManagerContext
-from warren.manager.gateway import answers, lists, requests, streams
+from warren.manager.gateway import answers, bodies, lists, requests, streams
 from warren.manager.gateway.callers import Callers
 from warren.manager.gateway.endpoints import CONTROL, Endpoint
 from warren.manager.gateway.failures import as_json
@@ -26,11 +24,14 @@ from warren.manager.rpc import Router
 from warren.model.errors import InvalidInput
 from warren.state.cluster import ClusterState
 
-BODY_MAX = 8 * 2**20
 TIMEOUT = 30.0
 """Seconds that a call may take."""
 LONG_TIMEOUT = 3600.0
 """The same of one that runs a command."""
+INLINE_BYTES_MAX = 8 * 2**10
+"""A larger request or answer is converted in a thread, so that the event loop keeps running."""
+
+T = TypeVar("T")
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,22 +41,32 @@ class Calls:
     context: ManagerContext
     router: Router
     callers: Callers
+    uploads: bodies.Bodies = field(default_factory=bodies.Bodies)
 
     async def answer(self, endpoint: Endpoint, request: Request) -> Response:
         """WarrenError: as the API refuses it."""
         caller = await self.callers.of(request)
         if endpoint.method == "ListServices":
             return await self._services(request, caller)
+        if endpoint.verb not in ("POST", "PUT", "PATCH"):
+            return await self._call(endpoint, request, caller, b"")
+        await self.router.authorize(endpoint.row, caller)
+        async with self.uploads.read(request) as body:
+            return await self._call(endpoint, request, caller, body)
+
+    async def _call(
+        self, endpoint: Endpoint, request: Request, caller: Caller, body: bytes
+    ) -> Response:
         schema = CONTROL.methods_by_name[endpoint.method]
-        known = {field.name for field in endpoint.fields()}
+        known = {each.name for each in endpoint.fields()}
         asked = lists.wanted(request.query_params, known) if endpoint.is_list else lists.Wanted()
-        message = await _message(endpoint, schema.input_type, request, known)
+        message = await self._convert(body, lambda: _message(endpoint, request, body, known))
         answer = message_factory.GetMessageClass(schema.output_type)
         if not schema.server_streaming:
             timeout = LONG_TIMEOUT if endpoint.method == "Exec" else TIMEOUT
             data = message.SerializeToString()
             found = await self.router.answer(endpoint.row, data, caller, timeout)
-            shown = answers.plain(answer.FromString(found))
+            shown = await self._convert(found, lambda: answers.plain(answer.FromString(found)))
             if endpoint.is_list:
                 (items,) = shown.values()
                 shown = lists.page_of_data(items, asked)
@@ -66,6 +77,11 @@ class Calls:
         async with aclosing(stream) as parts:
             items = [answers.plain(answer.FromString(part)) async for part in parts]
         return as_json(lists.page_of_data(items, asked))
+
+    async def _convert(self, data: bytes, convert_data: Callable[[], T]) -> T:
+        if len(data) <= INLINE_BYTES_MAX:
+            return convert_data()
+        return await self.context.planning.make(convert_data, planning.LONG)
 
     async def tasks(self, request: Request) -> Response:
         """Tasks of all services: what ListServices would answer of them."""
@@ -105,10 +121,10 @@ async def _lines(stream: AsyncGenerator[bytes, None]) -> AsyncGenerator[LogLine,
             yield convert.from_message(warren_pb2.LogLine.FromString(part), LogLine)
 
 
-async def _message(endpoint: Endpoint, kind: Any, request: Request, known: Collection[str]) -> Any:
+def _message(endpoint: Endpoint, request: Request, data: bytes, known: Collection[str]) -> Any:
     """From body, query and address, of which the last wins. `known`: what the first two may say."""
-    message: Any = message_factory.GetMessageClass(kind)()
-    body = await body_of(request) if endpoint.verb in ("POST", "PUT", "PATCH") else None
+    message: Any = message_factory.GetMessageClass(endpoint.schema)()
+    body = bodies.parse(data)
     name = request.path_params.get("name", "")
     if endpoint.method == "ApplyDeclaration":
         message = requests.declaration(body)
@@ -120,8 +136,10 @@ async def _message(endpoint: Endpoint, kind: Any, request: Request, known: Colle
         requests.fill(message, body or {}, known)
         if endpoint.fixed:
             requests.declare(message, endpoint, name, dict(endpoint.fixed), whole=False)
-    query = request.query_params
-    said = {k: query.getlist(k) for k in query if k in known or not endpoint.is_list}
+    said: dict[str, list[str]] = {}
+    for key, value in request.query_params.multi_items():
+        if key in known or not endpoint.is_list:
+            said.setdefault(key, []).append(value)
     requests.fill(message, {k: v if len(v) > 1 else v[0] for k, v in said.items()}, known)
     in_path = [k for k in endpoint.path_fields() if k in message.DESCRIPTOR.fields_by_name]
     requests.fill(message, {k: request.path_params[k] for k in in_path}, in_path)
@@ -133,26 +151,3 @@ def _flag(request: Request, name: str) -> bool:
     if value not in ("true", "false"):
         raise InvalidInput("must be true or false", path=name)
     return value == "true"
-
-
-async def body_of(request: Request) -> Any:
-    """What was sent, as JSON; None: nothing."""
-    data = bytearray()
-    try:
-        async with asyncio.timeout(TIMEOUT):
-            async for part in request.stream():
-                data += part
-                if len(data) > BODY_MAX:
-                    raise HTTPException(413)
-    except TimeoutError as error:
-        raise HTTPException(408) from error
-    if not data:
-        return None
-    if request.headers.get("content-type", "").partition(";")[0].strip() != "application/json":
-        raise HTTPException(415)
-    try:
-        found = json.loads(data)
-        json.dumps(found, ensure_ascii=False, allow_nan=False).encode()
-    except (ValueError, RecursionError) as error:
-        raise InvalidInput(f"is not JSON: {error}", path="body") from error
-    return found

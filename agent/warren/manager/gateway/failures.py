@@ -34,15 +34,15 @@ STATUSES: tuple[tuple[type[WarrenError], int], ...] = (
 """First match wins, so a subclass stands above its base."""
 
 _ELSE = "the manager failed to answer: see the log of warren-manager"
-_OF_HTTP: Mapping[int, tuple[str, str]] = {
-    404: (
-        "NotFound",
-        f"nothing is at this address: {PREFIX}/openapi.json lists what there is",
-    ),
-    405: ("InvalidInput", f"this address takes other methods: see {PREFIX}/openapi.json"),
-    408: ("DeadlineExceeded", "the request did not come in time"),
-    413: ("InvalidInput", "the request is too large"),
-    415: ("InvalidInput", "Content-Type: must be application/json"),
+_ROUTING_MESSAGES: Mapping[int, str] = {
+    404: f"nothing is at this address: {PREFIX}/openapi.json lists what there is",
+    405: f"this address takes other methods: see {PREFIX}/openapi.json",
+}
+_ERROR_NAMES: Mapping[int, str] = {
+    404: "NotFound",
+    408: "DeadlineExceeded",
+    429: "Unavailable",
+    503: "Unavailable",
 }
 
 
@@ -63,9 +63,15 @@ def of_warren(_: Request, error: Exception) -> Response:
 def of_http(_: Request, error: Exception) -> Response:
     """What is no request of the gateway's at all."""
     assert isinstance(error, HTTPException)
-    kind, message = _OF_HTTP.get(error.status_code, ("InvalidInput", error.detail))
-    body = {"error": kind, "message": message}
-    return as_json(body, status=error.status_code, headers=error.headers)
+    return as_json(described_http(error), status=error.status_code, headers=error.headers)
+
+
+def described_http(error: HTTPException) -> dict[str, Any]:
+    """The body of a refusal that has no error class of its own."""
+    return {
+        "error": _ERROR_NAMES.get(error.status_code, "InvalidInput"),
+        "message": _ROUTING_MESSAGES.get(error.status_code, error.detail),
+    }
 
 
 def of_defect(request: Request, error: Exception) -> Response:

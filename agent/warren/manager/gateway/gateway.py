@@ -26,7 +26,7 @@ from warren.state.cluster import ClusterState
 from warren.store.watch import Watch
 
 if TYPE_CHECKING:
-    from ssl import SSLContext
+    from OpenSSL import SSL
 
     from warren.manager.gateway.feed import Feed
     from warren.manager.gateway.listener import Listener
@@ -125,7 +125,7 @@ class Gateway:
             return
         tls = identity.tls(self._context, cluster, now)
         if self._listener is not None:
-            await self._listener.serve(tls)
+            self._listener.tls = tls
         else:
             self._listener, self._feed = await self._open(router, port, tls)
             self._port = port
@@ -133,7 +133,7 @@ class Gateway:
             logger.info("the gateway answers at port %d", port)
         self._shown, self._renew_at = wanted, now + CERTIFICATE_USED
 
-    async def _open(self, router: Router, port: int, tls: "SSLContext") -> "tuple[Listener, Feed]":
+    async def _open(self, router: Router, port: int, tls: "SSL.Context") -> "tuple[Listener, Feed]":
         from warren.manager.dashboard import pages, past_events
         from warren.manager.gateway import application
         from warren.manager.gateway.feed import Feed
@@ -148,8 +148,8 @@ class Gateway:
             lambda: identity.names(self._context),
             pages=(*pages.routes(), past_events.route(self._context, router)),
         )
-        listener = Listener(made)
-        await listener.open(self._context.config.listen_address, port, tls)
+        listener = Listener(made, tls)
+        await listener.open(self._context.config.listen_address, port)
         return listener, feed
 
     async def _close(self) -> None:

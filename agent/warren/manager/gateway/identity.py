@@ -1,11 +1,10 @@
 """What the gateway shows of itself: a certificate of its owner's, or one that the cluster's CA
 signs for the names of this host. Nodes' own certificates name what no browser asks for."""
 
-import ssl
 from dataclasses import dataclass
 from datetime import datetime
 from pathlib import Path
-from tempfile import NamedTemporaryFile
+from typing import TYPE_CHECKING
 
 from warren.api import certificates
 from warren.config import Config
@@ -13,6 +12,9 @@ from warren.manager.api.certificates import authority_of
 from warren.manager.cluster import ManagerContext
 from warren.model.clusters import Cluster
 from warren.model.errors import FailedPrecondition
+
+if TYPE_CHECKING:
+    from OpenSSL import SSL
 
 _EVERYWHERE = ("localhost", "127.0.0.1", "::1")
 
@@ -54,31 +56,18 @@ def shown(context: ManagerContext, cluster: Cluster) -> Shown:
     return Shown(ca_certificate=cluster.ca_certificate, names=names(context), files=files)
 
 
-def tls(context: ManagerContext, cluster: Cluster, now: datetime) -> ssl.SSLContext:
+def tls(context: ManagerContext, cluster: Cluster, now: datetime) -> "SSL.Context":
     """Clients may have a certificate of the cluster, and need none."""
-    found = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    found.minimum_version = ssl.TLSVersion.TLSv1_2
-    found.set_alpn_protocols(["http/1.1"])
-    found.load_verify_locations(cadata=cluster.ca_certificate)
-    found.verify_mode = ssl.CERT_OPTIONAL
+    from warren.manager.gateway.tls import context_with_files, context_with_pem
+
     if files := _files(context.config):
-        try:
-            found.load_cert_chain(*files)
-        except (OSError, ssl.SSLError) as error:
-            message = f"{files[0]} and {files[1]} are no certificate with its key: {error}"
-            raise FailedPrecondition(message) from error
-        return found
+        return context_with_files(cluster.ca_certificate, *files)
     key = certificates.new_key()
     request = certificates.signing_request(key, context.membership.name)
     certificate = certificates.sign_gateway(
         authority_of(cluster), request, names=names(context), now=now
     )
-    # OpenSSL takes files only. This one is root's, in memory, and gone at once.
-    with NamedTemporaryFile("w", dir=context.config.run_dir) as file:
-        file.write(certificate + key)
-        file.flush()
-        found.load_cert_chain(file.name)
-    return found
+    return context_with_pem(cluster.ca_certificate, certificate, key)
 
 
 def is_owners(config: Config) -> bool:

@@ -5,16 +5,21 @@ Not by `uvicorn.Server`, which would take the signals of the manager, and wakes 
 
 import asyncio
 import socket
-import ssl
 from contextlib import suppress
+from http import HTTPStatus
 from typing import Any
 
 import h11
 import uvicorn
+from OpenSSL import SSL
+from starlette.exceptions import HTTPException
 from starlette.types import ASGIApp
 from uvicorn.protocols.http.h11_impl import H11Protocol
 from uvicorn.server import ServerState
 
+from warren.manager.gateway import failures, guard
+from warren.manager.gateway.connections import AnonymousConnections, ReadQueue
+from warren.manager.gateway.tls import TlsConnection
 from warren.model.errors import Unavailable
 
 BACKLOG = 128
@@ -26,17 +31,19 @@ STOP_GRACE = 0.5
 
 
 class _Protocol(H11Protocol):
-    """Tells the application the certificate of the client, DER; empty: it has none."""
+    """Passes what TLS knows about the client to the application, as `request.state`."""
 
     _waiting: asyncio.TimerHandle | None = None
     """For the rest of a request's head."""
 
-    def connection_made(self, transport: asyncio.Transport) -> None:  # type: ignore[override]
+    def connection_made(self, transport: TlsConnection) -> None:  # type: ignore[override]
         super().connection_made(transport)
         self._wait_head()
-        tls = transport.get_extra_info("ssl_object")
-        certificate = tls.getpeercert(binary_form=True) if tls is not None else None
-        self.app_state = {**self.app_state, "certificate": certificate or b""}
+        self.app_state = {
+            "certificate": transport.certificate,
+            "has_untrusted_certificate": transport.has_untrusted_certificate,
+            "mark_authenticated": transport.mark_authenticated,
+        }
 
     def data_received(self, data: bytes) -> None:
         """uvicorn waits for ever for a head that has begun, and so would its connection."""
@@ -49,6 +56,25 @@ class _Protocol(H11Protocol):
     def connection_lost(self, exc: Exception | None) -> None:
         self._stop_waiting()
         super().connection_lost(exc)
+
+    def send_400_response(self, msg: str) -> None:  # noqa: ARG002 - uvicorn's signature
+        """Refuses input that h11 cannot parse, in JSON like all other refusals."""
+        if self.cycle is not None:
+            self.cycle.disconnected = True
+        if self.conn.our_state in (h11.IDLE, h11.SEND_RESPONSE):
+            error = _parse_error(self.conn.trailing_data[0])
+            body = failures.written(failures.described_http(error))
+            head = h11.Response(
+                status_code=error.status_code,
+                reason=HTTPStatus(error.status_code).phrase,
+                headers=[
+                    ("content-type", "application/json"),
+                    ("content-length", str(len(body))),
+                    ("connection", "close"),
+                ],
+            )
+            self.transport.write((self.conn.send(head) or b"") + body)
+        self.transport.close()
 
     def _is_answering(self) -> bool:
         return self.cycle is not None and not self.cycle.response_complete
@@ -65,18 +91,23 @@ class _Protocol(H11Protocol):
     def _give_up(self) -> None:
         self._waiting = None
         if not self._is_answering():
-            self.cut()
-
-    def cut(self) -> None:
-        """Without a word. TLS knows no second end."""
-        if not self.transport.is_closing():
             self.transport.abort()
+
+
+def _parse_error(unparsed: bytes) -> HTTPException:
+    if len(unparsed) <= guard.HEAD_BYTES_MAX:
+        return HTTPException(400, "the request is not valid HTTP/1.1")
+    if b"\n" not in unparsed:
+        return HTTPException(414, guard.URL_TOO_LONG)
+    return HTTPException(431, guard.HEAD_TOO_LARGE)
 
 
 class Listener:
     """From `open` to `close`."""
 
-    def __init__(self, application: ASGIApp) -> None:
+    def __init__(self, application: ASGIApp, tls: SSL.Context) -> None:
+        self.tls = tls
+        """New connections use this context. The gateway replaces it to renew the certificate."""
         self._config = uvicorn.Config(
             application,
             http=_Protocol,
@@ -88,43 +119,35 @@ class Listener:
             server_header=False,
             proxy_headers=False,
             limit_concurrency=CONNECTIONS_MAX,
+            h11_max_incomplete_event_size=guard.HEAD_BYTES_MAX,
         )
         self._config.load()
         self._state = ServerState()
-        self._socket: socket.socket | None = None
+        self._reads = ReadQueue()
+        self._anonymous = AnonymousConnections()
         self._server: asyncio.Server | None = None
 
     @property
     def port(self) -> int:
         """Where it listens."""
-        assert self._socket is not None
-        port: int = self._socket.getsockname()[1]
+        assert self._server is not None
+        port: int = self._server.sockets[0].getsockname()[1]
         return port
 
-    async def open(self, address: str, port: int, tls: ssl.SSLContext) -> None:
+    async def open(self, address: str, port: int) -> None:
         """Unavailable names the address that cannot be had."""
         try:
-            self._socket = socket.create_server((address, port), backlog=BACKLOG)
+            listening = socket.create_server((address, port), backlog=BACKLOG)
         except OSError as error:
             raise Unavailable(f"cannot listen on {address}:{port}: {error.strerror}") from error
-        await self.serve(tls)
-
-    async def serve(self, tls: ssl.SSLContext) -> None:
-        """With these certificates from the next connection on. Who knocks meanwhile waits."""
-        assert self._socket is not None
-        before = self._server
         self._server = await asyncio.get_running_loop().create_server(
-            self._protocol, sock=self._socket.dup(), ssl=tls, backlog=BACKLOG
+            self._connection, sock=listening, backlog=BACKLOG
         )
-        if before is not None:
-            before.close()
 
     async def close(self) -> None:
         """Answers that are under way get half a second; streams are cut, and go on elsewhere."""
         if self._server is not None:
             self._server.close()
-        if self._socket is not None:
-            self._socket.close()
         connections: set[Any] = set(self._state.connections)
         for connection in connections:
             with suppress(h11.LocalProtocolError):  # it is at its end already
@@ -132,7 +155,11 @@ class Listener:
         if self._state.tasks:
             await asyncio.wait(tuple(self._state.tasks), timeout=STOP_GRACE)
         for connection in connections & self._state.connections:
-            connection.cut()
+            connection.transport.abort()
+        self._anonymous.abort_all()
+
+    def _connection(self) -> TlsConnection:
+        return TlsConnection(self.tls, self._protocol, self._reads, self._anonymous)
 
     def _protocol(self) -> asyncio.Protocol:
         return _Protocol(config=self._config, server_state=self._state, app_state={})

@@ -21,6 +21,9 @@ from warren.model.declarations import Declaration, Declared, Ownership
 from warren.model.errors import InvalidInput
 from warren.model.services import ServiceMode
 
+SECTION_ITEMS_MAX = 1000
+"""The leader decides a declaration on its event loop, in time that grows faster than its size."""
+
 _BOOLEANS = {"true": True, "false": False}
 _OWNERSHIP = ("owner", "prune", "prune_volumes", "allow_empty", "take_over")
 
@@ -85,6 +88,9 @@ def _section(name: str, value: object) -> list[Any]:
         return [value]
     if not isinstance(value, list):
         raise InvalidInput("must be a list", path=name)
+    if len(value) > SECTION_ITEMS_MAX:
+        message = f"has more than {SECTION_ITEMS_MAX:,} items: split the declaration"
+        raise InvalidInput(message, path=name)
     return value
 
 

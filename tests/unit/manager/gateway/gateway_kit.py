@@ -17,6 +17,8 @@ from tests.unit.manager.manager_kit import RunningManager, an_address, running_m
 
 PORT = 7442
 
+Connection = tuple[asyncio.StreamReader, asyncio.StreamWriter]
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Said:
@@ -45,10 +47,26 @@ class Site:
         """Where paths begin."""
         return f"https://{self.address}:{PORT}"
 
-    async def connect(self) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
-        """As a client that has said nothing yet."""
+    async def connect(self, source: str = "127.0.0.1") -> Connection:
+        """As a client at the address `source` that has said nothing yet."""
         tls = ssl.create_default_context(cafile=self.ca)
-        return await asyncio.open_connection(self.address, PORT, ssl=tls)
+        return await asyncio.open_connection(self.address, PORT, ssl=tls, local_addr=(source, 0))
+
+    def head(self, verb: str, path: str, **headers: str) -> bytes:
+        """The request line and the headers of a request, with the same defaults as `ask`."""
+        named = {name.replace("_", "-"): value for name, value in headers.items()}
+        sent = {"host": self.address, "content-type": "application/json", **self.headers, **named}
+        lines = (f"{name}: {value}\r\n" for name, value in sent.items() if value)
+        return f"{verb} /api/v1{path} HTTP/1.1\r\n{''.join(lines)}\r\n".encode()
+
+    async def send(self, data: bytes, source: str = "127.0.0.1") -> Said:
+        """Sends these bytes on a new connection, and returns the first response."""
+        reader, writer = await self.connect(source)
+        writer.write(data)
+        try:
+            return await response_of(reader)
+        finally:
+            writer.transport.abort()
 
     async def ask(self, verb: str, path: str, body: Any = None, **headers: str) -> Said:
         """One request, as an operator; `path` is below `/api/v1`. `certificate`: a file of the
@@ -88,6 +106,15 @@ class Site:
         await self.control.ApplyService(
             warren_pb2.ApplyServiceRequest(spec=message, fields=("image", *fields))
         )
+
+
+async def response_of(reader: asyncio.StreamReader) -> Said:
+    """Reads one response that has a JSON body or none."""
+    async with asyncio.timeout(10):
+        status, *lines = (await reader.readuntil(b"\r\n\r\n")).decode().strip().split("\r\n")
+        headers = dict(line.lower().split(": ", 1) for line in lines)
+        data = await reader.readexactly(int(headers.get("content-length", 0)))
+    return Said(status=int(status.split()[1]), body=json.loads(data or "null"), headers=headers)
 
 
 @asynccontextmanager

@@ -128,12 +128,6 @@ async def test_bad_input_is_refused_in_one_line(
     assert message in said.body["message"]
 
 
-@pytest.fixture
-async def site() -> Any:
-    async with a_site() as site:
-        yield site
-
-
 async def test_a_viewer_reads_and_changes_nothing() -> None:
     async with a_site() as site:
         token = await site.token()

@@ -1,0 +1,66 @@
+"""Bounds what the gateway's connections together can take of a manager's event loop and memory."""
+
+import asyncio
+from collections import deque
+from collections.abc import Callable
+
+ANONYMOUS_MAX = 500
+"""Connections on which no request has been authenticated yet."""
+
+
+class ReadQueue:
+    """Processes the input of one connection per iteration of the event loop, in order of arrival.
+
+    Without it, one iteration would run the handshakes and parse the input of all connections.
+    """
+
+    def __init__(self) -> None:
+        self._waiting: deque[Callable[[], None]] = deque()
+
+    def add(self, process: Callable[[], None]) -> None:
+        """A connection must not read again until `process` has been called."""
+        if not self._waiting:
+            asyncio.get_running_loop().call_soon(self._run_next)
+        self._waiting.append(process)
+
+    def _run_next(self) -> None:
+        process = self._waiting.popleft()
+        if self._waiting:
+            asyncio.get_running_loop().call_soon(self._run_next)
+        process()
+
+
+class AnonymousConnections:
+    """Past the limit, closes the oldest connection of the address that has the most.
+
+    Refusing the newest instead would let idle connections lock users out.
+    """
+
+    def __init__(self) -> None:
+        self._by_address: dict[str, list[asyncio.Transport]] = {}
+        self._count = 0
+
+    def add(self, address: str, connection: asyncio.Transport) -> None:
+        """Counts a new connection."""
+        if self._count >= ANONYMOUS_MAX:
+            busiest = max(self._by_address, key=lambda each: len(self._by_address[each]))
+            oldest = self._by_address[busiest][0]
+            self.discard(busiest, oldest)
+            oldest.abort()
+        self._by_address.setdefault(address, []).append(connection)
+        self._count += 1
+
+    def discard(self, address: str, connection: asyncio.Transport) -> None:
+        """Stops counting a connection that was authenticated or closed."""
+        connections = self._by_address.get(address, [])
+        if connection in connections:
+            connections.remove(connection)
+            self._count -= 1
+            if not connections:
+                del self._by_address[address]
+
+    def abort_all(self) -> None:
+        """Closes them all, including those that are still in the handshake."""
+        for connections in self._by_address.values():
+            for connection in connections:
+                connection.abort()
