@@ -13,6 +13,7 @@ from warren.api import certificates
 from warren.api.certificates import Authority
 from warren.manager.api.certificates import authority_of
 from warren.manager.cluster import cluster_of
+from warren.manager.gateway import identity
 
 from tests.unit.manager.gateway.gateway_kit import PORT, Site
 
@@ -91,3 +92,20 @@ async def test_a_client_that_offers_its_last_session_keeps_its_identity(
 
     assert b'"name":"carl"' in first
     assert b'"name":"carl"' in second
+
+
+async def test_both_cas_are_trusted_during_a_rotation(site: Site, tmp_path: Path) -> None:
+    old, new = tmp_path / "old.pem", tmp_path / "new.pem"
+    old.write_text(operator_pem(own_authority(site)))
+    cluster = cluster_of(site.manager.context.store.state)
+    successor = certificates.create_authority(cluster.id, "warren", NOW)
+    new.write_text(operator_pem(successor))
+    both = replace(cluster, ca_certificate=cluster.ca_certificate + successor.certificate)
+    listener = site.manager.manager.gateway._listener
+    assert listener is not None
+
+    listener.tls = identity.tls(site.manager.context, both, NOW)
+
+    for file in (old, new):
+        said = await site.ask("GET", "/session", certificate=str(file), authorization="")
+        assert said.body.get("name") == "carl"
