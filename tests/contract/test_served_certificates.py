@@ -91,6 +91,7 @@ def test_what_is_accepted_is_served(
         (with_root, "RSA-1024"),
     ],
 )
+@pytest.mark.filterwarnings("ignore:DSA is deprecated")
 def test_a_key_that_is_not_served_is_refused(
     make: Callable[[str], bytes], kind: str, tmp_path: Path
 ) -> None:

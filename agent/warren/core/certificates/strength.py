@@ -7,7 +7,7 @@ them. tests/contract/test_served_certificates.py compares these rules with the r
 
 from cryptography import x509
 from cryptography.exceptions import UnsupportedAlgorithm
-from cryptography.hazmat.primitives.asymmetric import dsa, ec, ed25519, rsa
+from cryptography.hazmat.primitives.asymmetric import ec, ed448, ed25519, rsa
 from cryptography.hazmat.primitives.asymmetric.types import PublicKeyTypes
 
 from warren.core.certificates import chains
@@ -18,7 +18,6 @@ _CURVE_BITS_MIN = 224
 _DIGEST_BYTES_MIN = 28
 _SERVER_CURVES = ("secp256r1", "secp384r1", "secp521r1")
 _SUPPORTED = "use RSA with at least 2048 bits, ECDSA with P-256, P-384 or P-521, or Ed25519"
-_REFUSED = "which OpenSSL refuses to serve"
 
 
 def public_key(certificate: x509.Certificate) -> PublicKeyTypes | None:
@@ -44,23 +43,23 @@ def check_certificate(certificate: x509.Certificate) -> None:
     name, key = chains.printable(certificate.subject), public_key(certificate)
     if _is_weak(key):
         raise InvalidInput(
-            f"holds the CA certificate {name} with {_described(key)}, {_REFUSED}: "
+            f"holds the CA certificate {name} with {_described(key)}, which cannot be served: "
             "use a chain without it"
         )
     # Nobody verifies the signature of a self-signed certificate, so OpenSSL accepts any.
     if not chains.is_issued_by(certificate, certificate) and (digest := _weak_digest(certificate)):
         raise InvalidInput(
-            f"holds the certificate {name}, signed with {digest}, {_REFUSED}: "
+            f"holds the certificate {name}, signed with {digest}, which cannot be served: "
             "have it reissued with SHA-256"
         )
 
 
 def _is_weak(key: PublicKeyTypes | None) -> bool:
-    if isinstance(key, rsa.RSAPublicKey | dsa.DSAPublicKey):
+    if isinstance(key, rsa.RSAPublicKey):
         return key.key_size < _RSA_BITS_MIN
     if isinstance(key, ec.EllipticCurvePublicKey):
         return key.key_size < _CURVE_BITS_MIN
-    return key is None
+    return not isinstance(key, ed25519.Ed25519PublicKey | ed448.Ed448PublicKey)
 
 
 def _weak_digest(certificate: x509.Certificate) -> str:
@@ -77,9 +76,9 @@ def _described(key: PublicKeyTypes | None) -> str:
     match key:
         case rsa.RSAPublicKey():
             return f"a {key.key_size}-bit RSA key"
-        case dsa.DSAPublicKey():
-            return f"a {key.key_size}-bit DSA key"
         case ec.EllipticCurvePublicKey():
             return f"an EC key on the curve {key.curve.name}"
-        case _:
+        case None:
             return "a key of an unsupported type or curve"
+        case _:
+            return f"a key of the type {type(key).__name__.removesuffix('PublicKey')}"

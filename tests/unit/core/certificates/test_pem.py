@@ -102,12 +102,13 @@ def test_another_format_is_named(written: Callable[[], bytes], cause: str) -> No
     ("kind", "described"),
     [
         ("RSA-1024", "a 1024-bit RSA key"),
-        ("DSA-1024", "a 1024-bit DSA key"),
+        ("DSA-1024", "a key of the type DSA"),
         ("P-224", "an EC key on the curve secp224r1"),
         ("secp256k1", "an EC key on the curve secp256k1"),
         ("secp160r1", "a key of an unsupported type or curve"),
     ],
 )
+@pytest.mark.filterwarnings("ignore:DSA is deprecated")
 def test_a_key_that_cannot_be_served_is_named(kind: str, described: str) -> None:
     assert refusal(a_bundle(a_leaf(kind))) == f"holds {described}: {SUPPORTED}"
 
@@ -117,11 +118,11 @@ def test_the_certificate_with_a_weak_key_or_signature_is_named() -> None:
     old = a_pair("old", issuer=ROOT, options="-sha1")
 
     assert refusal(a_bundle(a_leaf(issuer=weak), weak)) == (
-        "holds the CA certificate CN=weak with a 1024-bit RSA key, which OpenSSL refuses to serve: "
+        "holds the CA certificate CN=weak with a 1024-bit RSA key, which cannot be served: "
         "use a chain without it"
     )
     assert refusal(a_bundle(a_leaf(issuer=old), old)) == (
-        "holds the certificate CN=old, signed with SHA1, which OpenSSL refuses to serve: "
+        "holds the certificate CN=old, signed with SHA1, which cannot be served: "
         "have it reissued with SHA-256"
     )
 
