@@ -8,7 +8,7 @@ import threading
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
@@ -60,24 +60,11 @@ def running(directory: Path, *, binds: bool = False, edge_port: int = 0) -> Iter
     hook = directory / "dns hook"
     hook.write_text(HOOK)
     hook.chmod(0o755)
-    name, secret = BINDING.split()
-    config = {
-        "listenAddress": f"127.0.0.1:{API}",
-        "managementListenAddress": f"127.0.0.1:{MANAGEMENT}",
-        "certificate": str(directory / "certificate.pem"),
-        "privateKey": str(directory / "key.pem"),
-        "httpPort": edge_port or HTTP,
-        "tlsPort": TLS,
-        "externalAccountBindingRequired": binds,
-        "externalAccountMACKeys": {name: secret},
-    }
-    (directory / "pebble.json").write_text(json.dumps({"pebble": config}))
     # It answers for names at port 8053; releases have different names for the option.
     names = ["pebble-challtestsrv", "-defaultIPv6", ""]
     names += ["-management", f"127.0.0.1:{DNS_API}", "-http01", "", "-https01", ""]
     names += ["-tlsalpn01", ""]
-    pebble = ["pebble", "-config", str(directory / "pebble.json")]
-    pebble += ["-dnsserver", f"127.0.0.1:{DNS}"]
+    pebble = _pebble(directory, 0, binds=binds, edge_port=edge_port or HTTP)
     edge = EdgeNode()
     with _process(names, directory), _process(pebble, directory), _answering(edge):
         settings = AcmeSettings(
@@ -88,6 +75,38 @@ def running(directory: Path, *, binds: bool = False, edge_port: int = 0) -> Iter
         )
         _wait_listening(API, DNS, DNS_API)
         yield AcmeServer(settings=settings, edge=edge)
+
+
+@contextmanager
+def another(server: AcmeServer, directory: Path) -> Iterator[AcmeSettings]:
+    """Runs a second CA that validates through the same name server and edge node."""
+    if not (directory / "certificate.pem").exists():
+        own_certificates.write(directory, "127.0.0.1")
+    with _process(_pebble(directory, 1, binds=False, edge_port=HTTP), directory):
+        _wait_listening(API + 1)
+        yield replace(
+            server.settings,
+            directory=f"https://127.0.0.1:{API + 1}/dir",
+            ca=(directory / "certificate.pem").read_text(),
+        )
+
+
+def _pebble(directory: Path, offset: int, *, binds: bool, edge_port: int) -> list[str]:
+    """Writes the configuration and returns the command. `offset` is added to its ports."""
+    name, secret = BINDING.split()
+    config = {
+        "listenAddress": f"127.0.0.1:{API + offset}",
+        "managementListenAddress": f"127.0.0.1:{MANAGEMENT + offset}",
+        "certificate": str(directory / "certificate.pem"),
+        "privateKey": str(directory / "key.pem"),
+        "httpPort": edge_port,
+        "tlsPort": TLS,
+        "externalAccountBindingRequired": binds,
+        "externalAccountMACKeys": {name: secret},
+    }
+    path = directory / "pebble.json"
+    path.write_text(json.dumps({"pebble": config}))
+    return ["pebble", "-config", str(path), "-dnsserver", f"127.0.0.1:{DNS}"]
 
 
 @contextmanager

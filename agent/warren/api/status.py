@@ -46,6 +46,7 @@ _CODES: tuple[tuple[type[errors.WarrenError], grpc.StatusCode], ...] = (
     (errors.RuntimeUnavailable, grpc.StatusCode.UNAVAILABLE),
     (errors.CredentialsRefused, grpc.StatusCode.FAILED_PRECONDITION),
     (errors.ImageUnavailable, grpc.StatusCode.FAILED_PRECONDITION),
+    (errors.AuthorityUnavailable, grpc.StatusCode.UNAVAILABLE),
     (errors.PartlyApplied, grpc.StatusCode.INTERNAL),
     (errors.DriverError, grpc.StatusCode.INTERNAL),
 )

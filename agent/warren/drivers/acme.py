@@ -6,22 +6,22 @@ a manager that stops is not held up. Imported when there is something to order: 
 
 import asyncio
 import logging
-import ssl
+import time
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
-from datetime import timedelta
-from typing import Any, Concatenate, ParamSpec, TypeVar
+from datetime import UTC, datetime, timedelta
+from typing import Concatenate, ParamSpec, TypeVar
 
 import requests
 from acme import challenges, client, crypto_util, errors, messages
 from cryptography.hazmat.primitives.serialization import load_pem_private_key
-from josepy import b64, json_util, jwa, jwk
+from josepy import b64, json_util, jwk
 from josepy.errors import Error as JoseError
-from requests.adapters import HTTPAdapter
 
 from warren.drivers import commands
-from warren.model.certificates import LETS_ENCRYPT, AcmeSettings, RenewalWindow
-from warren.model.errors import DriverError
+from warren.drivers.acme_network import Network, one_line, refusal, retry_after
+from warren.model.certificates import AcmeSettings, RenewalWindow
+from warren.model.errors import AuthorityUnavailable, DriverError
 from warren.model.services import Secret
 
 logger = logging.getLogger(__name__)
@@ -31,13 +31,14 @@ P = ParamSpec("P")
 
 POLL = 1.0
 """Seconds between two looks at an order."""
-ANSWER_WITHIN = 20
-"""Seconds, of each request."""
+POLL_MAX = 60.0
+"""The most seconds that a Retry-After can put between two looks."""
 HOOK_WITHIN = timedelta(minutes=5)
 """A hook may wait until all name servers know the record."""
 DONE_WITHIN = timedelta(minutes=2)
 """From the last proof on."""
-_TEXT_MAX = 500
+_TRANSIENT_CODES = ("badNonce", "orderNotReady", "rateLimited", "serverInternal")
+"""These errors of RFC 8555, 6.7 leave an order usable."""
 
 
 class Acme:
@@ -64,7 +65,7 @@ class Acme:
 
         May be repeated with the same key, also by another manager.
         """
-        order = await self._ask(_Client.look, url)
+        order, _ = await self._ask(_Client.look, url)
         if order.status == messages.STATUS_PENDING:
             async with self._proven(order):
                 return await self._finish(url, key)
@@ -83,7 +84,9 @@ class Acme:
             found = await self._ask(_Client.authorization, url)
             if found.status == messages.STATUS_PENDING:
                 proof = _proof(found)
-                proofs.append(proof)
+                # A CA may refuse a second response to a challenge that it is still validating.
+                if proof.status == messages.STATUS_PENDING:
+                    proofs.append(proof)
                 if isinstance(proof.chall, challenges.DNS01):
                     name = proof.chall.validation_domain_name(found.identifier.value)
                     records.append((name, proof.chall.validation(self._key)))
@@ -99,20 +102,30 @@ class Acme:
                 await self._clear(*record)
 
     async def _finish(self, url: str, key: Secret) -> str:
-        try:
-            async with asyncio.timeout(DONE_WITHIN.total_seconds()):
-                while True:
-                    order = await self._ask(_Client.look, url)
-                    if order.status == messages.STATUS_VALID:
-                        return await self._ask(_Client.download, order)
-                    if order.status == messages.STATUS_INVALID:
-                        raise DriverError(await self._ask(_Client.reason, order))
-                    if order.status == messages.STATUS_READY:
-                        await self._ask(_Client.finalize, url, order, key)
-                    await asyncio.sleep(POLL)
-        except TimeoutError:
-            minutes = DONE_WITHIN / timedelta(minutes=1)
-            raise DriverError(f"the authority did not finish within {minutes:.0f} min") from None
+        deadline = time.monotonic() + DONE_WITHIN.total_seconds()
+        while True:
+            order, pause = await self._ask(_Client.look, url)
+            if order.status == messages.STATUS_VALID:
+                return await self._ask(_Client.download, order)
+            if order.status == messages.STATUS_INVALID:
+                reason = await self._ask(_Client.reason, order)
+                raise DriverError(reason or "the authority refuses: it gives no reason")
+            if order.status == messages.STATUS_READY:
+                await self._ask(_Client.finalize, url, order, key)
+            if time.monotonic() >= deadline:
+                raise await self._unfinished(order)
+            await asyncio.sleep(pause)
+
+    async def _unfinished(self, order: messages.Order) -> DriverError:
+        """Explains an order that is neither valid nor invalid after DONE_WITHIN."""
+        # step-ca leaves an order pending after a failed validation; only the challenge says why.
+        is_pending = order.status == messages.STATUS_PENDING
+        if is_pending and (reason := await self._ask(_Client.reason, order)):
+            return DriverError(reason)
+        if order.expires is not None and order.expires <= datetime.now(UTC):
+            return DriverError("the order expired before the authority finished it")
+        minutes = DONE_WITHIN / timedelta(minutes=1)
+        return AuthorityUnavailable(f"the authority did not finish within {minutes:.0f} min")
 
     async def _clear(self, name: str, value: str) -> None:
         """A record that stays does no harm, and must not hide why the order failed."""
@@ -133,35 +146,28 @@ class Acme:
         return await asyncio.to_thread(self._asked, lambda acme: question(acme, *args, **values))
 
     def _asked(self, question: "Callable[[_Client], T]") -> T:
-        where = self._settings.directory or LETS_ENCRYPT
+        where = self._settings.directory_url
         try:
-            if self._client is None:
-                self._client = self._connected(where)
-            return question(self._client)
+            acme = self._client = self._client or self._connected(where)
+            return question(acme)
         except messages.Error as error:
-            raise DriverError(f"the authority refuses: {_told(error)}") from error
-        except errors.ClientError as error:
-            response = error.args[0] if error.args else None
-            if not isinstance(response, requests.Response):
-                raise DriverError(f"{where}: {_line(str(error))}") from error
-            text = f"the authority refuses: HTTP status {response.status_code} {response.reason}"
-            raise DriverError(text) from error
+            if error.code == "accountDoesNotExist":
+                self._client = None
+            kind = AuthorityUnavailable if error.code in _TRANSIENT_CODES else DriverError
+            raise kind(refusal(error)) from error
         except requests.exceptions.SSLError as error:
             text = f"{where}: its certificate is not trusted; acme.ca of the cluster names its CA"
-            raise DriverError(text) from error
+            raise AuthorityUnavailable(text) from error
         except requests.exceptions.RequestException as error:
-            raise DriverError(f"{where} does not answer ({type(error).__name__})") from error
-        except (errors.Error, JoseError, ValueError, KeyError, AttributeError) as error:
-            text = _line(str(error)) or type(error).__name__
-            raise DriverError(f"{where} does not answer as ACME says: {text}") from error
+            text = f"{where} does not answer ({type(error).__name__})"
+            raise AuthorityUnavailable(text) from error
+        except (errors.Error, JoseError, ValueError, KeyError, AttributeError, TypeError) as error:
+            text = one_line(str(error)) or type(error).__name__
+            raise AuthorityUnavailable(f"{where} does not answer as ACME says: {text}") from error
 
     def _connected(self, where: str) -> "_Client":
         """With the account of our key, which is made if there is none."""
-        network = client.ClientNetwork(
-            self._key, alg=jwa.ES256, user_agent="warren", timeout=ANSWER_WITHIN
-        )
-        if self._settings.ca:
-            network.session.mount("https://", _Trusting(self._settings.ca))
+        network = Network(self._key, self._settings.ca)
         acme = _Client(client.ClientV2.get_directory(where, network), network)
         acme.sign_in(self._settings.email, self._binding)
         return acme
@@ -204,15 +210,20 @@ class _Client(client.ClientV2):
         order = _NewOrder(identifiers=[who], profile=profile or None, replaces=known or None)
         try:
             response = self._post(self.directory["newOrder"], order)
-        except errors.ConflictError:  # that certificate was replaced already
+        except (messages.Error, errors.ConflictError, DriverError) as error:
+            # A CA refuses to replace a certificate that it does not know, that belongs to another
+            # account, or that was replaced already. Each CA uses other status codes for that.
+            if not known or (isinstance(error, AuthorityUnavailable) and error.retry_after):
+                raise
             response = self._post(self.directory["newOrder"], order.update(replaces=None))
         address: str = response.headers["Location"]
         return address
 
-    def look(self, url: str) -> messages.Order:
-        """How far it is."""
-        order: messages.Order = messages.Order.from_json(self._post_as_get(url).json())
-        return order
+    def look(self, url: str) -> tuple[messages.Order, float]:
+        """Returns the order, and the seconds to wait before the next look."""
+        response = self._post_as_get(url)
+        asked = (retry_after(response) or timedelta()).total_seconds()
+        return messages.Order.from_json(response.json()), min(max(asked, POLL), POLL_MAX)
 
     def authorization(self, url: str) -> messages.Authorization:
         """What proves that a host is ours."""
@@ -233,13 +244,12 @@ class _Client(client.ClientV2):
         return self._post_as_get(order.certificate).text
 
     def reason(self, order: messages.Order) -> str:
-        """Why an order has failed."""
+        """Returns the error of a challenge or of the order; empty if there is none."""
         for url in order.authorizations:
             for challenge in self.authorization(url).challenges:
                 if challenge.error is not None:
-                    return f"the authority refuses: {_told(challenge.error)}"
-        told = _told(order.error) if order.error is not None else "it gives no reason"
-        return f"the authority refuses: {told}"
+                    return refusal(challenge.error)
+        return refusal(order.error) if order.error is not None else ""
 
     def renewal_window(self, identifier: str) -> RenewalWindow | None:
         """RFC 9773."""
@@ -255,20 +265,6 @@ class _NewOrder(messages.NewOrder):
     replaces: str | None = json_util.field("replaces", omitempty=True)
 
 
-class _Trusting(HTTPAdapter):
-    """Trusts these authorities of TLS, too."""
-
-    def __init__(self, ca: str) -> None:
-        try:
-            self._context = ssl.create_default_context(cadata=ca)
-        except ssl.SSLError:
-            raise DriverError("acme.ca of the cluster holds no certificate") from None
-        super().__init__()
-
-    def init_poolmanager(self, *args: Any, **values: Any) -> None:
-        super().init_poolmanager(*args, **values, ssl_context=self._context)
-
-
 def _proof(found: messages.Authorization) -> messages.ChallengeBody:
     """By HTTP, which edge nodes answer; a wildcard by DNS, as there is no other way."""
     kind = challenges.DNS01 if found.wildcard else challenges.HTTP01
@@ -276,12 +272,3 @@ def _proof(found: messages.Authorization) -> messages.ChallengeBody:
         if isinstance(each.chall, kind):
             return each
     raise DriverError(f"the authority offers no {kind.typ} for {found.identifier.value}")
-
-
-def _told(error: messages.Error) -> str:
-    parts = [error.detail or error.typ, *(each.detail or "" for each in error.subproblems or ())]
-    return _line("; ".join(part for part in parts if part))
-
-
-def _line(text: str) -> str:
-    return " ".join("".join(c if c.isprintable() else " " for c in text).split())[:_TEXT_MAX]

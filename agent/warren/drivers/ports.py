@@ -499,7 +499,8 @@ class MountDrivers:
 
 class Authority(Protocol):
     """Who issues certificates, with the cluster's account there. What it refuses, or does not
-    answer, is a DriverError with its reason."""
+    answer, is a DriverError with its reason. An order remains usable only after the subclass
+    AuthorityUnavailable."""
 
     @property
     def thumbprint(self) -> str:

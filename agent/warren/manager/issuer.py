@@ -13,7 +13,7 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 
 from warren.api import certificates as keys
-from warren.core.certificates import needs, orders, pem, views
+from warren.core.certificates import directories, needs, orders, pem, views
 from warren.core.certificates.orders import Plan
 from warren.core.cluster import nodes
 from warren.drivers.ports import Authority
@@ -31,9 +31,9 @@ from warren.model.errors import DriverError, FailedPrecondition, InvalidInput, W
 from warren.model.secrets import SecretSpec
 from warren.model.services import Secret
 from warren.retrying import Retrying
-from warren.state import maps
+from warren.state import maps, versions
 from warren.state.cluster import ClusterState
-from warren.state.commands import PutCertificate, PutSecret
+from warren.state.commands import Batch, PutCertificate, PutSecret
 from warren.store.watch import Watch, wait_any_newer
 
 logger = logging.getLogger(__name__)
@@ -47,6 +47,7 @@ ASKS_EVERY = timedelta(hours=12)
 """When the authority would have certificates renewed."""
 EDGES_KNOW_WITHIN = timedelta(seconds=5)
 """The account, before the authority asks them for it."""
+_DIRECTORY_SINCE = versions.FIELDS_SINCE[Certificate, "directory"]
 
 OpenAuthority = Callable[[AcmeSettings, Secret, str], Authority]
 """With the account's key, and what binds it."""
@@ -81,6 +82,7 @@ class Issuer:
         store, retrying = self._context.store, Retrying()
         async with asyncio.TaskGroup() as group:
             group.create_task(self._follow_windows())
+            group.create_task(self._follow_directory())
             under_way: dict[str, asyncio.Task[None]] = {}
             looked: ClusterState | None = None
             plan = Plan()
@@ -119,15 +121,18 @@ class Issuer:
             after = self._examined(state, certificate)
         else:
             after = await self._after_order(state, certificate)
+        if not self._context.store.knows(_DIRECTORY_SINCE):
+            after = _for_older_managers(after)
         if after != certificate:
             await self._context.store.commit(PutCertificate(certificate=after))
 
     async def ask(self, certificate: Certificate) -> None:
         """When the authority would have it renewed, if it says so."""
         state = self._context.store.state
-        assert state.cluster is not None, "it has certificates"
-        self._asked[certificate.secret] = state.cluster.spec.acme, self._context.now()
+        self._asked[certificate.secret] = _settings(state), self._context.now()
         if certificate.facts is None or self._context.keyring.is_locked(state.secret_keys):
+            return
+        if directories.is_another(state, certificate.directory):
             return
         try:
             authority = await self._authority_of(state)
@@ -143,7 +148,7 @@ class Issuer:
         store = self._context.store
         while True:
             count, state, now = store.changes.count, store.state, self._context.now()
-            acme = state.cluster.spec.acme if state.cluster is not None else AcmeSettings()
+            acme = _settings(state)
             if acme.email:
                 for certificate in tuple(state.certificates.values()):
                     settings, at = self._asked.get(certificate.secret, (None, now))
@@ -151,6 +156,32 @@ class Issuer:
                     if certificate.state is CertificateState.ISSUED and is_due:
                         await self.ask(certificate)
             await wait_any_newer((store.changes, count), timeout=ASKS_EVERY.total_seconds())
+
+    async def _follow_directory(self) -> None:
+        """Makes a change of the directory count for certificates that do not know theirs."""
+        store, retrying, directory = self._context.store, Retrying(), ""
+        while True:
+            count, state = store.changes.count, store.state
+            if state.cluster is not None:
+                directory = directory or directories.configured(state)
+                try:
+                    await self._note_directory(state, directory)
+                except WarrenError as error:
+                    logger.warning("could not record the directory of certificates: %s", error)
+                    await retrying.wait()
+                    continue
+                retrying.succeeded()
+                directory = directories.configured(state)
+            await wait_any_newer((store.changes, count))
+
+    async def _note_directory(self, state: ClusterState, directory: str) -> None:
+        if self._context.store.knows(_DIRECTORY_SINCE):
+            changed = directories.recorded(state, directory)
+        else:
+            changed = directories.reordered(state, directory, self._context.now())
+        if changed:
+            commands = tuple(PutCertificate(certificate=each) for each in changed)
+            await self._context.store.commit(Batch(commands=commands))
 
     async def _go_on(self, name: str) -> None:
         retrying = Retrying()
@@ -191,26 +222,26 @@ class Issuer:
 
     async def _after_order(self, state: ClusterState, certificate: Certificate) -> Certificate:
         try:
-            if certificate.order is None:
-                return await self._ordered(state, certificate)
-            return await self._issued(state, certificate, certificate.order)
+            if certificate.order is not None:
+                authority = await self._authority_of(state)
+                if orders.can_continue(state, certificate, authority.thumbprint):
+                    return await self._issued(state, certificate, certificate.order)
+                certificate = replace(certificate, order=None)
+            return await self._ordered(state, certificate)
         except (DriverError, FailedPrecondition, InvalidInput) as error:
             logger.warning("no certificate for %s: %s", certificate.host, error)
-            return replace(
-                certificate,
-                state=CertificateState.FAILED,
-                since=self._context.now(),
-                order=None,
-                failures=certificate.failures + 1,
-                reason=str(error),
-            )
+            if _settings(self._context.store.state) != _settings(state):
+                return certificate  # It stays due, so the new settings are tried at once.
+            return orders.failed(certificate, error, self._context.now())
 
     async def _ordered(self, state: ClusterState, certificate: Certificate) -> Certificate:
         name, secret = certificate.secret, state.secrets.get(certificate.secret)
         if secret is not None and secret.spec.labels != _labels(certificate):
             raise FailedPrecondition(f"secret {name} is in the way: remove it, or use tls_secret")
-        authority = await self._authority_of(state)
-        replaces = certificate.facts.identifier if certificate.facts is not None else ""
+        authority, directory = await self._authority_of(state), directories.configured(state)
+        replaces = ""
+        if certificate.facts and not directories.is_another(state, certificate.directory):
+            replaces = certificate.facts.identifier
         url = await authority.order(certificate.host, replaces)
         number = secret.newest.number + 1 if secret is not None else 1
         now, state = self._context.now(), self._context.store.state
@@ -219,8 +250,9 @@ class Issuer:
             certificate,
             state=CertificateState.ORDERED,
             since=now,
-            order=CertificateOrder(url=url, key=key),
+            order=CertificateOrder(url=url, key=key, directory=directory),
             thumbprint=authority.thumbprint,
+            retry_after=None,
         )
 
     async def _issued(
@@ -228,8 +260,8 @@ class Issuer:
     ) -> Certificate:
         key = Secret(self._opener.sealer(state).open(certificate.secret, order.key).decode())
         authority = await self._authority_of(state)
-        if certificate.facts is None:
-            await self._wait_edges(certificate.version)
+        # A renewal waits too, because it may be the first order of a new account key.
+        await self._wait_edges(certificate.version)
         chain = await authority.complete(order.url, key)
         value = f"{chain.rstrip()}\n{key}".encode()
         facts = pem.read(value)
@@ -245,12 +277,13 @@ class Issuer:
             reason="",
             window=None,
             warned=False,
+            directory=directories.configured(state),
+            retry_after=None,
         )
 
     async def _authority_of(self, state: ClusterState) -> Authority:
         """With the cluster's account, whose key is made when it is first needed."""
-        assert state.cluster is not None
-        settings = state.cluster.spec.acme
+        settings = _settings(state)
         async with self._opening:
             if ACCOUNT not in self._context.store.state.secrets:
                 await self._store(ACCOUNT, keys.new_key().encode(), {})
@@ -303,6 +336,16 @@ class Issuer:
             )
         )
         return version.number
+
+
+def _settings(state: ClusterState) -> AcmeSettings:
+    return state.cluster.spec.acme if state.cluster is not None else AcmeSettings()
+
+
+def _for_older_managers(certificate: Certificate) -> Certificate:
+    """Leaves out the fields that managers of the previous release cannot store."""
+    order = replace(certificate.order, directory="") if certificate.order is not None else None
+    return replace(certificate, directory="", retry_after=None, order=order)
 
 
 def _labels(certificate: Certificate) -> dict[str, str]:

@@ -48,6 +48,11 @@ class AcmeSettings:
         ""
     )
 
+    @property
+    def directory_url(self) -> str:
+        """The directory that is used, with the default filled in."""
+        return self.directory or LETS_ENCRYPT
+
 
 class CertificateState(Enum):
     """How far the newest order is. What was issued before is served in any of them."""

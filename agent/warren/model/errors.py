@@ -17,12 +17,14 @@
      └─ DriverError             a technology under a driver failed
          ├─ PartlyApplied       it works, but without some items that it refused
          ├─ RuntimeUnavailable  the container runtime does not answer         (transient)
+         ├─ AuthorityUnavailable  the ACME CA is down, busy or not done yet   (transient)
          └─ ImageUnavailable    an image cannot be had: not found, refused, or registry down
              └─ CredentialsRefused  … as its registry does not take what it was given
 
 `transient` says whether the same call may succeed later; it is decided where the error is raised.
 """
 
+from datetime import timedelta
 from typing import ClassVar
 
 
@@ -106,6 +108,16 @@ class RuntimeUnavailable(DriverError):
     """The container runtime does not answer."""
 
     transient: ClassVar[bool] = True
+
+
+class AuthorityUnavailable(DriverError):
+    """The ACME CA is down, busy or not done yet. An order that was placed there remains usable."""
+
+    transient: ClassVar[bool] = True
+
+    def __init__(self, message: str, *, retry_after: timedelta | None = None) -> None:
+        super().__init__(message)
+        self.retry_after = retry_after
 
 
 class ImageUnavailable(DriverError):

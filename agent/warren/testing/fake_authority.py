@@ -9,7 +9,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
 
 from warren.model.certificates import RenewalWindow
-from warren.model.errors import DriverError
+from warren.model.errors import AuthorityUnavailable, DriverError
 from warren.model.services import Secret
 
 
@@ -46,6 +46,8 @@ class FakeAuthority:
     refused: dict[str, str] = field(default_factory=dict)
     """Hosts that cannot be proven, with the reason."""
     silent: bool = False
+    retry_after: timedelta | None = None
+    """The pause that it asks for while it is silent."""
     window: RenewalWindow | None = None
     orders: dict[str, str] = field(default_factory=dict)
     """Hosts, by the address of the order."""
@@ -78,4 +80,5 @@ class FakeAuthority:
 
     def _answer(self) -> None:
         if self.silent:
-            raise DriverError("https://authority.example does not answer (ConnectionError)")
+            message = "https://authority.example does not answer (ConnectionError)"
+            raise AuthorityUnavailable(message, retry_after=self.retry_after)

@@ -20,7 +20,7 @@ from warren.model.certificates import AcmeSettings, CertificateState, RenewalWin
 from warren.model.events import EventKind
 from warren.model.routes import Route
 from warren.state.cluster import ClusterState
-from warren.state.commands import PutClusterSpec
+from warren.state.commands import PutClusterSpec, RemoveSecret
 from warren.store.sealing import Sealer
 from warren.testing.builders import NOON, a_service, a_state
 from warren.testing.fake_authority import FakeAuthority, a_chain
@@ -59,6 +59,20 @@ class Cluster:
         while due := await self.look():
             for name in due:
                 await self.leader().step(name)
+
+    async def configure(self, acme: AcmeSettings) -> None:
+        """Changes the ACME settings of the cluster."""
+        cluster = self.kit.state.cluster
+        assert cluster is not None
+        put = PutClusterSpec(
+            spec=replace(cluster.spec, acme=acme), expected_version=cluster.version
+        )
+        await self.kit.context.store.commit(put)
+
+    async def remove_secret(self, name: str) -> None:
+        """Does what `warren secret rm` does."""
+        version = self.kit.state.secrets[name].version
+        await self.kit.context.store.commit(RemoveSecret(name=name, expected_version=version))
 
     def open(self, name: str) -> list[bytes]:
         """All versions of a secret."""
@@ -252,11 +266,7 @@ async def test_another_address_of_the_account_is_told_to_the_authority_at_once()
 
         running = asyncio.create_task(Issuer(it.kit.context, Contacts(), open_authority).run())
         for email in ("ops@shop.example", "anna@shop.example"):
-            cluster = it.kit.state.cluster
-            assert cluster is not None
-            spec = replace(cluster.spec, acme=AcmeSettings(email=email))
-            put = PutClusterSpec(spec=spec, expected_version=cluster.version)
-            await it.kit.context.store.commit(put)
+            await it.configure(AcmeSettings(email=email))
             told.append(await opened.get())
         running.cancel()
 

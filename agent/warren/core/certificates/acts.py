@@ -55,4 +55,4 @@ def _is_old(certificate: Certificate, older_than: timedelta, now: datetime) -> b
 def _renewed(certificate: Certificate, now: datetime) -> Certificate:
     if certificate.state in _UNDER_WAY:
         return certificate
-    return replace(certificate, state=CertificateState.WANTED, since=now, reason="")
+    return replace(certificate, state=CertificateState.WANTED, since=now, reason="", order=None)

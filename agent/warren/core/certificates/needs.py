@@ -66,5 +66,8 @@ def thumbprint(state: ClusterState) -> str:
         for each in state.certificates.values()
         if each.thumbprint and each.state is not CertificateState.OWN
     ]
-    newest = max(found, key=lambda each: (each.since, each.secret), default=None)
+    # After a new account key, a certificate that failed later may still name the previous account.
+    newest = max(
+        found, key=lambda each: (each.order is not None, each.since, each.secret), default=None
+    )
     return newest.thumbprint if newest is not None else ""

@@ -2,6 +2,7 @@
 
     WANTED -> ORDERED -> ISSUED -> ORDERED -> …     a renewal is another order
                  \\-> FAILED -> ORDERED               after a pause, or with other settings
+                            \\-> ISSUED                if the order was kept
 
 All progress is in the state: a new leader goes on with the order that there is. What was issued
 last is served until the next is there, also while orders fail.
@@ -11,10 +12,11 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
-from warren.core.certificates import needs, renewal
+from warren.core.certificates import directories, needs, renewal
 from warren.core.certificates.needs import Routes
 from warren.core.decisions import earliest
 from warren.model.certificates import AcmeSettings, Certificate, CertificateState
+from warren.model.errors import AuthorityUnavailable, WarrenError
 from warren.model.secrets import FileKind
 from warren.state import references
 from warren.state.cluster import ClusterState
@@ -22,6 +24,8 @@ from warren.state.commands import ForgetCertificate, PutCertificate
 
 REST = timedelta(hours=1)
 """After each certificate: an authority whose clock is wrong is not asked without end."""
+ORDER_KEPT = timedelta(days=7)
+"""An order that the CA neither finishes nor refuses is abandoned after this time."""
 KEPT_UNNEEDED = timedelta(days=7)
 """A route that is back within a week needs no new order."""
 
@@ -86,10 +90,49 @@ def next_step_at(state: ClusterState, certificate: Certificate) -> datetime | No
             is_old = state.cluster.version > certificate.version
             return certificate.since if is_old else renewal.retries_at(certificate)
         case CertificateState.ISSUED if newest >= certificate.number:
-            at = renewal.renews_at(certificate)
-            return max(at, certificate.since + REST) if at is not None else None
+            return _renewal_at(state, certificate)
         case _:
             return certificate.since
+
+
+def can_continue(state: ClusterState, certificate: Certificate, thumbprint: str) -> bool:
+    """Tells whether it has an open order at the cluster's directory, placed by this account."""
+    order = certificate.order
+    return (
+        order is not None
+        and not directories.is_another(state, order.directory)
+        and certificate.thumbprint == thumbprint
+    )
+
+
+def failed(certificate: Certificate, error: WarrenError, now: datetime) -> Certificate:
+    """Records a failed step. The order and its key are kept if the CA may still finish it."""
+    order, retry_after = None, None
+    if isinstance(error, AuthorityUnavailable):
+        order = certificate.order
+        retry_after = now + error.retry_after if error.retry_after else None
+    # An order of an unknown directory may be at a CA that the cluster has left.
+    if order is not None and (not order.directory or now - order.key.created_at >= ORDER_KEPT):
+        order = None
+    return replace(
+        certificate,
+        state=CertificateState.FAILED,
+        since=now,
+        order=order,
+        failures=certificate.failures + 1,
+        reason=str(error),
+        retry_after=retry_after,
+    )
+
+
+def _renewal_at(state: ClusterState, certificate: Certificate) -> datetime | None:
+    if directories.is_another(state, certificate.directory):
+        return certificate.since
+    facts, at = certificate.facts, renewal.renews_at(certificate)
+    if facts is None or at is None:
+        return None
+    rest = min(REST, max((facts.not_after - facts.not_before) / 4, renewal.RETRIES[0]))
+    return max(at, certificate.since + rest)
 
 
 def _begun(

@@ -8,6 +8,10 @@ from warren.model.certificates import Certificate, CertificateFacts
 RETRIES = (timedelta(minutes=1), timedelta(minutes=10), timedelta(minutes=100))
 RETRIES_LATER = timedelta(days=1)
 """Authorities count failures, and refuse who has too many."""
+RETRY_OPEN_ORDER = timedelta(minutes=10)
+"""The longest pause while an order is open: asking about it is not a failed validation."""
+RETRY_NEAR_EXPIRY = timedelta(minutes=15)
+"""Let's Encrypt allows five failed validations an hour for a host."""
 SHORT_LIFE = timedelta(days=10)
 WARNING = timedelta(days=14)
 
@@ -26,11 +30,22 @@ def renews_at(certificate: Certificate) -> datetime | None:
 
 
 def retries_at(certificate: Certificate) -> datetime:
-    """After a failure."""
-    place = certificate.failures - 1
-    return certificate.since + (RETRIES[place] if place < len(RETRIES) else RETRIES_LATER)
+    """Returns the time of the next attempt after a failure. Retry-After counts for up to a day."""
+    since, place = certificate.since, certificate.failures - 1
+    pause = RETRIES[place] if place < len(RETRIES) else RETRIES_LATER
+    if certificate.order is not None:
+        pause = min(pause, RETRY_OPEN_ORDER)
+    if certificate.facts is not None:
+        pause = min(pause, _longest_pause(certificate.facts, since))
+    return max(since + pause, min(certificate.retry_after or since, since + RETRIES_LATER))
 
 
 def warns_at(facts: CertificateFacts) -> datetime:
     """Two weeks before the end; of a short life, in its last quarter, as it is renewed later."""
     return facts.not_after - min(WARNING, (facts.not_after - facts.not_before) / 4)
+
+
+def _longest_pause(facts: CertificateFacts, now: datetime) -> timedelta:
+    """Returns a tenth of the time to or since the expiry, so attempts are most frequent there."""
+    life = facts.not_after - facts.not_before
+    return max(abs(facts.not_after - now) / 10, min(life / 100, RETRY_NEAR_EXPIRY), RETRIES[0])

@@ -2,11 +2,13 @@
 
 from dataclasses import replace
 from datetime import datetime, timedelta
+from itertools import pairwise
 
 import pytest
 from warren.core.certificates import orders, renewal
 from warren.core.certificates.orders import Plan, plan
 from warren.model.certificates import (
+    LETS_ENCRYPT,
     AcmeSettings,
     Certificate,
     CertificateState,
@@ -84,6 +86,67 @@ def test_a_failure_is_tried_again_later_and_later(failures: int, minutes: int) -
 
     assert plan(a_cluster(failed), ROUTES, NOON) == Plan(wake_at=moment)
     assert plan(a_cluster(failed), ROUTES, moment).due == (NAME,)
+
+
+def attempts(life: timedelta, until: timedelta) -> list[timedelta]:
+    """Returns the certificate's age at each attempt to renew it, if all of them fail."""
+    facts = replace(certificate_facts(), not_after=NOON + life)
+    failed = replace(ISSUED, state=CertificateState.FAILED, facts=facts)
+    at, ages = renewal.renews_at(failed), []
+    assert at is not None
+    while at <= NOON + until:
+        ages.append(at - NOON)
+        at = renewal.retries_at(replace(failed, since=at, failures=len(ages)))
+    return ages
+
+
+def test_an_outage_of_two_hours_does_not_let_a_certificate_of_one_day_expire() -> None:
+    ages = attempts(timedelta(hours=24), until=timedelta(hours=15))
+
+    assert [round(age / timedelta(hours=1), 1) for age in ages] == [12, 12, 12.2, 13.4, 14.4]
+
+
+@pytest.mark.parametrize("life", [timedelta(hours=hours) for hours in (1, 24, 160, 2160)])
+def test_pauses_shrink_towards_the_expiry_and_grow_after_it(life: timedelta) -> None:
+    ages = attempts(life, until=life + timedelta(days=30))
+
+    pauses = [(abs(life - age), later - age) for age, later in pairwise(ages)]
+    assert all(pause <= max(distance / 10, timedelta(minutes=15)) for distance, pause in pauses)
+    assert pauses[-1][1] == timedelta(days=1)
+
+
+def test_retries_stay_within_five_an_hour_which_lets_encrypt_allows() -> None:
+    ages = attempts(timedelta(days=90), until=timedelta(days=120))
+
+    assert min(sixth - first for first, sixth in zip(ages, ages[5:], strict=False)) > timedelta(
+        hours=1
+    )
+
+
+@pytest.mark.parametrize(("asked", "waited"), [(0.5, 1), (180, 180), (100_000, 1440)])
+def test_retry_after_lengthens_the_pause_up_to_a_day(asked: float, waited: float) -> None:
+    failed = a_certificate(failures=1, retry_after=NOON + timedelta(minutes=asked))
+
+    assert renewal.retries_at(failed) == NOON + timedelta(minutes=waited)
+
+
+def test_a_certificate_of_one_hour_is_renewed_before_it_expires() -> None:
+    brief = replace(ISSUED, facts=certificate_facts(1 / 24))
+
+    assert orders.next_step_at(a_cluster(brief), brief) == NOON + timedelta(minutes=30)
+
+
+@pytest.mark.parametrize(
+    ("configured", "due"), [("", ()), (LETS_ENCRYPT, ()), ("https://ca.example/dir", (NAME,))]
+)
+def test_only_another_directory_makes_a_certificate_due(
+    configured: str, due: tuple[str, ...]
+) -> None:
+    issued = replace(ISSUED, directory=LETS_ENCRYPT)
+
+    assert (
+        plan(a_cluster(issued, acme=replace(ACME, directory=configured)), ROUTES, NOON).due == due
+    )
 
 
 def test_other_settings_are_tried_at_once() -> None:

@@ -1,0 +1,46 @@
+"""Tracks which ACME directory issued a certificate, so that a change of the CA replaces it.
+
+The previous release did not record the directory, and it cannot be recorded while a manager of that
+release is a member. Such a certificate counts as issued by the directory that the leader finds in
+the settings. The functions are pure; `manager/issuer.py` calls them.
+"""
+
+from dataclasses import replace
+from datetime import datetime
+
+from warren.model.certificates import Certificate, CertificateState
+from warren.state.cluster import ClusterState
+
+
+def configured(state: ClusterState) -> str:
+    """Returns the URL of the directory that the cluster orders from."""
+    assert state.cluster is not None, "only a cluster has certificates"
+    return state.cluster.spec.acme.directory_url
+
+
+def is_another(state: ClusterState, directory: str) -> bool:
+    """Tells whether the directory of a certificate or an order is known and not the cluster's."""
+    return directory not in ("", configured(state))
+
+
+def recorded(state: ClusterState, directory: str) -> tuple[Certificate, ...]:
+    """Returns the issued certificates that lack a directory, with this one filled in."""
+    return tuple(
+        replace(each, directory=directory)
+        for each in state.certificates.values()
+        if each.host and each.facts is not None and not each.directory
+    )
+
+
+def reordered(state: ClusterState, directory: str, now: datetime) -> tuple[Certificate, ...]:
+    """Returns the certificates to order again if the cluster has left this directory.
+
+    This is for a cluster that cannot record directories yet.
+    """
+    if not is_another(state, directory):
+        return ()
+    return tuple(
+        replace(each, state=CertificateState.WANTED, since=now, order=None)
+        for each in state.certificates.values()
+        if each.host
+    )
