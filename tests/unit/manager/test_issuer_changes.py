@@ -5,6 +5,7 @@ from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from dataclasses import replace
 from datetime import timedelta
+from unittest.mock import AsyncMock
 
 import pytest
 from warren.core.certificates import acts, needs
@@ -148,3 +149,17 @@ async def test_edge_nodes_answer_for_the_account_that_has_an_open_order(it: Clus
     state = replace(it.kit.state, certificates={SHOP: ordered, "other": failed})
 
     assert needs.thumbprint(state) == ordered.thumbprint
+
+
+async def test_a_renewal_waits_until_edge_nodes_know_the_account(
+    it: Cluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    await it.settle()
+    it.authority.begin = it.kit.clock.advance(timedelta(days=60))
+    await place_order(it)
+    ordered, leader, wait = it.kit.state.certificates[SHOP], it.leader(), AsyncMock()
+    monkeypatch.setattr(leader, "_wait_edges", wait)
+
+    await leader.step(SHOP)
+
+    wait.assert_awaited_once_with(ordered.version)

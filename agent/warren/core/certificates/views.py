@@ -31,9 +31,9 @@ def trouble(state: ClusterState, route: Route, now: datetime) -> str:
         reason = orders.obstacle(state.cluster.spec.acme, route.host)
     if facts is None or needs.served(state, route) is None:
         return reason or "no certificate yet"
-    if reason and not route.tls_secret and not _invalidity(facts, now):
-        return f"the certificate expires at {_day(facts.not_after)}{_because(reason)}"
-    return _problem(facts, reason, now)
+    if route.tls_secret or facts.not_after <= now:
+        return _problem(facts, reason, now)
+    return f"the certificate expires at {_day(facts.not_after)}: {reason}" if reason else ""
 
 
 def views(state: ClusterState, routes: Routes, now: datetime) -> tuple[CertificateView, ...]:
