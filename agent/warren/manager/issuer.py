@@ -163,8 +163,11 @@ class Issuer:
         while True:
             count, state = store.changes.count, store.state
             if state.cluster is not None:
-                directory = directory or directories.configured(state)
                 try:
+                    if not directory:
+                        # A new leader may still be applying old changes of the directory.
+                        state = await store.barrier()
+                        directory = directories.configured(state)
                     await self._note_directory(state, directory)
                 except WarrenError as error:
                     logger.warning("could not record the directory of certificates: %s", error)

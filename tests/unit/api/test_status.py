@@ -23,6 +23,7 @@ EVERY_KIND = [
     errors.WaitFailed("web.1 failed"),
     errors.DriverError("nft failed"),
     errors.PartlyApplied("node w2 claims the subnet of this node"),
+    errors.AuthorityUnavailable("the authority did not finish within 2 min"),
     errors.RuntimeUnavailable("containerd does not answer"),
     errors.ImageUnavailable("no such image"),
     errors.CredentialsRefused("registry refused the credentials"),
