@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from pathlib import Path
-from tempfile import TemporaryDirectory
+from tempfile import TemporaryDirectory, mkdtemp
 
 import pytest
 
@@ -28,11 +28,13 @@ def start_manager() -> Iterator[Callable[[], InMemoryManager]]:
     """Starts the managers of separate clusters."""
     with ExitStack() as stack:
         stack.enter_context(isolated())
+        # The path of a unix socket must be short, and `tmp_path` may not be. The directory outlives
+        # the loop, whose threads may still write to it after a manager has stopped.
+        root = stack.enter_context(TemporaryDirectory())
         loop = stack.enter_context(background_loop())
 
         def start() -> InMemoryManager:
-            # The path of a unix socket must be short, and `tmp_path` may not be.
-            started = InMemoryManager(loop, Path(stack.enter_context(TemporaryDirectory())))
+            started = InMemoryManager(loop, Path(mkdtemp(dir=root)))
             stack.callback(started.stop)
             return started
 
