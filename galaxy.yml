@@ -93,6 +93,7 @@ build_ignore:
   - upgrade-os.yml
   - upgrade.yml
   - tests/bench
+  - tests/certificate_files.py
   - tests/chaos
   - tests/compose_oracle
   - tests/dashboard
@@ -104,6 +105,7 @@ build_ignore:
   - tests/in_memory
   - tests/load
   - tests/modules
+  - tests/password_hashes.py
   - tests/postgres
   - tests/release
   - tests/released

@@ -1,4 +1,4 @@
-"""Packages of Debian 13, whichever release this machine has: its apt fetches them."""
+"""Packages of a Debian release, whichever release this machine has: its apt fetches them."""
 
 import tempfile
 from pathlib import Path
@@ -10,15 +10,15 @@ from tests.fleet import base, commands, locks
 RELEASE = "trixie"
 
 
-def fetched(package: str) -> Path:
+def fetched(package: str, release: str = RELEASE) -> Path:
     """A directory with the package and what a minimal host lacks for it, filled the first time."""
-    place = base.cache() / f"{package}-{RELEASE}"
+    place = base.cache() / f"{package}-{release}"
     with locks.held(f"debs-{package}"):
         if not place.is_dir():
             place.parent.mkdir(parents=True, exist_ok=True)
             with tempfile.TemporaryDirectory(dir=place.parent) as work:
                 architecture = commands.run(["dpkg", "--print-architecture"]).strip()
-                apt = PrivateApt(Path(work) / "apt", RELEASE, architecture)
+                apt = PrivateApt(Path(work) / "apt", release, architecture)
                 apt.prepare()
                 part = Path(work) / "debs"
                 part.mkdir()
@@ -27,18 +27,20 @@ def fetched(package: str) -> Path:
     return place
 
 
-def program(package: str, directory: Path, path: str = "") -> Path:
+def program(package: str, directory: Path, path: str = "", release: str = RELEASE) -> Path:
     """A command in the directory that runs the package's program with its release's libraries.
 
     `path` is that of the program in the package, if it is not usr/bin/PACKAGE.
     """
-    for deb in fetched(package).glob("*.deb"):
+    for deb in fetched(package, release).glob("*.deb"):
         commands.run(["dpkg-deb", "--extract", str(deb), str(directory)])
-    system = next(base.ready(RELEASE).glob("usr/lib/*-gnu"))
+    system = next(base.ready(release).glob("usr/lib/*-gnu"))
     own = directory / "usr/lib" / system.name
     (loader,) = system.glob("ld-linux*")
     command = directory / package
-    words = f"{loader} --library-path {own}:{system} {directory}/{path or f'usr/bin/{package}'}"
+    # HAProxy's master reloads by executing its argv[0].
+    options = f"--argv0 {command} --library-path {own}:{system}"
+    words = f"{loader} {options} {directory}/{path or f'usr/bin/{package}'}"
     command.write_text(f'#!/bin/sh\nexec {words} "$@"\n')
     command.chmod(0o755)
     return command

@@ -56,7 +56,7 @@ def main() -> None:
 
 
 def _fresh() -> Iterator[tuple[Path, str]]:
-    yield PROTO, with_messages(PROTO.read_text())
+    yield PROTO, with_messages(with_messages(PROTO.read_text()), NamedRoute)
     yield TABLE, with_rows(TABLE.read_text())
     yield ARGUMENTS, _formatted(arguments())
     yield DOCUMENTATION, documentation()

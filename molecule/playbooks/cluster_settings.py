@@ -32,6 +32,14 @@ CHANGED = {
     "warren_cluster_mesh_mtu": 1380,
     "warren_gateway_port": 7542,
     "warren_trusted_proxies": [f"{SUBNET}.0/30"],
+    "warren_ingress_settings": {
+        "proxy_protocol_from": ["192.0.2.0/28"],
+        "health_path": "/edge-health",
+        "max_header_size": "64KiB",
+        "allow_underscores": True,
+        "access_log": True,
+        "error_pages": {"404": "<h1>Not here</h1>"},
+    },
     "warren_acme_email": "admin@web.example",
     "warren_acme_directory": f"https://{SUBNET}.1:5443/directory",
     "warren_acme_ca": certificates.create_authority("acme", "acme", datetime.now(UTC)).certificate,
@@ -47,5 +55,8 @@ def as_variables(settings: dict[str, Any]) -> dict[str, Any]:
     return {
         f"warren_{name}" if name in without_prefix else f"warren_cluster_{name}": value
         for name, value in settings.items()
-        if name != "acme"
-    } | {f"warren_acme_{name}": value for name, value in settings["acme"].items()}
+        if name not in ("acme", "ingress")
+    } | {
+        "warren_ingress_settings": settings["ingress"],
+        **{f"warren_acme_{name}": value for name, value in settings["acme"].items()},
+    }

@@ -233,7 +233,7 @@ options:
     suboptions:
       host:
         description:
-          - A name, or *. and a name for all names right below it.
+          - A name; *. and a name for all names right below it; or * for any other host.
         type: str
       path:
         description:
@@ -251,11 +251,12 @@ options:
         type: str
       tls:
         description:
-          - 'Auto: HTTPS with a certificate that renews itself; off: HTTP alone.'
+          - 'Auto: HTTPS with an automatic certificate; off: HTTP only; passthrough: TLS in tasks.'
         type: str
         choices:
           - auto
           - 'off'
+          - passthrough
         default: auto
       tls_secret:
         description:
@@ -263,20 +264,21 @@ options:
         type: str
       protocol:
         description:
-          - 'What tasks speak: http, or h2 as gRPC needs it.'
+          - 'What tasks speak: http, https, or h2 as gRPC needs it.'
         type: str
         choices:
           - http
           - h2
+          - https
         default: http
       allow:
         description:
-          - Networks whose clients are answered; by default all.
+          - IPv4 and IPv6 networks whose clients are answered; by default all.
         type: list
         elements: str
       users_secret:
         description:
-          - The secret that says who may sign in, as lines user:password.
+          - The secret with lines user:password, or user:hash with bcrypt or SHA-crypt.
         type: str
       rate_limit:
         description:
@@ -325,6 +327,98 @@ options:
           - Answer 503 with a page instead of the service.
         type: bool
         default: false
+      default_certificate:
+        description:
+          - Serve this route's certificate to clients without SNI or with another name.
+        type: bool
+        default: false
+      client_ca_secret:
+        description:
+          - The secret with the CA, as PEM, of required client certificates.
+        type: str
+      forward_auth:
+        description:
+          - A service that authenticates each request.
+        type: dict
+        suboptions:
+          service:
+            description:
+              - The service that authenticates requests.
+            type: str
+          port:
+            description:
+              - The target port of that service.
+              - From V(1) to V(65535).
+            type: int
+          path:
+            description:
+              - The path, with an optional query, that is requested with GET.
+            type: str
+            default: /
+          headers:
+            description:
+              - Headers that are copied from its response to the request.
+            type: list
+            elements: str
+          sign_in:
+            description:
+              - Where clients are redirected after a 401, with the original URL in rd.
+            type: str
+      allow_preflight:
+        description:
+          - Pass CORS preflight requests to the task without authentication.
+        type: bool
+        default: false
+      task_ca_secret:
+        description:
+          - With protocol https, the secret with the CA, as PEM, that verifies tasks.
+        type: str
+      task_server_name:
+        description:
+          - With protocol https, the name in tasks' certificates; by default the host.
+        type: str
+      proxy_protocol:
+        description:
+          - Send a PROXY protocol header of this version to tasks.
+        type: str
+        choices:
+          - none
+          - v1
+          - v2
+        default: none
+      max_body_size:
+        description:
+          - 'The largest request body; larger ones get 413; 0: no limit.'
+        type: str
+        default: '0'
+      compression:
+        description:
+          - Compress text responses with gzip.
+        type: bool
+        default: false
+      hsts:
+        description:
+          - Send Strict-Transport-Security over HTTPS.
+        type: dict
+        suboptions:
+          max_age:
+            description:
+              - How long browsers use HTTPS only, such as 365d.
+            type: str
+          include_subdomains:
+            description:
+              - Apply it to all names below the host.
+            type: bool
+            default: false
+          preload:
+            description:
+              - Consent to the browsers' preload list.
+            type: bool
+            default: false
+      error_pages:
+        description:
+          - HTML by status (403, 413, 429, 502, 503, 504) for errors of the edge node.
+        type: dict
   aliases:
     description:
       - Further names by which tasks of the same stack find it.

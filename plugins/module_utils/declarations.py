@@ -108,9 +108,7 @@ def results_of(
         for each in ends.outcomes(applied)
         if each.kind not in (ObjectKind.SERVICE, ObjectKind.ROUTE)
     ]
-    of_routes = [
-        routes.result_of(client, each, dry_run=module.check_mode) for each in applied.routes
-    ]
+    of_routes = routes.results_of(module, client, applied.routes)
     adopted = ends.adopted(applied, owner)
     return {
         "changed": applied.changed or goes_late,

@@ -10,13 +10,15 @@ from ansible_collections.warren.core.plugins.module_utils import imports
 from ansible_collections.warren.core.plugins.module_utils.services import changed_lines
 
 try:
-    from warren.client import reports
+    from warren.client import reports, route_waits
     from warren.model.errors import NotFound
     from warren.model.manifest import parse_route, to_dict
 except ImportError as error:
     imports.failed(error)
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from ansible_collections.warren.core.plugins.module_utils.warren import WarrenModule
     from warren.client import Client
     from warren.model.route_views import RouteApplied
@@ -31,7 +33,7 @@ def present(module: WarrenModule, client: Client, manifest: dict[str, Any]) -> d
         expected_version=module.params["expected_version"],
         dry_run=module.check_mode,
     )
-    return result_of(client, applied, dry_run=module.check_mode)
+    return results_of(module, client, [applied])[0]
 
 
 def absent(module: WarrenModule, client: Client) -> dict[str, Any]:
@@ -44,17 +46,28 @@ def absent(module: WarrenModule, client: Client) -> dict[str, Any]:
     return {"changed": changed, "route": {}, "changes": [], "diff": _diff(name, before, "")}
 
 
-def result_of(client: Client, applied: RouteApplied, *, dry_run: bool) -> dict[str, Any]:
-    """What became of it, and what it is now."""
+def results_of(
+    module: WarrenModule, client: Client, applied: Sequence[RouteApplied]
+) -> list[dict[str, Any]]:
+    """Return a result for each route, once edge nodes have applied it if that is waited for."""
+    if module.params["wait"] and not module.check_mode:
+        route_waits.wait_applied(client, route_waits.changed(applied))
+    return [_result(module, client, each) for each in applied]
+
+
+def _result(module: WarrenModule, client: Client, applied: RouteApplied) -> dict[str, Any]:
     name = applied.after.name
     try:
         found = reports.route(client.get_route(name))
     except NotFound:
         found = {}
+    if applied.changed and not module.check_mode:
+        for problem in found.get("problems", ()):
+            module.warn(f"route {name}: {problem}")
     before, after = changed_lines(applied.changes)
     return {
         "changed": applied.changed,
-        "route": {**found, **to_dict(applied.after)} if dry_run else found,
+        "route": {**found, **to_dict(applied.after)} if module.check_mode else found,
         "changes": reports.changes(applied.changes),
         "diff": _diff(name, before, after),
     }

@@ -13,7 +13,7 @@ from ansible_collections.warren.core.plugins.module_utils.warren import WarrenMo
 
 try:
     import yaml
-    from warren.client import reports, rollouts, waits
+    from warren.client import reports, rollouts, route_waits, waits
     from warren.model.errors import NotFound, WaitFailed
     from warren.model.manifest import service_to_dict
 except ImportError as error:
@@ -56,6 +56,8 @@ def results_of(
         ]
     results: list[dict[str, Any]] = []
     deadline = time.monotonic() + module.params["wait_timeout"]
+    if module.params["wait"]:
+        route_waits.wait_applied(client, route_waits.changed(applied))
     for each in applied:
         try:
             view = _view(module, client, each, deadline)

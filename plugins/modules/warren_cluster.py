@@ -81,11 +81,35 @@ options:
     choices: [open, closed]
   trusted_proxies:
     description:
-      - Networks of proxies before the edge nodes, which tell the client's address by the header
-        C(X-Forwarded-For). Nobody else is believed.
+      - IPv4 and IPv6 networks of proxies in front of the edge nodes. Only their
+        C(X-Forwarded-For) and C(X-Forwarded-Proto) headers are trusted.
     type: list
     elements: str
     version_added: 0.2.0
+  ingress:
+    description: Settings of the edge nodes that apply to all routes. Replaced as a whole.
+    type: dict
+    version_added: 0.2.0
+    suboptions:
+      proxy_protocol_from:
+        description: Networks of load balancers that send a PROXY protocol header.
+        type: list
+        elements: str
+      health_path:
+        description: A path that every edge node answers with 200, for any host.
+        type: str
+      max_header_size:
+        description: The limit for request headers, V(16KiB) to V(256KiB). By default V(32KiB).
+        type: str
+      allow_underscores:
+        description: Pass on request headers that have an underscore in their name.
+        type: bool
+      access_log:
+        description: Log every request, not only failed ones.
+        type: bool
+      error_pages:
+        description: HTML by status, for 404 and for routes without a page of their own.
+        type: dict
   acme:
     description:
       - Authority that certificates of routes are ordered from. Replaced as a whole.
@@ -315,6 +339,7 @@ SETTINGS = (
     "default_access",
     "acme",
     "trusted_proxies",
+    "ingress",
     "mesh_mtu",
     "heartbeat_interval",
     "node_down_after",
@@ -357,6 +382,17 @@ def main() -> None:
                 },
             },
             "trusted_proxies": {"type": "list", "elements": "str"},
+            "ingress": {
+                "type": "dict",
+                "options": {
+                    "proxy_protocol_from": {"type": "list", "elements": "str"},
+                    "health_path": {"type": "str"},
+                    "max_header_size": {"type": "str"},
+                    "allow_underscores": {"type": "bool"},
+                    "access_log": {"type": "bool"},
+                    "error_pages": {"type": "dict"},
+                },
+            },
             "mesh_mtu": {"type": "int"},
             "heartbeat_interval": {"type": "str"},
             "node_down_after": {"type": "str"},
@@ -501,8 +537,8 @@ def _expiry(token: dict[str, str]) -> tuple[Any, Any]:
 
 def _settings(params: dict[str, Any]) -> dict[str, Any]:
     given = {name: params[name] for name in SETTINGS if params[name] is not None}
-    if "acme" in given:
-        given["acme"] = {key: value for key, value in given["acme"].items() if value is not None}
+    for name in given.keys() & {"acme", "ingress"}:
+        given[name] = {key: value for key, value in given[name].items() if value is not None}
     return given
 
 

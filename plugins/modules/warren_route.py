@@ -36,6 +36,12 @@ options:
       - Fail unless this is the C(expected_version) of RV(route) that was read before. V(0) is any.
     type: int
     default: 0
+  wait:
+    description:
+      - Wait up to 15 seconds until edge nodes have applied a change, so that RV(route) and the
+        warnings name any problem with it.
+    type: bool
+    default: true
 extends_documentation_fragment:
   - warren.core.route
   - warren.core.connection
@@ -80,6 +86,7 @@ route:
   description:
     - The route, its certificate, and C(problems) that keep clients from an answer. In check mode
       with what would be changed.
+    - C(pending) is true while an edge node has yet to apply the latest change.
   returned: success
   type: dict
 changes:
@@ -117,6 +124,7 @@ def main() -> None:
             "name": {"type": "str", "required": True},
             "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
             "expected_version": {"type": "int", "default": 0},
+            "wait": {"type": "bool", "default": True},
             **ROUTE_ARGUMENTS,
         },
         required_if=[("state", "present", ["host"])],

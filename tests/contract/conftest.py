@@ -1,7 +1,8 @@
 """What the contract suites share: private namespaces, a private containerd, and both runtimes."""
 
+import os
 import subprocess
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator, Iterator, Mapping
 from contextlib import ExitStack
 from pathlib import Path
 
@@ -23,6 +24,7 @@ from tests.contract.manager_processes import Host
 from tests.contract.private_containerd import PrivateContainerd
 
 CLUSTER = "contract"
+HAPROXY_RELEASES = {"haproxy2.6": "bookworm", "haproxy3.0": "trixie"}
 STARTS_MEMBERS = frozenset(
     f"test_{name}"
     for name in (
@@ -55,7 +57,7 @@ class WholeFiles(LoadFileScheduling):  # type: ignore[misc]  # xdist has no type
 
 
 @pytest.fixture(scope="package", autouse=True)
-def private_network(crun: Path) -> Iterator[None]:
+def private_network(crun: Path, haproxies: Mapping[str, Path]) -> Iterator[None]:
     """A network namespace for all that this process tests: addresses, ports and rules that tests
     name are its own, so several runs, or workers of one, do not meet. What has to be fetched is
     there before."""
@@ -171,10 +173,25 @@ def runtime(request: pytest.FixtureRequest) -> Runtime:
     return fake
 
 
-@pytest.fixture
-async def process(private_network: None, tmp_path: Path) -> AsyncIterator[Process]:
-    """HAProxy of an edge node; it does not run yet."""
-    namespaces.require("haproxy")
+@pytest.fixture(scope="session")
+def haproxies(tmp_path_factory: pytest.TempPathFactory) -> Mapping[str, Path]:
+    """The HAProxy of each supported release."""
+    return {
+        name: debs.program("haproxy", tmp_path_factory.mktemp(release), "usr/sbin/haproxy", release)
+        for name, release in HAPROXY_RELEASES.items()
+    }
+
+
+@pytest.fixture(params=["haproxy2.6", "haproxy3.0"])
+async def process(
+    request: pytest.FixtureRequest,
+    haproxies: Mapping[str, Path],
+    monkeypatch: pytest.MonkeyPatch,
+    private_network: None,
+    tmp_path: Path,
+) -> AsyncIterator[Process]:
+    """HAProxy of an edge node, in each version; it does not run yet."""
+    monkeypatch.setenv("PATH", str(haproxies[request.param].parent), prepend=os.pathsep)
     found = Process(tmp_path)
     yield found
     await found.stop()

@@ -5,10 +5,11 @@ import asyncio
 import json
 import signal
 import ssl
-from collections.abc import AsyncIterator, Mapping
-from contextlib import asynccontextmanager
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
+from contextlib import AsyncExitStack, asynccontextmanager, suppress
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -24,6 +25,7 @@ from warren.drivers.ports import Ingress
 from warren.model.assignments import Endpoint, ServiceTraffic
 from warren.model.edges import EdgeRoute, EdgeTable
 from warren.model.ingress import Certificate, Served
+from warren.model.ingress_settings import IngressSettings
 from warren.model.routes import Route, RouteTls
 from warren.worker import edge_secrets
 
@@ -34,6 +36,7 @@ VIP = "10.92.0.1"
 PORT = 8080
 PAUSE = 0.02
 """Between two looks at a reload."""
+Handler = Callable[[asyncio.StreamReader, asyncio.StreamWriter], Awaitable[None]]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -43,6 +46,8 @@ class Answer:
     status: int
     headers: Mapping[str, str] = field(default_factory=dict)
     body: str = ""
+    server: bytes = field(default=b"", repr=False)
+    """The server's certificate, as DER."""
 
     @property
     def heard(self) -> Any:
@@ -99,6 +104,8 @@ class Edge:
         self.ingress = ingress
         self.served = Served()
         self.last: plan.Plan | None = None
+        self.trusted_proxies: tuple[str, ...] = ()
+        self.settings = IngressSettings()
 
     async def serve(
         self,
@@ -110,9 +117,11 @@ class Edge:
         table = table if isinstance(table, EdgeTable) else a_table(table)
         known = {service.name: service for service in services}
         planned = plan.plan(table, known, secrets or plan.Secrets(), self.served, self.last)
+        planned = plan.with_settings(plan.trusting(planned, self.trusted_proxies), self.settings)
         self.served, self.last = planned.served, planned
         report = await self.ingress.apply(planned.served)
         while report.again_after is not None:
+            assert report.failure == ""
             await asyncio.sleep(PAUSE)
             report = await self.ingress.apply(planned.served)
         assert report.down == ""
@@ -129,11 +138,10 @@ class Process:
         self.log = directory / "haproxy.log"
         self.process: asyncio.subprocess.Process | None = None
 
-    def driver(self) -> HAProxy:
-        place = Place(run_dir=str(self.run_dir), files_max=15_000, ipv6=False)
-        return HAProxy(
-            self.directory, self.run_dir, restart=self.restart, place=place, reload_pause=0
-        )
+    def driver(self, **options: Any) -> HAProxy:
+        place = Place(run_dir=str(self.run_dir), files_max=15_000)
+        options = {"reload_pause": 0, **options}
+        return HAProxy(self.directory, self.run_dir, restart=self.restart, place=place, **options)
 
     async def restart(self) -> None:
         await self.stop()
@@ -151,13 +159,13 @@ class Process:
         assert failed == 0, self.log.read_text()
         return count
 
-    async def wait_logged(self, beginning: str) -> str:
-        """The first line that begins so, once it is whole."""
+    async def wait_logged(self, words: str) -> Any:
+        """Returns the first JSON line of the log that contains the words."""
         async with asyncio.timeout(10):
             while True:
                 for line in self.log.read_text().splitlines(keepends=True):
-                    if line.startswith(beginning) and line.endswith("\n"):
-                        return line
+                    if line.startswith("{") and words in line and line.endswith("\n"):
+                        return json.loads(line)
                 await asyncio.sleep(0.01)
 
     async def stop(self) -> None:
@@ -167,42 +175,93 @@ class Process:
 
 
 @asynccontextmanager
-async def tasks(*addresses: str) -> AsyncIterator[None]:
-    """Servers that say who they are and what they were sent."""
-    servers = []
-    for address in addresses:
-        namespaces.run(f"ip address replace {address}/32 dev lo")
-        servers.append(await asyncio.start_server(_task(address), address, PORT, limit=2**20))
+async def tasks(
+    *addresses: str, port: int = PORT, tls: ssl.SSLContext | None = None, proxied: bool = False
+) -> AsyncIterator[None]:
+    """Servers that say who they are and what they were sent. `proxied` ones expect a PROXY
+    header."""
+    async with AsyncExitStack() as stack:
+        for address in addresses:
+            handler = partial(_answer_requests, address, tls, proxied=proxied)
+            await stack.enter_async_context(listening(address, port, handler))
+        yield
+
+
+@asynccontextmanager
+async def listening(address: str, port: int, handler: Handler) -> AsyncIterator[None]:
+    """A server that passes each connection to the handler."""
+    connections = set[asyncio.Task[None] | None]()
+
+    async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        connections.add(asyncio.current_task())
+        with suppress(OSError, asyncio.IncompleteReadError, asyncio.CancelledError):
+            await handler(reader, writer)
+        writer.close()
+        connections.discard(asyncio.current_task())
+
+    server = await asyncio.start_server(serve, with_address(address), port, limit=2**20)
     try:
         yield
     finally:
-        for server in servers:
-            server.close()
+        server.close()
+        for connection in filter(None, tuple(connections)):
+            connection.cancel()
+            await asyncio.wait({connection})
 
 
-def _task(address: str) -> Any:
-    async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        try:
-            while True:
-                head = (await reader.readuntil(b"\r\n\r\n")).decode("latin-1").split("\r\n")
-                headers = _headers(head[1:])
-                length = int(headers.get("content-length", 0))
-                await reader.readexactly(length)
-                path = head[0].split(" ")[1]
-                more = f"X-Big: {'a' * 20_000}\r\n" if path == "/large-headers" else ""
-                status = "500 Broken" if path == "/broken" else "200 OK"
-                body = json.dumps({"task": address, "path": path, "headers": headers})
-                writer.write(
-                    f"HTTP/1.1 {status}\r\nServer: a task\r\n{more}"
-                    f"Content-Length: {len(body)}\r\n\r\n{body}".encode()
-                )
-                await writer.drain()
-        except (asyncio.IncompleteReadError, ConnectionError):
-            pass
-        finally:
-            writer.close()
+async def read_head(reader: asyncio.StreamReader) -> tuple[str, dict[str, str]]:
+    """Returns the path and the headers of the next request."""
+    head = (await reader.readuntil(b"\r\n\r\n")).decode("latin-1").split("\r\n")
+    return head[0].split(" ")[1], _headers(head[1:])
 
-    return serve
+
+async def _answer_requests(
+    address: str,
+    tls: ssl.SSLContext | None,
+    reader: asyncio.StreamReader,
+    writer: asyncio.StreamWriter,
+    *,
+    proxied: bool,
+) -> None:
+    about = {"task": address} | ({"client": await _proxy_header(writer)} if proxied else {})
+    if tls:
+        await writer.start_tls(tls)
+    while True:
+        path, headers = await read_head(reader)
+        await reader.readexactly(int(headers.get("content-length", 0)))
+        if "transfer-encoding" in headers:
+            while size := int(await reader.readuntil(b"\r\n"), 16):
+                await reader.readexactly(size + 2)
+            await reader.readexactly(2)
+        more = f"X-Big: {'a' * 99_000}\r\n" if path == "/large-headers" else ""
+        status = "500 Broken" if path == "/broken" else "200 OK"
+        padding = " " * 100_000 if path == "/large" else ""
+        body = json.dumps({**about, "path": path, "headers": headers}) + padding
+        writer.write(
+            f"HTTP/1.1 {status}\r\nServer: a task\r\nContent-Type: application/json\r\n{more}"
+            f"Content-Length: {len(body)}\r\n\r\n{body}".encode()
+        )
+        await writer.drain()
+        if headers.get("connection") == "close":
+            return
+
+
+async def _proxy_header(writer: asyncio.StreamWriter) -> str:
+    """Returns the IPv4 client of a PROXY header. It reads past the stream's buffer, which would
+    swallow the start of a TLS handshake."""
+    transport: Any = writer.transport
+    transport.pause_reading()
+    with transport.get_extra_info("socket").dup() as raw:
+        receive = partial(asyncio.get_running_loop().sock_recv, raw)
+        header = await receive(16)
+        if header.startswith(b"PROXY"):
+            while not header.endswith(b"\n"):
+                header += await receive(1) or b"\n"
+            client = header.split()[2].decode()
+        else:
+            client = ".".join(map(str, (await receive(int.from_bytes(header[14:])))[:4]))
+    transport.resume_reading()
+    return client
 
 
 def a_certificate(*names: str, version: int = 1) -> Certificate:
@@ -243,28 +302,52 @@ async def ask(
     source: str = "127.0.0.1",
     tls: ssl.SSLContext | None = None,
     method: str = "GET",
+    body: bytes = b"",
+    sni: str | None = None,
+    preamble: bytes = b"",
 ) -> Answer:
-    """One request, on a connection of its own."""
+    """One request, on a connection of its own. `preamble` precedes the TLS handshake."""
     reader, writer = await asyncio.open_connection(
-        "127.0.0.1",
+        "::1" if ":" in source else "127.0.0.1",
         443 if tls else 80,
         local_addr=(source, 0),
-        ssl=tls,
-        server_hostname=host if tls else None,
         limit=2**20,
     )
+    certificate = answer = b""
     try:
+        writer.write(preamble)
+        if tls:
+            await writer.start_tls(tls, server_hostname=host if sni is None else sni)
+            certificate = writer.get_extra_info("ssl_object").getpeercert(binary_form=True)
         lines = {"Host": host, "Connection": "close", **(headers or {})}
         text = "".join(f"{name}: {value}\r\n" for name, value in lines.items())
-        writer.write(f"{method} {path} HTTP/1.1\r\n{text}\r\n".encode())
-        answer = (await reader.read()).decode("utf-8", errors="replace")
+        writer.write(f"{method} {path} HTTP/1.1\r\n{text}\r\n".encode() + body)
+        while data := await reader.read(2**16):
+            answer += data
+    except ConnectionError:
+        if not answer:  # HAProxy resets a connection whose request it has not read to the end.
+            raise
     finally:
         writer.close()
-    head, _, body = answer.partition("\r\n\r\n")
+    if not answer:
+        raise ConnectionResetError("the connection was closed without a response")
+    head, _, content = answer.decode(errors="surrogateescape").partition("\r\n\r\n")
     status, *rest = head.split("\r\n")
-    return Answer(status=int(status.split(" ")[1]), headers=_headers(rest), body=body)
+    return Answer(
+        status=int(status.split(" ")[1]), headers=_headers(rest), body=content, server=certificate
+    )
+
+
+def with_address(address: str) -> str:
+    """Returns the address after making it one from which clients can connect."""
+    options = "/128 dev lo nodad" if ":" in address else "/32 dev lo"
+    namespaces.run(f"ip address replace {address}{options}")
+    return address
 
 
 def _headers(lines: list[str]) -> dict[str, str]:
     pairs = (line.partition(":") for line in lines if ":" in line)
-    return {name.lower(): value.strip(" \t") for name, _, value in pairs}
+    found: dict[str, list[str]] = {}
+    for name, _, value in pairs:
+        found.setdefault(name.lower(), []).append(value.strip(" \t"))
+    return {name: "\n".join(values) for name, values in found.items()}

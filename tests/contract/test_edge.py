@@ -1,7 +1,6 @@
 """HAProxy on an edge node, asked as clients ask it."""
 
 import asyncio
-import json
 import re
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from dataclasses import replace
@@ -50,12 +49,9 @@ Ask = Callable[..., Awaitable[FakeAnswer]]
 
 
 @pytest.fixture(params=["fake", "real"])
-def either(request: pytest.FixtureRequest) -> Edge:
+def either(request: pytest.FixtureRequest, edge: Edge) -> Edge:
     """Both must be right about these."""
-    if request.param == "fake":
-        return Edge(FakeIngress())
-    real: Edge = request.getfixturevalue("edge")
-    return real
+    return Edge(FakeIngress()) if request.param == "fake" else edge
 
 
 @pytest.fixture
@@ -110,11 +106,11 @@ async def test_hosts_and_paths_lead_to_services(either: Edge, asked: Ask) -> Non
 
 
 async def test_the_next_agent_learns_the_pools_but_not_the_sites(
-    either: Edge, request: pytest.FixtureRequest
+    either: Edge, process: Process
 ) -> None:
     await either.serve(a_route(), a_service(FIRST, SECOND))
     is_fake = isinstance(either.ingress, FakeIngress)
-    ingress = either.ingress if is_fake else request.getfixturevalue("process").driver()
+    ingress = either.ingress if is_fake else process.driver()
 
     kept = await ingress.kept()
 
@@ -211,11 +207,13 @@ async def test_what_is_sent_to_a_task_says_who_asks_and_how(edge: Edge) -> None:
         "x-forwarded-for": "127.0.0.9",
         "x-forwarded-proto": "http",
         "x-forwarded-host": "shop.example",
+        "x-forwarded-prefix": "/api",
+        "x-real-ip": "127.0.0.9",
         "x-shop": 'it\'s "%[src]" \\ $HOME  #1; {yes}',
     }
     assert answer.headers["x-frame-options"] == "DENY"
     assert "server" not in answer.headers
-    assert (await ask(path="/api")).heard["path"] == "/"
+    assert (await ask(path="/api", method="POST")).heard["path"] == "/"
 
 
 async def test_clients_meet_new_tasks_by_share_and_stay_with_them(edge: Edge) -> None:
@@ -405,8 +403,8 @@ async def test_headers_that_are_too_large_are_a_502_with_a_reason(
     answer = await ask(path="/large-headers")
 
     assert answer.status == 502
-    assert "its headers are larger than 15 KB" in answer.body
-    line = json.loads(await process.wait_logged("{"))
+    assert "larger than ingress.max_header_size" in answer.body
+    line = await process.wait_logged("large-headers")
     told = {key: line[key] for key in ("path", "route", "task", "status", "end")}
     assert told == {
         "path": "/large-headers",
@@ -481,7 +479,7 @@ async def test_a_route_that_haproxy_refuses_leaves_itself_out_and_says_why(
 
     assert problems.keys() == {"web.routes[1]"}
     assert problems["web.routes[1]"].startswith("HAProxy refuses it: ")
-    assert [(await ask(host)).status for host in ("shop.example", "b.example")] == [200, 404]
+    assert [(await ask(host)).status for host in ("shop.example", "b.example")] == [200, 503]
 
 
 async def test_a_port_that_another_program_holds_is_said_in_one_line(process: Process) -> None:

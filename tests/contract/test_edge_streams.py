@@ -1,18 +1,18 @@
 """What lasts longer than a request through HAProxy: streams both ways, and clients who wait."""
 
 import asyncio
-import base64
-import hashlib
-from collections.abc import AsyncIterator, Awaitable, Callable
-from contextlib import asynccontextmanager, suppress
+from collections.abc import AsyncIterator
+from contextlib import AsyncExitStack, asynccontextmanager
+from functools import partial
 from typing import Any
 
 import grpc
 from warren.core.edge import plan
+from warren.drivers.edge.master import Processes
 from warren.model.edges import EdgeRoute, EdgeTable
 from warren.model.routes import Route, RouteProtocol
 
-from tests.contract import edge_network, namespaces
+from tests.contract import edge_network, edge_websockets, namespaces
 from tests.contract.edge_network import (
     FIRST,
     PORT,
@@ -28,31 +28,7 @@ from tests.contract.edge_network import (
 
 STREAMER = "10.88.1.9"
 HEAD = "GET {path} HTTP/1.1\r\nHost: shop.example\r\n{more}\r\n"
-Handler = Callable[[asyncio.StreamReader, asyncio.StreamWriter], Awaitable[None]]
-
-
-@asynccontextmanager
-async def streamer(handler: Handler) -> AsyncIterator[None]:
-    """A task that does as the handler says."""
-    connections = set[asyncio.Task[None] | None]()
-
-    async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        connections.add(asyncio.current_task())
-        with suppress(ConnectionError, asyncio.IncompleteReadError, asyncio.CancelledError):
-            await handler(reader, writer)
-        writer.close()
-        with suppress(ConnectionError):
-            await writer.wait_closed()
-
-    namespaces.run(f"ip address replace {STREAMER}/32 dev lo")
-    server = await asyncio.start_server(serve, STREAMER, PORT)
-    try:
-        yield
-    finally:
-        server.close()
-        for connection in filter(None, connections):
-            connection.cancel()
-            await asyncio.wait({connection})
+streamer = partial(edge_network.listening, STREAMER, PORT)
 
 
 @asynccontextmanager
@@ -107,35 +83,54 @@ async def test_an_upload_reaches_the_task_while_it_is_sent(edge: Edge) -> None:
 async def test_a_websocket_outlives_changes_reloads_and_its_task_leaving(
     edge: Edge, process: Process
 ) -> None:
-    key = base64.b64encode(b"0123456789abcdef").decode()
+    async with streamer(edge_websockets.echo), edge_network.tasks(FIRST):
+        await edge.serve(a_route(), a_service(STREAMER))
+        async with edge_websockets.connected() as is_open:
+            for number in range(12):
+                table = a_table(a_route(), a_route(f"{number}.example"))
+                await edge.serve(table, a_service(FIRST))
+                assert await is_open()
 
-    async def echo(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        head = (await reader.readuntil(b"\r\n\r\n")).decode()
-        key = next(
-            line for line in head.split("\r\n") if line.lower().startswith("sec-websocket-k")
-        )
-        magic = key.partition(": ")[2] + "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"
-        accept = base64.b64encode(hashlib.sha1(magic.encode()).digest()).decode()
-        lines = ("Upgrade: websocket", "Connection: Upgrade", f"Sec-WebSocket-Accept: {accept}")
-        answer = "\r\n".join(("HTTP/1.1 101 Switching Protocols", *lines, "", ""))
-        writer.write(answer.encode())
-        while data := await reader.read(100):
-            writer.write(data)
+            assert await process.reloads() == 12
+            assert (await ask()).task == FIRST
 
-    more = (
-        "Upgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n"
-        f"Sec-WebSocket-Key: {key}\r\n"
-    )
-    async with streamer(echo), edge_network.tasks(FIRST), client(edge) as (reader, writer):
-        writer.write(HEAD.format(path="/", more=more).encode())
-        assert (await reader.readuntil(b"\r\n\r\n")).startswith(b"HTTP/1.1 101")
-        for number in range(3):
-            await edge.serve(a_table(a_route(), a_route(f"{number}.example")), a_service(FIRST))
-            writer.write(b"hello")
-            assert await reader.readexactly(5) == b"hello"
-        assert await process.reloads() == 3
-        assert (await edge.ingress.figures()).old_processes == 1
-        assert (await ask()).task == FIRST
+
+async def test_only_the_oldest_connections_end_when_old_processes_exceed_their_memory(
+    process: Process,
+) -> None:
+    processes, edge = Processes(process.run_dir), Edge(process.driver())
+    async with streamer(edge_websockets.echo), AsyncExitStack() as stack:
+        await edge.serve(a_route(), a_service(STREAMER))
+        sockets = []
+        for number in range(2):
+            sockets.append(await stack.enter_async_context(edge_websockets.connected()))
+            await edge.serve(a_table(a_route(), a_route(f"{number}.example")), a_service(STREAMER))
+        memory = sum(each.memory_bytes for each in await processes.old())
+
+        edge.ingress = process.driver(old_memory_bytes=memory * 3 // 4)
+        await edge.serve(a_route(), a_service(STREAMER))
+
+        assert [await is_open() for is_open in sockets] == [False, True]
+
+
+async def test_a_change_says_that_it_waits_while_old_processes_use_much_memory(
+    process: Process,
+) -> None:
+    edge = Edge(process.driver(old_memory_bytes=1024, reload_pause=0.01))
+    async with streamer(edge_websockets.echo):
+        await edge.serve(a_route(), a_service(STREAMER))
+        async with edge_websockets.connected() as is_open:
+            await edge.serve(a_table(a_route(), a_route("a.example")), a_service(STREAMER))
+            table = a_table(a_route(), a_route("b.example"))
+            wanted = plan.plan(table, {"web": a_service(STREAMER)}, plan.Secrets(), edge.served)
+
+            async with asyncio.timeout(10):
+                while not (report := await edge.ingress.apply(wanted.served)).delay:
+                    assert report.again_after is not None
+
+            assert report.pending == ("web.routes[1]",)
+            assert "open connections hold most of the 1 KiB" in report.delay
+            assert await is_open()
 
 
 async def test_requests_wait_for_the_first_task(edge: Edge) -> None:

@@ -1,4 +1,5 @@
-"""What the role `ingress` has HAProxy start with, and how an agent goes on from there."""
+"""The files that HAProxy starts with, of the role `ingress` or of an earlier release, and how an
+agent goes on from there."""
 
 import shutil
 from collections.abc import AsyncIterator
@@ -8,11 +9,14 @@ import pytest
 from ansible.parsing.dataloader import DataLoader
 from ansible.template import Templar, trust_as_template
 from warren.drivers.edge.master import Processes
+from warren.worker import edge_secrets
+from warren.worker.assignment_store import AssignmentStore
 
-from tests.contract import edge_network
+from tests.contract import edge_certificates, edge_network, namespaces
 from tests.contract.edge_network import FIRST, Edge, Process, a_route, a_service, ask
 
-TEMPLATE = Path(__file__).resolve().parents[2] / "roles/ingress/templates/haproxy.cfg.j2"
+ROOT = Path(__file__).resolve().parents[2]
+TEMPLATE = ROOT / "roles/ingress/templates/haproxy.cfg.j2"
 
 
 @pytest.fixture(autouse=True)
@@ -60,3 +64,31 @@ async def test_a_node_that_left_the_ingress_may_return_to_the_same_agent(
     await edge.serve(a_route(), a_service(FIRST))
 
     assert (await ask()).task == FIRST
+
+
+async def test_the_files_of_release_4087e76_are_served_on_without_managers(process, tmp_path):
+    namespaces.run(f"tar -xzf {ROOT}/tests/released/4087e76/m1-var-lib-warren.tar.gz -C {tmp_path}")
+    (tmp_path / "warren/edge").rename(process.directory)
+    configuration = process.directory / "current/haproxy.cfg"
+    text = configuration.read_text().replace("/run/warren-edge", str(process.run_dir))
+    configuration.write_text(text.replace("fd-hard-limit 200000", "fd-hard-limit 15000"))
+    assignment = AssignmentStore(tmp_path / "warren/worker/assignment.db").load()
+    await process.restart()
+    await Processes(process.run_dir).wait_up()
+    edge = Edge(process.driver())
+    edge.served = await edge.ingress.kept()
+    secrets = edge_secrets.Reader(lambda *_: None).read(assignment.edge, edge.served)
+
+    async with edge_network.tasks("10.88.0.17", "10.92.6.210"):
+        problems = await edge.serve(assignment.edge, *assignment.services.values(), secrets=secrets)
+        admin = {
+            "tls": edge_certificates.client(),
+            "source": edge_network.with_address("10.82.0.9"),
+        }
+        vera = {"Authorization": "Basic dmVyYTptYWRlLXVw"}
+        answers = [
+            await ask("own.keep.example", "/admin/a", headers=h, **admin) for h in ({}, vera)
+        ]
+
+    assert (problems, process.starts) == ({}, 1)
+    assert (answers[0].status, answers[1].heard["path"]) == (401, "/a")

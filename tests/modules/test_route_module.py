@@ -93,3 +93,23 @@ def test_a_service_is_reached_as_its_routes_say(call: Call, manager: InMemoryMan
     assert manager.state.services["shop"].spec.routes == (
         Route(host="shop.example", tls=RouteTls.OFF, response_headers={"Server": None}),
     )
+
+
+def test_ingress_options_and_settings_are_kept(call, manager):
+    options = {
+        "forward_auth": {"service": "auth", "port": 4180, "headers": ["X-User"]},
+        "allow_preflight": True,
+        "hsts": {"max_age": "365d"},
+        "max_body_size": "1MiB",
+        "error_pages": {503: "<h1>Soon</h1>"},
+    }
+    route = {"name": "www", "host": "www.example", "service": "shop", **options}
+    cluster = {"trusted_proxies": ["fd00::/8"], "ingress": {"max_header_size": "64KiB"}}
+    steps = [task("warren_route", route), task("warren_cluster", cluster)]
+
+    played = call(task("warren_service", SHOP), *steps, *steps)
+
+    assert [each["changed"] for each in played.results] == [True, True, True, False, False]
+    assert played.results[1]["warnings"][0] == "route www: there is no edge node"
+    assert manager.state.routes["www"].spec.error_pages == {"503": "<h1>Soon</h1>"}
+    assert manager.state.cluster.spec.ingress.max_header_size == 65536

@@ -199,12 +199,14 @@ class _RouteTlsEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_RouteTls.Val
     ROUTE_TLS_UNSPECIFIED: _RouteTls.ValueType  # 0
     ROUTE_TLS_AUTO: _RouteTls.ValueType  # 1
     ROUTE_TLS_OFF: _RouteTls.ValueType  # 2
+    ROUTE_TLS_PASSTHROUGH: _RouteTls.ValueType  # 3
 
 class RouteTls(_RouteTls, metaclass=_RouteTlsEnumTypeWrapper): ...
 
 ROUTE_TLS_UNSPECIFIED: RouteTls.ValueType  # 0
 ROUTE_TLS_AUTO: RouteTls.ValueType  # 1
 ROUTE_TLS_OFF: RouteTls.ValueType  # 2
+ROUTE_TLS_PASSTHROUGH: RouteTls.ValueType  # 3
 Global___RouteTls: _TypeAlias = RouteTls  # noqa: Y015
 
 class _RouteProtocol:
@@ -216,12 +218,14 @@ class _RouteProtocolEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_RoutePr
     ROUTE_PROTOCOL_UNSPECIFIED: _RouteProtocol.ValueType  # 0
     ROUTE_PROTOCOL_HTTP: _RouteProtocol.ValueType  # 1
     ROUTE_PROTOCOL_H2: _RouteProtocol.ValueType  # 2
+    ROUTE_PROTOCOL_HTTPS: _RouteProtocol.ValueType  # 3
 
 class RouteProtocol(_RouteProtocol, metaclass=_RouteProtocolEnumTypeWrapper): ...
 
 ROUTE_PROTOCOL_UNSPECIFIED: RouteProtocol.ValueType  # 0
 ROUTE_PROTOCOL_HTTP: RouteProtocol.ValueType  # 1
 ROUTE_PROTOCOL_H2: RouteProtocol.ValueType  # 2
+ROUTE_PROTOCOL_HTTPS: RouteProtocol.ValueType  # 3
 Global___RouteProtocol: _TypeAlias = RouteProtocol  # noqa: Y015
 
 class _RouteAffinity:
@@ -240,6 +244,25 @@ ROUTE_AFFINITY_UNSPECIFIED: RouteAffinity.ValueType  # 0
 ROUTE_AFFINITY_NONE: RouteAffinity.ValueType  # 1
 ROUTE_AFFINITY_COOKIE: RouteAffinity.ValueType  # 2
 Global___RouteAffinity: _TypeAlias = RouteAffinity  # noqa: Y015
+
+class _ProxyProtocol:
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
+
+class _ProxyProtocolEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_ProxyProtocol.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
+    PROXY_PROTOCOL_UNSPECIFIED: _ProxyProtocol.ValueType  # 0
+    PROXY_PROTOCOL_NONE: _ProxyProtocol.ValueType  # 1
+    PROXY_PROTOCOL_V1: _ProxyProtocol.ValueType  # 2
+    PROXY_PROTOCOL_V2: _ProxyProtocol.ValueType  # 3
+
+class ProxyProtocol(_ProxyProtocol, metaclass=_ProxyProtocolEnumTypeWrapper): ...
+
+PROXY_PROTOCOL_UNSPECIFIED: ProxyProtocol.ValueType  # 0
+PROXY_PROTOCOL_NONE: ProxyProtocol.ValueType  # 1
+PROXY_PROTOCOL_V1: ProxyProtocol.ValueType  # 2
+PROXY_PROTOCOL_V2: ProxyProtocol.ValueType  # 3
+Global___ProxyProtocol: _TypeAlias = ProxyProtocol  # noqa: Y015
 
 class _RunState:
     ValueType = _typing.NewType("ValueType", _builtins.int)
@@ -1387,6 +1410,26 @@ class Route(_message.Message):
         def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
         def WhichOneof(self, oneof_group: _Never) -> None: ...
 
+    @_typing.final
+    class ErrorPagesEntry(_message.Message):
+        DESCRIPTOR: _descriptor.Descriptor
+
+        KEY_FIELD_NUMBER: _builtins.int
+        VALUE_FIELD_NUMBER: _builtins.int
+        key: _builtins.str
+        value: _builtins.str
+        def __init__(
+            self,
+            *,
+            key: _builtins.str = ...,
+            value: _builtins.str = ...,
+        ) -> None: ...
+        _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+        def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+        _ClearFieldArgType: _TypeAlias = _typing.Literal["key", b"key", "value", b"value"]  # noqa: Y015
+        def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+        def WhichOneof(self, oneof_group: _Never) -> None: ...
+
     HOST_FIELD_NUMBER: _builtins.int
     PATH_FIELD_NUMBER: _builtins.int
     STRIP_PATH_FIELD_NUMBER: _builtins.int
@@ -1403,6 +1446,17 @@ class Route(_message.Message):
     RESPONSE_HEADERS_FIELD_NUMBER: _builtins.int
     MAINTENANCE_FIELD_NUMBER: _builtins.int
     MAX_REQUESTS_FIELD_NUMBER: _builtins.int
+    DEFAULT_CERTIFICATE_FIELD_NUMBER: _builtins.int
+    CLIENT_CA_SECRET_FIELD_NUMBER: _builtins.int
+    FORWARD_AUTH_FIELD_NUMBER: _builtins.int
+    ALLOW_PREFLIGHT_FIELD_NUMBER: _builtins.int
+    TASK_CA_SECRET_FIELD_NUMBER: _builtins.int
+    TASK_SERVER_NAME_FIELD_NUMBER: _builtins.int
+    PROXY_PROTOCOL_FIELD_NUMBER: _builtins.int
+    MAX_BODY_SIZE_FIELD_NUMBER: _builtins.int
+    COMPRESSION_FIELD_NUMBER: _builtins.int
+    HSTS_FIELD_NUMBER: _builtins.int
+    ERROR_PAGES_FIELD_NUMBER: _builtins.int
     host: _builtins.str
     path: _builtins.str
     strip_path: _builtins.bool
@@ -1414,6 +1468,14 @@ class Route(_message.Message):
     affinity: Global___RouteAffinity.ValueType
     maintenance: _builtins.bool
     max_requests: _builtins.int
+    default_certificate: _builtins.bool
+    client_ca_secret: _builtins.str
+    allow_preflight: _builtins.bool
+    task_ca_secret: _builtins.str
+    task_server_name: _builtins.str
+    proxy_protocol: Global___ProxyProtocol.ValueType
+    max_body_size: _builtins.int
+    compression: _builtins.bool
     @_builtins.property
     def allow(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
@@ -1424,6 +1486,12 @@ class Route(_message.Message):
     def request_headers(self) -> _containers.MessageMap[_builtins.str, Global___OptionalText]: ...
     @_builtins.property
     def response_headers(self) -> _containers.MessageMap[_builtins.str, Global___OptionalText]: ...
+    @_builtins.property
+    def forward_auth(self) -> Global___ForwardAuth: ...
+    @_builtins.property
+    def hsts(self) -> Global___Hsts: ...
+    @_builtins.property
+    def error_pages(self) -> _containers.ScalarMap[_builtins.str, _builtins.str]: ...
     def __init__(
         self,
         *,
@@ -1443,16 +1511,94 @@ class Route(_message.Message):
         response_headers: _abc.Mapping[_builtins.str, Global___OptionalText] | None = ...,
         maintenance: _builtins.bool = ...,
         max_requests: _builtins.int = ...,
+        default_certificate: _builtins.bool = ...,
+        client_ca_secret: _builtins.str = ...,
+        forward_auth: Global___ForwardAuth | None = ...,
+        allow_preflight: _builtins.bool = ...,
+        task_ca_secret: _builtins.str = ...,
+        task_server_name: _builtins.str = ...,
+        proxy_protocol: Global___ProxyProtocol.ValueType = ...,
+        max_body_size: _builtins.int = ...,
+        compression: _builtins.bool = ...,
+        hsts: Global___Hsts | None = ...,
+        error_pages: _abc.Mapping[_builtins.str, _builtins.str] | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_rate_limit", b"_rate_limit", "rate_limit", b"rate_limit", "timeout", b"timeout"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_forward_auth", b"_forward_auth", "_hsts", b"_hsts", "_rate_limit", b"_rate_limit", "forward_auth", b"forward_auth", "hsts", b"hsts", "rate_limit", b"rate_limit", "timeout", b"timeout"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_rate_limit", b"_rate_limit", "affinity", b"affinity", "allow", b"allow", "host", b"host", "maintenance", b"maintenance", "max_requests", b"max_requests", "path", b"path", "port", b"port", "protocol", b"protocol", "rate_limit", b"rate_limit", "request_headers", b"request_headers", "response_headers", b"response_headers", "strip_path", b"strip_path", "timeout", b"timeout", "tls", b"tls", "tls_secret", b"tls_secret", "users_secret", b"users_secret"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_forward_auth", b"_forward_auth", "_hsts", b"_hsts", "_rate_limit", b"_rate_limit", "affinity", b"affinity", "allow", b"allow", "allow_preflight", b"allow_preflight", "client_ca_secret", b"client_ca_secret", "compression", b"compression", "default_certificate", b"default_certificate", "error_pages", b"error_pages", "forward_auth", b"forward_auth", "host", b"host", "hsts", b"hsts", "maintenance", b"maintenance", "max_body_size", b"max_body_size", "max_requests", b"max_requests", "path", b"path", "port", b"port", "protocol", b"protocol", "proxy_protocol", b"proxy_protocol", "rate_limit", b"rate_limit", "request_headers", b"request_headers", "response_headers", b"response_headers", "strip_path", b"strip_path", "task_ca_secret", b"task_ca_secret", "task_server_name", b"task_server_name", "timeout", b"timeout", "tls", b"tls", "tls_secret", b"tls_secret", "users_secret", b"users_secret"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__forward_auth: _TypeAlias = _typing.Literal["forward_auth"]  # noqa: Y015
+    _WhichOneofArgType__forward_auth: _TypeAlias = _typing.Literal["_forward_auth", b"_forward_auth"]  # noqa: Y015
+    _WhichOneofReturnType__hsts: _TypeAlias = _typing.Literal["hsts"]  # noqa: Y015
+    _WhichOneofArgType__hsts: _TypeAlias = _typing.Literal["_hsts", b"_hsts"]  # noqa: Y015
     _WhichOneofReturnType__rate_limit: _TypeAlias = _typing.Literal["rate_limit"]  # noqa: Y015
     _WhichOneofArgType__rate_limit: _TypeAlias = _typing.Literal["_rate_limit", b"_rate_limit"]  # noqa: Y015
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__forward_auth) -> _WhichOneofReturnType__forward_auth | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__hsts) -> _WhichOneofReturnType__hsts | None: ...
+    @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__rate_limit) -> _WhichOneofReturnType__rate_limit | None: ...
 
 Global___Route: _TypeAlias = Route  # noqa: Y015
+
+@_typing.final
+class ForwardAuth(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SERVICE_FIELD_NUMBER: _builtins.int
+    PORT_FIELD_NUMBER: _builtins.int
+    PATH_FIELD_NUMBER: _builtins.int
+    HEADERS_FIELD_NUMBER: _builtins.int
+    SIGN_IN_FIELD_NUMBER: _builtins.int
+    service: _builtins.str
+    port: _builtins.int
+    path: _builtins.str
+    sign_in: _builtins.str
+    @_builtins.property
+    def headers(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    def __init__(
+        self,
+        *,
+        service: _builtins.str = ...,
+        port: _builtins.int = ...,
+        path: _builtins.str = ...,
+        headers: _abc.Iterable[_builtins.str] | None = ...,
+        sign_in: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["headers", b"headers", "path", b"path", "port", b"port", "service", b"service", "sign_in", b"sign_in"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ForwardAuth: _TypeAlias = ForwardAuth  # noqa: Y015
+
+@_typing.final
+class Hsts(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    MAX_AGE_FIELD_NUMBER: _builtins.int
+    INCLUDE_SUBDOMAINS_FIELD_NUMBER: _builtins.int
+    PRELOAD_FIELD_NUMBER: _builtins.int
+    include_subdomains: _builtins.bool
+    preload: _builtins.bool
+    @_builtins.property
+    def max_age(self) -> _duration_pb2.Duration: ...
+    def __init__(
+        self,
+        *,
+        max_age: _duration_pb2.Duration | None = ...,
+        include_subdomains: _builtins.bool = ...,
+        preload: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["max_age", b"max_age"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["include_subdomains", b"include_subdomains", "max_age", b"max_age", "preload", b"preload"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___Hsts: _TypeAlias = Hsts  # noqa: Y015
 
 @_typing.final
 class TaskTemplate(_message.Message):
@@ -3883,6 +4029,62 @@ class HeldPort(_message.Message):
 Global___HeldPort: _TypeAlias = HeldPort  # noqa: Y015
 
 @_typing.final
+class IngressSettings(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    @_typing.final
+    class ErrorPagesEntry(_message.Message):
+        DESCRIPTOR: _descriptor.Descriptor
+
+        KEY_FIELD_NUMBER: _builtins.int
+        VALUE_FIELD_NUMBER: _builtins.int
+        key: _builtins.str
+        value: _builtins.str
+        def __init__(
+            self,
+            *,
+            key: _builtins.str = ...,
+            value: _builtins.str = ...,
+        ) -> None: ...
+        _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+        def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+        _ClearFieldArgType: _TypeAlias = _typing.Literal["key", b"key", "value", b"value"]  # noqa: Y015
+        def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+        def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+    PROXY_PROTOCOL_FROM_FIELD_NUMBER: _builtins.int
+    HEALTH_PATH_FIELD_NUMBER: _builtins.int
+    MAX_HEADER_SIZE_FIELD_NUMBER: _builtins.int
+    ALLOW_UNDERSCORES_FIELD_NUMBER: _builtins.int
+    ACCESS_LOG_FIELD_NUMBER: _builtins.int
+    ERROR_PAGES_FIELD_NUMBER: _builtins.int
+    health_path: _builtins.str
+    max_header_size: _builtins.int
+    allow_underscores: _builtins.bool
+    access_log: _builtins.bool
+    @_builtins.property
+    def proxy_protocol_from(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def error_pages(self) -> _containers.ScalarMap[_builtins.str, _builtins.str]: ...
+    def __init__(
+        self,
+        *,
+        proxy_protocol_from: _abc.Iterable[_builtins.str] | None = ...,
+        health_path: _builtins.str = ...,
+        max_header_size: _builtins.int = ...,
+        allow_underscores: _builtins.bool = ...,
+        access_log: _builtins.bool = ...,
+        error_pages: _abc.Mapping[_builtins.str, _builtins.str] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["access_log", b"access_log", "allow_underscores", b"allow_underscores", "error_pages", b"error_pages", "health_path", b"health_path", "max_header_size", b"max_header_size", "proxy_protocol_from", b"proxy_protocol_from"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___IngressSettings: _TypeAlias = IngressSettings  # noqa: Y015
+
+@_typing.final
 class ClusterSpec(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -3905,6 +4107,7 @@ class ClusterSpec(_message.Message):
     DEFAULT_ACCESS_FIELD_NUMBER: _builtins.int
     ACME_FIELD_NUMBER: _builtins.int
     TRUSTED_PROXIES_FIELD_NUMBER: _builtins.int
+    INGRESS_FIELD_NUMBER: _builtins.int
     GATEWAY_PORT_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     mesh_network: _builtins.str
@@ -3932,6 +4135,8 @@ class ClusterSpec(_message.Message):
     def acme(self) -> Global___AcmeSettings: ...
     @_builtins.property
     def trusted_proxies(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def ingress(self) -> Global___IngressSettings: ...
     def __init__(
         self,
         *,
@@ -3954,11 +4159,12 @@ class ClusterSpec(_message.Message):
         default_access: Global___DefaultAccess.ValueType = ...,
         acme: Global___AcmeSettings | None = ...,
         trusted_proxies: _abc.Iterable[_builtins.str] | None = ...,
+        ingress: Global___IngressSettings | None = ...,
         gateway_port: _builtins.int = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["acme", b"acme", "drain_timeout", b"drain_timeout", "heartbeat_interval", b"heartbeat_interval", "node_down_after", b"node_down_after"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["acme", b"acme", "drain_timeout", b"drain_timeout", "heartbeat_interval", b"heartbeat_interval", "ingress", b"ingress", "node_down_after", b"node_down_after"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["acme", b"acme", "api_port", b"api_port", "default_access", b"default_access", "dns_domain", b"dns_domain", "dns_forwarders", b"dns_forwarders", "drain_timeout", b"drain_timeout", "gateway_port", b"gateway_port", "heartbeat_interval", b"heartbeat_interval", "join_port", b"join_port", "mesh_mtu", b"mesh_mtu", "mesh_network", b"mesh_network", "mesh_port", b"mesh_port", "name", b"name", "node_down_after", b"node_down_after", "raft_port", b"raft_port", "task_history", b"task_history", "task_network", b"task_network", "task_subnet_prefix", b"task_subnet_prefix", "trusted_proxies", b"trusted_proxies", "vip_network", b"vip_network"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["acme", b"acme", "api_port", b"api_port", "default_access", b"default_access", "dns_domain", b"dns_domain", "dns_forwarders", b"dns_forwarders", "drain_timeout", b"drain_timeout", "gateway_port", b"gateway_port", "heartbeat_interval", b"heartbeat_interval", "ingress", b"ingress", "join_port", b"join_port", "mesh_mtu", b"mesh_mtu", "mesh_network", b"mesh_network", "mesh_port", b"mesh_port", "name", b"name", "node_down_after", b"node_down_after", "raft_port", b"raft_port", "task_history", b"task_history", "task_network", b"task_network", "task_subnet_prefix", b"task_subnet_prefix", "trusted_proxies", b"trusted_proxies", "vip_network", b"vip_network"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -9544,9 +9750,11 @@ class RouteView(_message.Message):
     CERTIFICATE_FIELD_NUMBER: _builtins.int
     EXPIRES_AT_FIELD_NUMBER: _builtins.int
     PROBLEMS_FIELD_NUMBER: _builtins.int
+    PENDING_FIELD_NUMBER: _builtins.int
     id: _builtins.str
     version: _builtins.int
     certificate: Global___CertificateState.ValueType
+    pending: _builtins.bool
     @_builtins.property
     def spec(self) -> Global___NamedRoute: ...
     @_builtins.property
@@ -9562,10 +9770,11 @@ class RouteView(_message.Message):
         certificate: Global___CertificateState.ValueType | None = ...,
         expires_at: _timestamp_pb2.Timestamp | None = ...,
         problems: _abc.Iterable[_builtins.str] | None = ...,
+        pending: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_certificate", b"_certificate", "_expires_at", b"_expires_at", "certificate", b"certificate", "expires_at", b"expires_at", "spec", b"spec"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_certificate", b"_certificate", "_expires_at", b"_expires_at", "certificate", b"certificate", "expires_at", b"expires_at", "id", b"id", "problems", b"problems", "spec", b"spec", "version", b"version"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_certificate", b"_certificate", "_expires_at", b"_expires_at", "certificate", b"certificate", "expires_at", b"expires_at", "id", b"id", "pending", b"pending", "problems", b"problems", "spec", b"spec", "version", b"version"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__certificate: _TypeAlias = _typing.Literal["certificate"]  # noqa: Y015
     _WhichOneofArgType__certificate: _TypeAlias = _typing.Literal["_certificate", b"_certificate"]  # noqa: Y015
@@ -12426,6 +12635,26 @@ class NamedRoute(_message.Message):
         def WhichOneof(self, oneof_group: _Never) -> None: ...
 
     @_typing.final
+    class ErrorPagesEntry(_message.Message):
+        DESCRIPTOR: _descriptor.Descriptor
+
+        KEY_FIELD_NUMBER: _builtins.int
+        VALUE_FIELD_NUMBER: _builtins.int
+        key: _builtins.str
+        value: _builtins.str
+        def __init__(
+            self,
+            *,
+            key: _builtins.str = ...,
+            value: _builtins.str = ...,
+        ) -> None: ...
+        _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+        def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+        _ClearFieldArgType: _TypeAlias = _typing.Literal["key", b"key", "value", b"value"]  # noqa: Y015
+        def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+        def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+    @_typing.final
     class LabelsEntry(_message.Message):
         DESCRIPTOR: _descriptor.Descriptor
 
@@ -12461,6 +12690,17 @@ class NamedRoute(_message.Message):
     RESPONSE_HEADERS_FIELD_NUMBER: _builtins.int
     MAINTENANCE_FIELD_NUMBER: _builtins.int
     MAX_REQUESTS_FIELD_NUMBER: _builtins.int
+    DEFAULT_CERTIFICATE_FIELD_NUMBER: _builtins.int
+    CLIENT_CA_SECRET_FIELD_NUMBER: _builtins.int
+    FORWARD_AUTH_FIELD_NUMBER: _builtins.int
+    ALLOW_PREFLIGHT_FIELD_NUMBER: _builtins.int
+    TASK_CA_SECRET_FIELD_NUMBER: _builtins.int
+    TASK_SERVER_NAME_FIELD_NUMBER: _builtins.int
+    PROXY_PROTOCOL_FIELD_NUMBER: _builtins.int
+    MAX_BODY_SIZE_FIELD_NUMBER: _builtins.int
+    COMPRESSION_FIELD_NUMBER: _builtins.int
+    HSTS_FIELD_NUMBER: _builtins.int
+    ERROR_PAGES_FIELD_NUMBER: _builtins.int
     NAME_FIELD_NUMBER: _builtins.int
     SERVICE_FIELD_NUMBER: _builtins.int
     REDIRECT_FIELD_NUMBER: _builtins.int
@@ -12476,6 +12716,14 @@ class NamedRoute(_message.Message):
     affinity: Global___RouteAffinity.ValueType
     maintenance: _builtins.bool
     max_requests: _builtins.int
+    default_certificate: _builtins.bool
+    client_ca_secret: _builtins.str
+    allow_preflight: _builtins.bool
+    task_ca_secret: _builtins.str
+    task_server_name: _builtins.str
+    proxy_protocol: Global___ProxyProtocol.ValueType
+    max_body_size: _builtins.int
+    compression: _builtins.bool
     name: _builtins.str
     service: _builtins.str
     redirect: _builtins.str
@@ -12489,6 +12737,12 @@ class NamedRoute(_message.Message):
     def request_headers(self) -> _containers.MessageMap[_builtins.str, Global___OptionalText]: ...
     @_builtins.property
     def response_headers(self) -> _containers.MessageMap[_builtins.str, Global___OptionalText]: ...
+    @_builtins.property
+    def forward_auth(self) -> Global___ForwardAuth: ...
+    @_builtins.property
+    def hsts(self) -> Global___Hsts: ...
+    @_builtins.property
+    def error_pages(self) -> _containers.ScalarMap[_builtins.str, _builtins.str]: ...
     @_builtins.property
     def labels(self) -> _containers.ScalarMap[_builtins.str, _builtins.str]: ...
     def __init__(
@@ -12510,17 +12764,37 @@ class NamedRoute(_message.Message):
         response_headers: _abc.Mapping[_builtins.str, Global___OptionalText] | None = ...,
         maintenance: _builtins.bool = ...,
         max_requests: _builtins.int = ...,
+        default_certificate: _builtins.bool = ...,
+        client_ca_secret: _builtins.str = ...,
+        forward_auth: Global___ForwardAuth | None = ...,
+        allow_preflight: _builtins.bool = ...,
+        task_ca_secret: _builtins.str = ...,
+        task_server_name: _builtins.str = ...,
+        proxy_protocol: Global___ProxyProtocol.ValueType = ...,
+        max_body_size: _builtins.int = ...,
+        compression: _builtins.bool = ...,
+        hsts: Global___Hsts | None = ...,
+        error_pages: _abc.Mapping[_builtins.str, _builtins.str] | None = ...,
         name: _builtins.str = ...,
         service: _builtins.str = ...,
         redirect: _builtins.str = ...,
         labels: _abc.Mapping[_builtins.str, _builtins.str] | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_rate_limit", b"_rate_limit", "rate_limit", b"rate_limit", "timeout", b"timeout"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_forward_auth", b"_forward_auth", "_hsts", b"_hsts", "_rate_limit", b"_rate_limit", "forward_auth", b"forward_auth", "hsts", b"hsts", "rate_limit", b"rate_limit", "timeout", b"timeout"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_rate_limit", b"_rate_limit", "affinity", b"affinity", "allow", b"allow", "host", b"host", "labels", b"labels", "maintenance", b"maintenance", "max_requests", b"max_requests", "name", b"name", "path", b"path", "port", b"port", "protocol", b"protocol", "rate_limit", b"rate_limit", "redirect", b"redirect", "request_headers", b"request_headers", "response_headers", b"response_headers", "service", b"service", "strip_path", b"strip_path", "timeout", b"timeout", "tls", b"tls", "tls_secret", b"tls_secret", "users_secret", b"users_secret"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_forward_auth", b"_forward_auth", "_hsts", b"_hsts", "_rate_limit", b"_rate_limit", "affinity", b"affinity", "allow", b"allow", "allow_preflight", b"allow_preflight", "client_ca_secret", b"client_ca_secret", "compression", b"compression", "default_certificate", b"default_certificate", "error_pages", b"error_pages", "forward_auth", b"forward_auth", "host", b"host", "hsts", b"hsts", "labels", b"labels", "maintenance", b"maintenance", "max_body_size", b"max_body_size", "max_requests", b"max_requests", "name", b"name", "path", b"path", "port", b"port", "protocol", b"protocol", "proxy_protocol", b"proxy_protocol", "rate_limit", b"rate_limit", "redirect", b"redirect", "request_headers", b"request_headers", "response_headers", b"response_headers", "service", b"service", "strip_path", b"strip_path", "task_ca_secret", b"task_ca_secret", "task_server_name", b"task_server_name", "timeout", b"timeout", "tls", b"tls", "tls_secret", b"tls_secret", "users_secret", b"users_secret"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__forward_auth: _TypeAlias = _typing.Literal["forward_auth"]  # noqa: Y015
+    _WhichOneofArgType__forward_auth: _TypeAlias = _typing.Literal["_forward_auth", b"_forward_auth"]  # noqa: Y015
+    _WhichOneofReturnType__hsts: _TypeAlias = _typing.Literal["hsts"]  # noqa: Y015
+    _WhichOneofArgType__hsts: _TypeAlias = _typing.Literal["_hsts", b"_hsts"]  # noqa: Y015
     _WhichOneofReturnType__rate_limit: _TypeAlias = _typing.Literal["rate_limit"]  # noqa: Y015
     _WhichOneofArgType__rate_limit: _TypeAlias = _typing.Literal["_rate_limit", b"_rate_limit"]  # noqa: Y015
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__forward_auth) -> _WhichOneofReturnType__forward_auth | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__hsts) -> _WhichOneofReturnType__hsts | None: ...
+    @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__rate_limit) -> _WhichOneofReturnType__rate_limit | None: ...
 
 Global___NamedRoute: _TypeAlias = NamedRoute  # noqa: Y015
@@ -12572,6 +12846,7 @@ class EdgeRoute(_message.Message):
     TARGET_FIELD_NUMBER: _builtins.int
     REDIRECT_FIELD_NUMBER: _builtins.int
     CERTIFICATE_FIELD_NUMBER: _builtins.int
+    EXTENDED_FIELD_NUMBER: _builtins.int
     id: _builtins.str
     service: _builtins.str
     target: _builtins.int
@@ -12579,6 +12854,8 @@ class EdgeRoute(_message.Message):
     certificate: _builtins.str
     @_builtins.property
     def route(self) -> Global___Route: ...
+    @_builtins.property
+    def extended(self) -> Global___Route: ...
     def __init__(
         self,
         *,
@@ -12588,12 +12865,15 @@ class EdgeRoute(_message.Message):
         target: _builtins.int = ...,
         redirect: _builtins.str = ...,
         certificate: _builtins.str = ...,
+        extended: Global___Route | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["route", b"route"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_extended", b"_extended", "extended", b"extended", "route", b"route"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["certificate", b"certificate", "id", b"id", "redirect", b"redirect", "route", b"route", "service", b"service", "target", b"target"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_extended", b"_extended", "certificate", b"certificate", "extended", b"extended", "id", b"id", "redirect", b"redirect", "route", b"route", "service", b"service", "target", b"target"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    def WhichOneof(self, oneof_group: _Never) -> None: ...
+    _WhichOneofReturnType__extended: _TypeAlias = _typing.Literal["extended"]  # noqa: Y015
+    _WhichOneofArgType__extended: _TypeAlias = _typing.Literal["_extended", b"_extended"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__extended) -> _WhichOneofReturnType__extended | None: ...
 
 Global___EdgeRoute: _TypeAlias = EdgeRoute  # noqa: Y015
 
@@ -13393,21 +13673,28 @@ class EdgeReport(_message.Message):
     DOWN_FIELD_NUMBER: _builtins.int
     PROBLEMS_FIELD_NUMBER: _builtins.int
     CERTIFICATES_FIELD_NUMBER: _builtins.int
+    PENDING_FIELD_NUMBER: _builtins.int
+    SUPPORTS_EXTENDED_FIELD_NUMBER: _builtins.int
     down: _builtins.str
+    supports_extended: _builtins.bool
     @_builtins.property
     def problems(self) -> _containers.ScalarMap[_builtins.str, _builtins.str]: ...
     @_builtins.property
     def certificates(self) -> _containers.RepeatedCompositeFieldContainer[Global___ServedCertificate]: ...
+    @_builtins.property
+    def pending(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
         down: _builtins.str = ...,
         problems: _abc.Mapping[_builtins.str, _builtins.str] | None = ...,
         certificates: _abc.Iterable[Global___ServedCertificate] | None = ...,
+        pending: _abc.Iterable[_builtins.str] | None = ...,
+        supports_extended: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["certificates", b"certificates", "down", b"down", "problems", b"problems"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["certificates", b"certificates", "down", b"down", "pending", b"pending", "problems", b"problems", "supports_extended", b"supports_extended"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

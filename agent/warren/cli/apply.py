@@ -59,6 +59,7 @@ def follow(options: Options, client: "Client", applied: "DeclarationApplied") ->
 
     told = applied.services or options.output != "table"
     code = deploying.follow(options, client, applied.services) if told else 0
+    deploying.say_route_problems(options, client, applied.routes)
     pruned = applied.pruned
     if not options.detach:
         begun = declarations.followers(applied)

@@ -4,7 +4,16 @@ import argparse
 import socket
 from datetime import timedelta
 
-from warren.cli import autolock, backups, common, leases, listing, nodes, rebalancing
+from warren.cli import (
+    autolock,
+    backups,
+    cluster_settings,
+    common,
+    leases,
+    listing,
+    nodes,
+    rebalancing,
+)
 from warren.cli.common import Nouns, Options
 from warren.model.clusters import CaPhase
 from warren.model.errors import NotFound
@@ -41,6 +50,7 @@ def register(nouns: Nouns, shared: argparse.ArgumentParser) -> None:
     verb.add_argument("--mesh-network", metavar="CIDR")
     verb.add_argument("--task-network", metavar="CIDR")
 
+    cluster_settings.register(verbs, shared)
     backups.register(verbs, shared)
     autolock.register(verbs, shared)
     leases.register(verbs, shared)

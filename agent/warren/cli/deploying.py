@@ -84,6 +84,7 @@ def follow(options: Options, client: "Client", applied: Sequence[ServiceApplied]
             except rollouts.RolloutWaitFailed as error:
                 raise rollouts.explained(client, error) from None
             views.append(view)
+    say_route_problems(options, client, applied)
     if options.output != "table":
         return common.show_data(options, [reports.service(view) for view in views])
     for each, view in zip(applied, views, strict=True):
@@ -98,6 +99,18 @@ def follow(options: Options, client: "Client", applied: Sequence[ServiceApplied]
         say_warnings(view)
         _say(each.warnings)
     return 0
+
+
+def say_route_problems(
+    options: Options, client: "Client", applied: Sequence[ServiceApplied | RouteApplied]
+) -> None:
+    """Wait until edge nodes have applied the changed routes, and print what is wrong with them."""
+    from warren.client import route_waits
+
+    ids = frozenset() if options.detach else route_waits.changed(applied)
+    for view in route_waits.wait_applied(client, ids):
+        for problem in view.problems:
+            common.say(f"route {view.spec.name or view.id}: {problem}")
 
 
 def say_warnings(view: ServiceView) -> None:

@@ -37,6 +37,15 @@ def manifest(options: Options, kind: type = ServiceSpec) -> dict[str, Any]:
     }
 
 
+def given_only(values: dict[str, Any], kind: type) -> dict[str, Any]:
+    """Return the result of `manifest` without the options that were not given."""
+    found = dict(values)
+    for field in described(kind):
+        if field.is_object:
+            found[field.name] = given_only(values[field.name], field.kind)
+    return {key: value for key, value in found.items() if value not in (None, [], {})}
+
+
 def _add(group: argparse._ArgumentGroup, field: DescribedField, name: str) -> None:
     if field.is_object:
         for inner in field.inner:
@@ -69,11 +78,19 @@ def _object(text: str, field: DescribedField, flag: str) -> dict[str, Any]:
     """`host=a.example,allow=10.0.0.0/8,allow=192.0.2.7,rate_limit.requests=100`"""
     fields = {each.name: each for each in field.inner}
     lists = {name for name, each in fields.items() if get_origin(each.kind) is tuple}
+    lists |= {
+        f"{name}.{inner.name}"
+        for name, each in fields.items()
+        for inner in each.inner
+        if get_origin(inner.kind) is tuple
+    }
     found: dict[str, Any] = {}
     for part in text.split(","):
         ((key, value),) = common.pairs([part], flag).items()
         outer, _, inner = key.partition(".")
-        if inner:
+        if key in lists and inner:
+            found.setdefault(outer, {}).setdefault(inner, []).append(value)
+        elif inner:
             found.setdefault(outer, {})[inner] = value
         elif key in lists:
             found.setdefault(key, []).append(value)

@@ -5,7 +5,7 @@ Routes that stand in a service are listed, too; they are changed with it.
 
 import argparse
 from collections.abc import Iterable
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from warren.cli import common, deploying, described_options, listing
 from warren.cli.common import Nouns, Options
@@ -13,6 +13,9 @@ from warren.model.errors import AlreadyExists, NotFound
 from warren.model.manifest import parse_route
 from warren.model.route_views import RouteApplied, RouteView
 from warren.model.routes import NamedRoute
+
+if TYPE_CHECKING:
+    from warren.client import Client
 
 HEADERS = ("NAME", "HOST", "PATH", "SERVICE", "TLS", "EXPIRES", "PROBLEM")
 
@@ -39,6 +42,7 @@ def register(nouns: Nouns, shared: argparse.ArgumentParser) -> None:
 def _add_spec_options(verb: argparse.ArgumentParser) -> None:
     described_options.add_to(verb, NamedRoute, "the route")
     verb.add_argument("-l", "--label", action="append", default=[], metavar="KEY=VALUE")
+    verb.add_argument("-d", "--detach", action="store_true", help="do not wait for edge nodes")
     verb.add_argument("--dry-run", action="store_true", help="show what would change")
 
 
@@ -84,7 +88,7 @@ def create(options: Options) -> int:
     with common.client(options) as client:
         if any(view.spec.name == name for view in client.list_routes()):
             raise AlreadyExists(f"there is a route {name} already")
-        return _tell(options, client.apply_route(spec, fields, dry_run=options.dry_run))
+        return _tell(options, client, client.apply_route(spec, fields, dry_run=options.dry_run))
 
 
 def update(options: Options) -> int:
@@ -97,7 +101,7 @@ def update(options: Options) -> int:
         applied = client.apply_route(
             spec, fields, expected_version=before.version, dry_run=options.dry_run
         )
-        return _tell(options, applied)
+        return _tell(options, client, applied)
 
 
 def rm(options: Options) -> int:
@@ -113,15 +117,14 @@ def rm(options: Options) -> int:
 def _manifest(options: Options) -> dict[str, Any]:
     given = described_options.manifest(options, NamedRoute)
     given["labels"] = common.pairs(options.label, "--label")
-    limit = {key: value for key, value in given["rate_limit"].items() if value is not None}
-    given["rate_limit"] = limit
-    said = {key: value for key, value in given.items() if value not in (None, [], {})}
-    return {"name": options.route_name, **said}
+    return {"name": options.route_name, **described_options.given_only(given, NamedRoute)}
 
 
-def _tell(options: Options, applied: RouteApplied) -> int:
+def _tell(options: Options, client: "Client", applied: RouteApplied) -> int:
     print(f"{deploying.route_line(applied)}{' (dry run)' if options.dry_run else ''}")
     if options.dry_run:
         for change in applied.changes:
             print(f"  {change.path}  {deploying.change_text(change)}")
+    else:
+        deploying.say_route_problems(options, client, [applied])
     return 0

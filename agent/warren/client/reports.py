@@ -175,6 +175,7 @@ def route(view: RouteView) -> dict[str, Any]:
         "certificate": view.certificate.value if view.certificate is not None else None,
         "expires_at": time_text(view.expires_at) if view.expires_at is not None else None,
         "problems": list(view.problems),
+        "pending": view.pending,
         "expected_version": view.version,
     }
 

@@ -6,6 +6,7 @@ Edge nodes say what they cannot serve, and why; all else is in the state.
 from collections.abc import Iterator, Mapping
 from dataclasses import fields
 from datetime import datetime
+from types import MappingProxyType
 
 from warren.core.certificates import needs
 from warren.core.certificates import views as certificates
@@ -19,19 +20,26 @@ from warren.state.cluster import ClusterState
 
 Reports = Mapping[str, EdgeReport]
 """By the name of the edge node."""
+Carried = Mapping[str, int]
+"""By the name of the edge node: the log index up to which it has applied its assignment."""
+_NOBODY: Carried = MappingProxyType({})
 
 
-def view(state: ClusterState, name: str, now: datetime, reports: Reports) -> RouteView:
+def view(
+    state: ClusterState, name: str, now: datetime, reports: Reports, carried: Carried = _NOBODY
+) -> RouteView:
     """The route of that name or id. NotFound if there is none."""
     for id_, spec, version in _every(state):
         if name and name in (id_, spec.name):
-            return _Reader(state, now, reports).view(id_, spec, version)
+            return _Reader(state, now, reports, carried).view(id_, spec, version)
     raise NotFound(f"there is no route {name}")
 
 
-def views(state: ClusterState, now: datetime, reports: Reports) -> tuple[RouteView, ...]:
+def views(
+    state: ClusterState, now: datetime, reports: Reports, carried: Carried = _NOBODY
+) -> tuple[RouteView, ...]:
     """All routes, by host and path."""
-    reader = _Reader(state, now, reports)
+    reader = _Reader(state, now, reports, carried)
     found = (reader.view(*each) for each in _every(state))
     return tuple(sorted(found, key=lambda view: (view.spec.host, view.spec.path)))
 
@@ -77,11 +85,16 @@ def _named(route: Route, service: str) -> NamedRoute:
 class _Reader:
     """Views of routes. What is the same for all of them is found out once."""
 
-    def __init__(self, state: ClusterState, now: datetime, reports: Reports) -> None:
+    def __init__(
+        self, state: ClusterState, now: datetime, reports: Reports, carried: Carried
+    ) -> None:
         self._state = state
         self._now = now
         self._has_edges = bool(routes.edge_nodes(state))
         self._reports = sorted(reports.items())
+        working = {name: report for name, report in reports.items() if not report.down}
+        self._carried = min((carried[name] for name in working if name in carried), default=None)
+        self._pending = {id_ for report in working.values() for id_ in report.pending}
 
     def view(self, id_: str, spec: NamedRoute, version: int) -> RouteView:
         """Of one route."""
@@ -95,8 +108,18 @@ class _Reader:
             version=version,
             certificate=_certificate_state(state, spec) if secret else None,
             expires_at=known.facts.not_after if known and known.facts and served else None,
-            problems=(*self._problems(spec), *self._reported(id_)),
+            problems=(*self._problems(spec), *self._reported(id_, spec)),
+            pending=self._is_pending(id_, spec, version),
         )
+
+    def _is_pending(self, id_: str, spec: NamedRoute, version: int) -> bool:
+        if self._carried is None:
+            return False
+        certificate = self._state.certificates.get(needs.secret_for(spec))
+        if spec.tls_secret and certificate is None:
+            return True  # The leader has yet to read the secret.
+        newest = max(version, certificate.version if certificate else 0)
+        return self._carried < newest or id_ in self._pending
 
     def _problems(self, spec: NamedRoute) -> Iterator[str]:
         if not self._has_edges:
@@ -109,11 +132,14 @@ class _Reader:
         if trouble := certificates.trouble(self._state, spec, self._now):
             yield trouble
 
-    def _reported(self, id_: str) -> Iterator[str]:
+    def _reported(self, id_: str, spec: NamedRoute) -> Iterator[str]:
         """Each problem once, with those that have it: `w1 and 2 more: …`."""
         nodes: dict[str, list[str]] = {}
         for name, report in self._reports:
-            if problem := report.down or report.problems.get(id_, ""):
+            problem = report.down or report.problems.get(id_, "")
+            if spec.needs_current_worker and not report.supports_extended:
+                problem = problem or "this node's Warren is too old for the route: upgrade it"
+            if problem:
                 nodes.setdefault(problem, []).append(name)
         for problem, names in nodes.items():
             more = f" and {len(names) - 1} more" if len(names) > 1 else ""

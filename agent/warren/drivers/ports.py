@@ -538,6 +538,14 @@ class IngressReport:
     lags: bool = False
     """A reload goes on that began before the last changes: a task that was taken out since may be
     sent requests until `apply` says that this is over."""
+    pending: tuple[str, ...] = ()
+    """Ids of the routes whose latest change waits for a reload."""
+    delay: str = ""
+    """Why that reload waits longer than usual."""
+    failure: str = ""
+    """Why the last reload failed. The proxy serves its previous routes, with current tasks."""
+    refused_certificates: frozenset[str] = frozenset()
+    """Secrets whose newest certificate the proxy does not serve."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

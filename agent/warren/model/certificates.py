@@ -13,6 +13,7 @@ from typing import Annotated
 from warren.model.constraints import DNS_LABEL, ONE_LINE, WHOLE_PATH, OrNothing, Pattern
 from warren.model.meanings import Meaning
 from warren.model.secrets import SecretVersion
+from warren.model.web_addresses import ANY_HOST
 
 LETS_ENCRYPT = "https://acme-v02.api.letsencrypt.org/directory"
 _NAMES_SHOWN = 3
@@ -145,7 +146,10 @@ class CertificateView:
 
 
 def covers(names: Collection[str], host: str) -> bool:
-    """A certificate for these is good for the host, or for all hosts of the wildcard."""
+    """A certificate for these is good for the host, or for all hosts of the wildcard. Any
+    certificate is good for a catch-all route."""
+    if host == ANY_HOST:
+        return True
     parent = host.partition(".")[2]
     return host in names or (not host.startswith("*.") and f"*.{parent}" in names)
 

@@ -7,6 +7,7 @@ from typing import Annotated
 
 from warren.model.certificates import AcmeSettings
 from warren.model.constraints import DNS_LABEL, DNS_NAME, NameServer, Network, Range
+from warren.model.ingress_settings import IngressSettings
 from warren.model.nodes import NodeRole
 from warren.model.provenance import Provenance
 from warren.model.services import Secret
@@ -59,9 +60,10 @@ class ClusterSpec:
     """Of services without `allow_from`."""
     acme: AcmeSettings = AcmeSettings()
     """Where certificates of routes are ordered."""
-    trusted_proxies: tuple[Annotated[str, Network()], ...] = ()
-    """Networks of proxies before the edge nodes, which tell the client's address by
-    `X-Forwarded-For`. Nobody else is believed."""
+    trusted_proxies: tuple[Annotated[str, Network(ipv6=True)], ...] = ()
+    """Networks of proxies in front of the edge nodes. Only their `X-Forwarded-For` and
+    `X-Forwarded-Proto` headers are trusted."""
+    ingress: IngressSettings = IngressSettings()
 
 
 class CaPhase(Enum):

@@ -7,7 +7,7 @@ what users write and for what the API is sent.
 
 import re
 from dataclasses import dataclass
-from ipaddress import IPv4Address, IPv4Network, IPv6Network, ip_address, ip_network
+from ipaddress import IPv4Address, IPv4Network, ip_address, ip_network
 
 from warren.model import capabilities, image_names, signals, sysctls, web_addresses
 
@@ -54,19 +54,39 @@ class NotEmpty:
 
 @dataclass(frozen=True, slots=True)
 class Network:
-    """An IPv4 address, or a network of them."""
+    """An IPv4 address or network. With `ipv6`, an IPv6 address or network is accepted too."""
+
+    ipv6: bool = False
 
     def check(self, value: object) -> str | None:
         assert isinstance(value, str)
         try:
             network = ip_network(value, strict=False)
         except ValueError:
+            if self.ipv6:
+                return f"{value!r} is not an address or network, such as 192.0.2.0/24 or fd00::/8"
             return f"{value!r} is not an IPv4 address or network, such as 192.0.2.0/24"
-        if isinstance(network, IPv6Network):
+        if isinstance(network, IPv4Network):
+            is_exact = value in _spellings(network)
+        elif not self.ipv6:
             return f"{value!r} is IPv6, and services have IPv4 addresses only"
-        if value not in _spellings(network):
-            return f"{value!r} is not a network: is {network} meant?"
-        return None
+        elif "%" in value:
+            return f"{value!r} has a zone, which is valid on one host only: remove it"
+        else:
+            is_exact = ip_address(value.partition("/")[0]) == network.network_address
+        return None if is_exact else f"{value!r} is not a network: is {network} meant?"
+
+
+@dataclass(frozen=True, slots=True)
+class MaxSize:
+    """Text of at most `size` bytes in UTF-8."""
+
+    size: int
+
+    def check(self, value: object) -> str | None:
+        assert isinstance(value, str)
+        size = len(value.encode())
+        return f"has {size} bytes, and the limit is {self.size}" if size > self.size else None
 
 
 @dataclass(frozen=True, slots=True)
@@ -206,7 +226,7 @@ class Sysctl:
 
 @dataclass(frozen=True, slots=True)
 class WebHost:
-    """The name that clients ask for, or `*.` and a name, however it is written."""
+    """The name that clients ask for, `*.` and a name, or `*`, however it is written."""
 
     def check(self, value: object) -> str | None:
         assert isinstance(value, str)
@@ -314,6 +334,7 @@ Constraint = (
     | Pattern
     | NotEmpty
     | Network
+    | MaxSize
     | Caller
     | Address
     | SocketAddress

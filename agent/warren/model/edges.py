@@ -24,6 +24,14 @@ class EdgeRoute:
     redirect: str = ""
     certificate: str = ""
     """Name of the secret whose certificate is served; empty: none yet, or TLS is off."""
+    extended: Route | None = None
+    """The route as it was declared, if it has settings that older workers would ignore, such as
+    `forward_auth`. `route` is then a placeholder in maintenance, so those workers answer 503."""
+
+    @property
+    def declared(self) -> Route:
+        """The route as the user declared it."""
+        return self.extended or self.route
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -58,3 +66,7 @@ class EdgeReport:
     """By id of a route: why it is not served, or not as it should be."""
     certificates: tuple[ServedCertificate, ...] = ()
     """By secret."""
+    pending: tuple[str, ...] = ()
+    """Ids of routes whose latest change waits for a reload."""
+    supports_extended: bool = False
+    """Whether the worker reads `EdgeRoute.extended`."""

@@ -11,6 +11,7 @@ from enum import Enum
 
 from warren.model.assignments import PinnedSources
 from warren.model.edges import EdgeRoute
+from warren.model.ingress_settings import IngressSettings
 
 NEW = ":new"
 """Of the name of a pool: the tasks that a rollout brings."""
@@ -43,6 +44,27 @@ Slots = tuple[Server | None, ...]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class PasswordHash:
+    """A user whose password is stored as a bcrypt or SHA-crypt hash."""
+
+    user: str
+    value: str = field(repr=False)
+    digest: str = field(repr=False)
+    """The entry of `Users.sums` that keeps this hash valid."""
+    cost_ms: int
+    """The estimated CPU time of one verification."""
+    password_bytes_max: int
+    """A longer password is rejected without being hashed."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class CaBundle:
+    """CA certificates that verify clients or tasks."""
+
+    pem: str = field(repr=False)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Site:
     """A route, as far as only a reload can change it."""
 
@@ -54,6 +76,10 @@ class Site:
     by_source: bool = False
     """A client address stays with its task."""
     pin: PinnedSources | None = None
+    auth_address: str = ""
+    """The virtual address of the `forward_auth` service; empty if there is no such service."""
+    hashes: tuple[PasswordHash, ...] = ()
+    """The hashed passwords of `users_secret`."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -74,7 +100,11 @@ class Users:
 
     version: int
     sums: frozenset[str] = field(default=frozenset(), repr=False)
-    """SHA-256 of the whole `Authorization` header, as HAProxy writes it."""
+    """SHA-256 of the whole `Authorization` header, as HAProxy writes it, and the digest of each of
+    `hashes`. Removing an entry revokes the credential without a reload."""
+    hashes: tuple[PasswordHash, ...] = ()
+    problem: str = field(default="", compare=False)
+    """Why a line of the secret was skipped."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -107,4 +137,12 @@ class Served:
     """By secret."""
     thumbprint: str = ""
     trusted_proxies: tuple[str, ...] = ()
-    """Networks. The client of a request from there is the last one in `X-Forwarded-For`."""
+    """Networks. The client is the last address in `X-Forwarded-For` that is in none of them."""
+    settings: IngressSettings = IngressSettings()
+    ca_bundles: Mapping[str, CaBundle] = field(default_factory=dict)
+    """By secret."""
+    default_certificate: str = ""
+    """The secret that is served to clients without SNI, or with an unknown name."""
+    unserved: frozenset[tuple[str, str]] = frozenset()
+    """Host and path of routes that are left out. They answer 503, so that their requests do not
+    reach a route with a shorter path, which may lack their access rules."""

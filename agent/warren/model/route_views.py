@@ -24,6 +24,8 @@ class RouteView:
     """The certificate that is served; None: there is none."""
     problems: tuple[str, ...] = ()
     """Why clients are not answered as they should be, a line each."""
+    pending: bool = False
+    """Whether an edge node has yet to apply the latest change, so `problems` may be incomplete."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

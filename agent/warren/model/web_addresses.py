@@ -8,6 +8,8 @@ import re
 import unicodedata
 from urllib.parse import quote, urlsplit
 
+ANY_HOST = "*"
+"""The host of a catch-all route."""
 _LABEL = r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?"
 _HOST = re.compile(rf"(\*\.)?{_LABEL}(\.{_LABEL})*")
 _HOST_MAX = 253
@@ -28,17 +30,26 @@ def clean_host(text: str) -> str:
         host = ".".join(map(_ascii, labels))
     except UnicodeError:
         return text
-    return host if _HOST.fullmatch(host) else text
+    return host if host == ANY_HOST or _HOST.fullmatch(host) else text
 
 
 def _ascii(label: str) -> str:
     return label if label.isascii() else f"xn--{label.encode('punycode').decode()}"
 
 
+def patterns_for(host: str) -> tuple[str, ...]:
+    """Return the route hosts that can serve requests for `host`, in order of precedence."""
+    if host == ANY_HOST:
+        return (host,)
+    if host.startswith("*.") or "." not in host:
+        return (host, ANY_HOST)
+    return (host, f"*.{host.partition('.')[2]}", ANY_HOST)
+
+
 def refuse_host(text: str) -> str | None:
     """Why no client can ask for it, and what to write instead; None: one can."""
     host = clean_host(text)
-    if _HOST.fullmatch(host) and len(host) <= _HOST_MAX:
+    if host == ANY_HOST or (_HOST.fullmatch(host) and len(host) <= _HOST_MAX):
         return None
     host = text.strip().lower()
     if "{{" in text:
@@ -51,8 +62,6 @@ def refuse_host(text: str) -> str | None:
     name, colon, port = host.rpartition(":")
     if colon and port.isdecimal() and _HOST.fullmatch(name):
         return f"{text!r} has a port, and routes are for 80 and 443: write {name}"
-    if host == "*":
-        return "'*' is no name: write one, or *.shop.example for all names below that"
     return f"{text!r} is not the name of a host, such as shop.example or *.shop.example"
 
 

@@ -15,6 +15,7 @@ from warren.state.cluster import ClusterState
 
 EDGE_PORTS = (80, 443)
 """Of TCP, where edge nodes answer."""
+SECRET_FIELDS = ("tls_secret", "users_secret", "client_ca_secret", "task_ca_secret")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -73,13 +74,13 @@ def lead_to(state: ClusterState, spec: ServiceSpec) -> bool:
 
 def secrets_of(route: Route) -> tuple[str, ...]:
     """Names of the secrets that it speaks of."""
-    return tuple(filter(None, (route.tls_secret, route.users_secret)))
+    return tuple(filter(None, (getattr(route, field) for field in SECRET_FIELDS)))
 
 
 def missing_secret(state: ClusterState, wanted: Iterable[Placed]) -> str:
     """The first secret that is not there, in one line; empty: all are."""
     for each in wanted:
-        for field in ("tls_secret", "users_secret"):
+        for field in SECRET_FIELDS:
             name = getattr(each.route, field)
             if name and name not in state.secrets:
                 return f"{each.id}.{field}: there is no secret {name}"

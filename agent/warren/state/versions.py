@@ -11,6 +11,7 @@ would say it. What was listed once is never changed: another meaning is another 
 import re
 from collections.abc import Mapping
 from dataclasses import MISSING, Field, fields, is_dataclass
+from enum import Enum
 from typing import Any
 
 from warren.model.accesses import Access
@@ -23,7 +24,7 @@ from warren.model.leases import Lease
 from warren.model.nodes import ImagePruning, Node, NodeDescription, NodeSpec
 from warren.model.provenance import Provenance
 from warren.model.rollouts import Pin, Rollout, UpdatePolicy
-from warren.model.routes import StoredRoute
+from warren.model.routes import NamedRoute, Route, RouteProtocol, RouteTls, StoredRoute
 from warren.model.secrets import (
     ConfigReference,
     KeyEncryptionKey,
@@ -141,6 +142,19 @@ SINCE: Mapping[type, int] = {
     NodeCondition: 6,
 }
 """Commands, and other types inside of them or of the state, that came after version 1."""
+_ROUTE_FIELDS_OF_6 = (
+    "default_certificate",
+    "client_ca_secret",
+    "forward_auth",
+    "allow_preflight",
+    "task_ca_secret",
+    "task_server_name",
+    "proxy_protocol",
+    "max_body_size",
+    "compression",
+    "hsts",
+    "error_pages",
+)
 FIELDS_SINCE: Mapping[tuple[type, str], int] = {
     (ServiceSpec, "update"): 2,
     (UpdatePolicy, "pin"): 3,
@@ -212,11 +226,15 @@ FIELDS_SINCE: Mapping[tuple[type, str], int] = {
     (Security, "apparmor"): 6,
     (Allowances, "apparmor_profiles"): 6,
     (Node, "conditions"): 6,
+    (ClusterSpec, "ingress"): 6,
+    **{(kind, name): 6 for kind in (Route, NamedRoute) for name in _ROUTE_FIELDS_OF_6},
     (Certificate, "directory"): 6,
     (Certificate, "retry_after"): 6,
     (CertificateOrder, "directory"): 6,
 }
 """Fields that came after their type; they count only where they are not at their default."""
+VALUES_SINCE: Mapping[Enum, int] = {RouteTls.PASSTHROUGH: 6, RouteProtocol.HTTPS: 6}
+"""Enum members that came after their type."""
 
 
 _FIRST_CONSTRAINTS = re.compile(
@@ -236,6 +254,8 @@ def _newest(value: object) -> int:
         return max((_newest(item) for item in value.values()), default=1)
     if isinstance(value, tuple | frozenset):
         return max((_newest(item) for item in value), default=1)
+    if isinstance(value, Enum):
+        return VALUES_SINCE.get(value, 1)
     if not is_dataclass(value) or isinstance(value, type):
         return 1
     newest = SINCE.get(type(value), 1)

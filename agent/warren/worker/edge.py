@@ -15,7 +15,9 @@ from warren.core.tasks import endpoints
 from warren.drivers.ports import Ingress, IngressReport
 from warren.model.assignments import Assignment, ServiceTraffic
 from warren.model.edges import EdgeReport, EdgeTable, ServedCertificate
-from warren.model.ingress import Certificate, Served, Users
+from warren.model.errors import WarrenError
+from warren.model.ingress import Served
+from warren.model.ingress_settings import IngressSettings
 from warren.model.tasks import Task
 from warren.worker import edge_secrets
 from warren.worker.conditions import Check, ignore
@@ -32,9 +34,10 @@ class _Desired:
     table: EdgeTable
     services: Mapping[str, ServiceTraffic]
     trusted_proxies: tuple[str, ...]
+    settings: IngressSettings
 
     def asks_same(self, other: "_Desired") -> bool:
-        if self.trusted_proxies != other.trusted_proxies:
+        if (self.trusted_proxies, self.settings) != (other.trusted_proxies, other.settings):
             return False
         return self.table is other.table and endpoints.are_same(self.services, other.services)
 
@@ -53,7 +56,7 @@ class Edge:
     ) -> None:
         """`secret`: the value of a version, if it is known. `carried`: that `index` is another."""
         self._ingress = ingress
-        self._secret = secret
+        self._secrets = edge_secrets.Reader(secret)
         self._carried = carried
         self._told = told
         self._is_edge = False
@@ -68,7 +71,6 @@ class Edge:
         """That requests are sent to."""
         self._lagging: Mapping[str, ServiceTraffic] | None = None
         """That may still be sent requests, as a reload began with them; None: there is none."""
-        self._read: dict[tuple[str, int], Certificate | Users | str] = {}
         self._down = ""
         self._alarm: asyncio.TimerHandle | None = None
         """For what had to wait."""
@@ -99,6 +101,7 @@ class Edge:
                 table=assignment.edge,
                 services=services,
                 trusted_proxies=assignment.spec.trusted_proxies,
+                settings=assignment.spec.ingress,
             )
         )
 
@@ -124,12 +127,17 @@ class Edge:
             return
         if self._planned is None or self._planned_for is not desired:
             before = self._served if self._served is not None else await self._ingress.kept()
-            secrets = self._secrets(desired.table, before)
+            secrets = self._secrets.read(desired.table, before)
             planned = plan.plan(desired.table, desired.services, secrets, before, self._last)
-            self._planned = self._last = plan.trusting(planned, desired.trusted_proxies)
+            planned = plan.trusting(planned, desired.trusted_proxies)
+            self._planned = self._last = plan.with_settings(planned, desired.settings)
             self._planned_for = desired
         planned = self._planned
-        report = await self._ingress.apply(planned.served)
+        try:
+            report = await self._ingress.apply(planned.served)
+        except WarrenError as error:
+            self._told(_report(planned, IngressReport(down=f"routes are not updated: {error}")))
+            raise
         self._served = planned.served
         if not report.lags:
             self._lagging = None
@@ -143,35 +151,8 @@ class Edge:
             self._alarm = asyncio.get_running_loop().call_later(
                 report.again_after.total_seconds(), self._keeper.doubt
             )
-        self._note_down(report.down)
+        self._note_down(report.down or report.failure)
         self._told(_report(planned, report))
-
-    def _secrets(self, table: EdgeTable, before: Served) -> plan.Secrets:
-        """Those that are not known, or no good, are as they were before."""
-        for_users = {each.route.users_secret for each in table.routes.values()}
-        read: dict[tuple[str, int], Certificate | Users | str] = {}
-        news: dict[str, Certificate | Users | str] = {}
-        for name, version in table.secrets.items():
-            value = self._value(name, version, for_users=name in for_users)
-            if value is not None:
-                read[name, version] = news[name] = value
-            elif name not in before.certificates and name not in before.users:
-                news[name] = f"waits for secret {name}, which no manager has told yet"
-        self._read = read
-        known = plan.Secrets(certificates=before.certificates, users=before.users)
-        return plan.with_news(known, news)
-
-    def _value(
-        self, name: str, version: int, *, for_users: bool
-    ) -> Certificate | Users | str | None:
-        """Read once."""
-        if (found := self._read.get((name, version))) is not None:
-            return found
-        data = self._secret(name, version)
-        if data is None:
-            return None
-        read = edge_secrets.read_users if for_users else edge_secrets.read
-        return read(name, version, data)
 
     def _note_served(self, desired: _Desired) -> None:
         if self._lagging is not None:
@@ -188,11 +169,15 @@ class Edge:
 
 
 def _report(planned: plan.Plan, report: IngressReport) -> EdgeReport:
+    delayed = dict.fromkeys(report.pending, report.delay) if report.delay else {}
     return EdgeReport(
-        down=report.down,
-        problems={**planned.problems, **report.refused},
+        down=report.down or report.failure,
+        problems={**planned.problems, **delayed, **report.refused},
+        pending=report.pending,
+        supports_extended=True,
         certificates=tuple(
             ServedCertificate(secret=name, version=each.version, expires_at=each.expires_at)
             for name, each in planned.served.certificates.items()
+            if name not in report.refused_certificates
         ),
     )

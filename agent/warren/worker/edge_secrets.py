@@ -1,10 +1,43 @@
-"""Certificates and users as secrets hold them: read once, refused with a reason."""
+"""Parses the secrets that routes use: certificates, users and CA bundles."""
 
-import base64
-import hashlib
+from collections.abc import Callable, Iterator
 
+from warren.core.edge import passwords, plan
+from warren.core.edge.plan import SecretValue
+from warren.model.edges import EdgeTable
 from warren.model.errors import InvalidInput
-from warren.model.ingress import Certificate, Users
+from warren.model.ingress import CaBundle, Certificate, Served, Users
+
+_Parser = Callable[[str, int, bytes], SecretValue]
+
+
+class Reader:
+    """Parses each version of a secret once."""
+
+    def __init__(self, secret: Callable[[str, int], bytes | None]) -> None:
+        """`secret` returns the value of a version, if this node has it."""
+        self._secret = secret
+        self._parsed: dict[tuple[_Parser, str, int], SecretValue] = {}
+
+    def read(self, table: EdgeTable, before: Served) -> plan.Secrets:
+        """Return the table's secrets. One that is missing or invalid keeps its previous value."""
+        known = before.certificates.keys() | before.users.keys() | before.ca_bundles.keys()
+        parsed, news = {}, []
+        for parser, name in dict.fromkeys(_uses(table)):
+            key = (parser, name, table.secrets[name])
+            value = self._parsed.get(key)
+            if value is None and (data := self._secret(*key[1:])) is not None:
+                value = parser(*key[1:], data)
+            if value is not None:
+                parsed[key] = value
+                news.append((name, value))
+            elif name not in known:
+                news.append((name, f"waits for secret {name}, which no manager has told yet"))
+        self._parsed = parsed
+        previous = plan.Secrets(
+            certificates=before.certificates, users=before.users, ca_bundles=before.ca_bundles
+        )
+        return plan.with_news(previous, news)
 
 
 def read(name: str, version: int, data: bytes) -> Certificate | str:
@@ -13,25 +46,36 @@ def read(name: str, version: int, data: bytes) -> Certificate | str:
     from warren.core.certificates import pem
 
     try:
-        facts = pem.read(data)
+        loaded = pem.load(data)
     except InvalidInput as error:
         return f"secret {name} {error}"
     return Certificate(
         version=version,
-        pem=pem.chain_and_key(data),
-        names=facts.names,
-        expires_at=facts.not_after,
+        pem=loaded.text,
+        names=loaded.facts.names,
+        expires_at=loaded.facts.not_after,
     )
 
 
-def read_users(name: str, version: int, data: bytes) -> Users | str:
-    """Of lines `user:password`."""
-    sums = set()
-    for number, line in enumerate(data.decode(errors="replace").splitlines(), 1):
-        if not line.strip():
-            continue
-        if ":" not in line:
-            return f"line {number} of secret {name} is not user:password"
-        header = f"Basic {base64.b64encode(line.encode()).decode()}"
-        sums.add(hashlib.sha256(header.encode()).hexdigest().upper())
-    return Users(version=version, sums=frozenset(sums))
+def read_users(name: str, version: int, data: bytes) -> Users:
+    """Return the users of a secret, without the lines that cannot be used."""
+    return passwords.parse(name, version, data)
+
+
+def read_ca_bundle(name: str, _version: int, data: bytes) -> CaBundle | str:
+    """Return the CA certificates of a secret, or a sentence that says why there are none."""
+    from warren.core.certificates import pem
+
+    try:
+        return CaBundle(pem=pem.authorities(data))
+    except InvalidInput as error:
+        return f"secret {name} {error}"
+
+
+def _uses(table: EdgeTable) -> Iterator[tuple[_Parser, str]]:
+    for edge_route in table.routes.values():
+        route = edge_route.declared
+        uses: list[tuple[_Parser, str]] = [(read, edge_route.certificate)]
+        uses.append((read_users, route.users_secret))
+        uses += ((read_ca_bundle, name) for name in route.ca_secrets)
+        yield from (use for use in uses if use[1] in table.secrets)

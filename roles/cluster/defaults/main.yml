@@ -27,8 +27,10 @@ warren_cluster_drain_timeout: 3s
 warren_cluster_default_access: open
 # Port of the REST API and the browser's view on managers, such as 7442; 0: they are off.
 warren_gateway_port: 0
-# Networks of proxies before the edge nodes, which tell the client's address by X-Forwarded-For.
+# Networks of proxies in front of the edge nodes, whose X-Forwarded headers are trusted.
 warren_trusted_proxies: []
+# Settings of the edge nodes for all routes, such as {access_log: true}; see docs/ingress.md.
+warren_ingress_settings: {}
 # Account for the certificates of routes. Who gives an address accepts the authority's terms of
 # service; empty: none are ordered.
 warren_acme_email: ""

@@ -85,10 +85,15 @@ argument_specs:
         type: int
         default: 0
       warren_trusted_proxies:
-        description: Networks of proxies before the edge nodes, which tell the client's address by the
-          header X-Forwarded-For. Nobody else is believed.
+        description: Networks of proxies in front of the edge nodes. Only their X-Forwarded-For and
+          X-Forwarded-Proto headers are trusted.
         type: raw
         default: []
+      warren_ingress_settings:
+        description: Settings of the edge nodes for all routes, with the keys of the option ingress of
+          the module warren_cluster.
+        type: raw
+        default: {}
       warren_acme_email:
         description: Address of the account that certificates of routes are ordered with. Who gives
           it accepts the authority's terms of service. None are ordered when empty.

@@ -15,6 +15,7 @@
     default_access: "{{ warren_cluster_default_access }}"
     acme: "{{ __cluster_acme }}"
     trusted_proxies: "{{ __cluster_given.warren_trusted_proxies }}"
+    ingress: "{{ __cluster_given.warren_ingress_settings }}"
     mesh_mtu: "{{ warren_cluster_mesh_mtu }}"
     api_port: "{{ warren_cluster_api_port }}"
     join_port: "{{ warren_cluster_join_port }}"

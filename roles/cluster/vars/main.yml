@@ -13,7 +13,7 @@ __cluster_node_labels: >-
      else __cluster_given.warren_node_labels }}
 __cluster_given: >-
   {{ lookup('warren.core.answers', warren_cluster_dns_forwarders=[], warren_node_labels={},
-            warren_trusted_proxies=[]) }}
+            warren_trusted_proxies=[], warren_ingress_settings={}) }}
 __cluster_units: >-
   {{ (['warren-manager.service'] if __cluster_is_manager else []) + ['warren-worker.service'] }}
 __cluster_agent_python: /opt/warren/venv/bin/python

@@ -5,7 +5,8 @@ import re
 from datetime import timedelta
 from pathlib import Path
 
-from warren.model.routes import NamedRoute, RateLimit, Route, RouteTls
+from warren.model.ingress_settings import IngressSettings
+from warren.model.routes import ForwardAuth, Hsts, NamedRoute, RateLimit, Route, RouteTls
 
 from tests.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Ran, Run
@@ -17,7 +18,7 @@ def test_a_route_is_created_listed_changed_and_removed(
     warren: Run, manager: InMemoryManager
 ) -> None:
     created = warren(
-        *("route", "create", "www", "--host", "WWW.shop.example", "-l", "team=a"),
+        *("route", "create", "www", "--host", "WWW.shop.example", "-l", "team=a", "--detach"),
         *("--redirect", "https://shop.example", "--response-headers", "Server="),
     )
     stored = manager.state.routes["www"].spec
@@ -41,7 +42,7 @@ def test_a_route_is_created_listed_changed_and_removed(
     assert again == Ran(1, "", "warren: there is a route www already\n")
     assert same == Ran(0, "www: unchanged\n", "")
     assert planned == Ran(0, "www: changed (dry run)\n  path  / -> /old\n", "")
-    assert changed == Ran(0, "www: changed\n", "")
+    assert changed == Ran(0, "www: changed\n", "route www: there is no edge node\n")
     assert [re.split("  +", line) for line in listed.out.splitlines()] == [
         ["NAME", "HOST", "PATH", "SERVICE", "TLS", "EXPIRES", "PROBLEM"],
         ["www", "www.shop.example", "/old", to, "off", "-", "there is no edge node"],
@@ -125,3 +126,43 @@ def test_a_node_is_made_an_edge_node(warren: Run, manager: InMemoryManager) -> N
     )
     assert made == Ran(0, f"{name}: changed\n", "")
     assert warren("route", "ls").out == "NAME  HOST  PATH  SERVICE  TLS  EXPIRES  PROBLEM\n"
+
+
+def test_nested_options_are_flags_of_routes_and_of_services(warren, manager):
+    auth = "forward_auth.service=auth,forward_auth.port=80,forward_auth.headers=A"
+    warren(*SHOP, f"host=shop.example,{auth},forward_auth.headers=B,hsts.max_age=1d")
+    warren(
+        *("route", "create", "www", "--host", "www.example", "--service", "shop"),
+        *("--forward-auth-service", "auth", "--forward-auth-port", "80", "--hsts-max-age", "1d"),
+        *("--forward-auth-headers", "A", "--forward-auth-headers", "B"),
+    )
+
+    found = (manager.state.services["shop"].spec.routes[0], manager.state.routes["www"].spec)
+    wanted = (
+        ForwardAuth(service="auth", port=80, headers=("A", "B")),
+        Hsts(max_age=timedelta(days=1)),
+    )
+    assert [(route.forward_auth, route.hsts) for route in found] == [wanted, wanted]
+
+
+def test_cluster_update_changes_only_the_given_settings(warren, manager):
+    update = ("cluster", "update")
+    warren(*update, "--access-log", "--proxy-protocol-from", "192.0.2.0/28,2001:db8::/32")
+    planned = warren(*update, "--no-access-log", "--dry-run")
+    warren(*update, "--error-pages", "404=<h1>No</h1>", "--trusted-proxies", "fd00::/8")
+    both = manager.state.cluster.spec
+    warren(*update, "--proxy-protocol-from=", "--trusted-proxies=", "--error-pages", "404=")
+    cleared = manager.state.cluster.spec
+    refused = warren(*update, "--max-header-size", "1KiB")
+
+    assert planned.out == "demo: changed (dry run)\n  ingress.access_log  true -> false\n"
+    assert (both.trusted_proxies, both.ingress) == (
+        ("fd00::/8",),
+        IngressSettings(
+            access_log=True,
+            proxy_protocol_from=("192.0.2.0/28", "2001:db8::/32"),
+            error_pages={"404": "<h1>No</h1>"},
+        ),
+    )
+    assert (cleared.trusted_proxies, cleared.ingress) == ((), IngressSettings(access_log=True))
+    assert "max_header_size: 1KiB is not between 16KiB and 256KiB" in refused.err

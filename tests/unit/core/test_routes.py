@@ -1,12 +1,15 @@
 """What is read of routes: their certificate, and everything that keeps clients from an answer."""
 
+from dataclasses import replace
+
 import pytest
 from warren.core import routes
+from warren.core.traffic import edge_tables
 from warren.model.certificates import AcmeSettings, CertificateState
 from warren.model.edges import EdgeReport
 from warren.model.errors import NotFound
 from warren.model.route_views import RouteView
-from warren.model.routes import NamedRoute, Route, RouteTls
+from warren.model.routes import ForwardAuth, NamedRoute, Route, RouteTls
 from warren.model.services import Port
 from warren.testing.builders import (
     NOON,
@@ -83,3 +86,35 @@ def test_a_route_says_what_it_lost_since_it_was_made() -> None:
         ("there is no edge node", "there is no service gone"),
         ("there is no edge node", "service db has no port http"),
     ]
+
+
+def test_a_route_is_pending_until_every_working_edge_node_has_applied_it():
+    route = Route(host="shop.example", tls=RouteTls.OFF)
+    state = a_state(services=[replace(a_service("shop", routes=(route,)), version=9)])
+
+    def is_pending(report, carried):
+        reports = {"w1": EdgeReport(), "w2": report}
+        return routes.view(state, "shop.routes[0]", NOON, reports, {"w1": 9, "w2": carried}).pending
+
+    assert [
+        is_pending(EdgeReport(), 8),
+        is_pending(EdgeReport(pending=("shop.routes[0]",)), 9),
+        is_pending(EdgeReport(pending=("other.routes[0]",)), 9),
+        is_pending(EdgeReport(down="port 80 is held"), 8),
+    ] == [True, True, False, False]
+
+
+def test_an_older_worker_is_given_a_closed_route_instead_of_options_that_it_would_ignore():
+    auth = ForwardAuth(service="auth", port=80)
+    route = Route(host="shop.example", path="/admin", tls=RouteTls.OFF, forward_auth=auth)
+    shop = a_service("shop", ports=(Port(target=80),), routes=(route,))
+    state = a_state(nodes=[a_node("w1", edge=True)], services=[shop])
+    reports = {"w1": EdgeReport(), "w2": EdgeReport(supports_extended=True)}
+
+    told = edge_tables.advance(edge_tables.EdgeTables(), state).table.routes["shop.routes[0]"]
+
+    assert told.route == Route(host="shop.example", path="/admin", maintenance=True)
+    assert told.declared == route
+    assert routes.view(state, "shop.routes[0]", NOON, reports).problems == (
+        "w1: this node's Warren is too old for the route: upgrade it",
+    )

@@ -19,7 +19,7 @@ _CONTENT = b'{"defaultAction": "SCMP_ACT_ALLOW"}'
     [
         *("health.md", "jobs.md", "placement.md", "registries.md", "rollouts.md", "secrets.md"),
         "security-options.md",
-        *("ingress.md", "services.md", "volumes.md"),
+        *("ingress.md", "ingress-recipes.md", "services.md", "volumes.md"),
     ],
 )
 def test_the_services_in_the_docs_would_be_taken(page: str) -> None:

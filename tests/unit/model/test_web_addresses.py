@@ -38,7 +38,6 @@ def test_names_in_any_script_are_what_clients_ask_for(written: str, host: str) -
         ("a.example,b.example", "is more than one name: write a route for each"),
         ("a.example b.example", "is more than one name: write a route for each"),
         ("Shop.example:8443", "has a port, and routes are for 80 and 443: write shop.example"),
-        ("*", "is no name: write one, or *.shop.example for all names below that"),
         ("shop_1.example", "is not the name of a host, such as shop.example or *.shop.example"),
         ("a.*.example", "is not the name of a host, such as shop.example or *.shop.example"),
         ("-.example", "is not the name of a host, such as shop.example or *.shop.example"),

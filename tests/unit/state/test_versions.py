@@ -8,6 +8,7 @@ from warren.model.certificates import AcmeSettings
 from warren.model.clusters import ClusterSpec, DefaultAccess
 from warren.model.nodes import NodeDescription
 from warren.model.rollouts import Pin, Strategy, UpdatePolicy
+from warren.model.routes import NamedRoute, Route, RouteProtocol, RouteTls
 from warren.model.secrets import (
     ConfigSpec,
     KeyEncryptionKey,
@@ -224,3 +225,20 @@ def test_no_command_leaves_more_in_a_state_than_it_says(
 
     least = max(versions.version_of(before), versions.version_of(command))
     assert versions.version_of(after) <= least
+
+
+@pytest.mark.parametrize(
+    ("options", "version"),
+    [
+        ({"strip_path": True}, 5),
+        ({"compression": True}, 6),
+        ({"tls": RouteTls.PASSTHROUGH}, 6),
+        ({"protocol": RouteProtocol.HTTPS}, 6),
+    ],
+)
+def test_newer_options_of_routes_need_newer_managers(options, version):
+    named = NamedRoute(name="www", host="a.example", **options)
+    service = a_service(routes=(Route(host="a.example", **options),))
+
+    assert versions.version_of(a_state(routes=[named])) == version
+    assert versions.version_of(a_state(services=[service])) == version

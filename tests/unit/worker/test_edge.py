@@ -139,7 +139,7 @@ async def test_an_ingress_that_does_not_run_holds_up_no_rollout(
         await asyncio.sleep(20)
 
         assert host.carried[-1] == 7
-        assert host.reports[-1] == EdgeReport(down=down)
+        assert host.reports[-1] == EdgeReport(down=down, supports_extended=True)
         assert [record.message for record in caplog.records if "port 80" in record.message] == [
             down
         ]
@@ -197,3 +197,22 @@ async def test_a_node_that_is_no_edge_node_serves_nothing() -> None:
         await host.assign(assigned(table=None))
 
         assert (host.ingress.applied, host.carried) == (0, [7])
+
+
+@in_virtual_time
+async def test_managers_learn_why_routes_are_not_updated():
+    async with a_host() as host:
+        host.ingress.failures.extend([DriverError("the disk is full")] * 2)
+        await host.assign(assigned(7))
+        raised = host.reports[-1].down
+        host.ingress.failures.clear()
+        host.ingress.report = IngressReport(failure="the reload failed")
+        await host.assign(assigned(8, WEB))
+        failed = host.reports[-1].down
+        host.ingress.report = IngressReport(pending=(ROUTE.id,), delay="it waits")
+        await host.assign(assigned(9))
+
+        assert (raised, failed) == ("routes are not updated: the disk is full", "the reload failed")
+        assert host.reports[-1] == EdgeReport(
+            problems={ROUTE.id: "it waits"}, pending=(ROUTE.id,), supports_extended=True
+        )

@@ -4,7 +4,7 @@ from collections.abc import Iterable, Mapping
 from zlib import crc32
 
 from warren.model.certificates import CertificateState
-from warren.model.routes import Route, RouteTls
+from warren.model.routes import Route
 from warren.model.secrets import FileKey, FileKind
 from warren.state import routes
 from warren.state.cluster import ClusterState
@@ -33,7 +33,7 @@ def secret_of(host: str) -> str:
 
 def secret_for(route: Route) -> str:
     """Name of the secret whose certificate the route needs; empty: none."""
-    if route.tls is RouteTls.OFF:
+    if not route.terminates_tls:
         return ""
     return route.tls_secret or secret_of(route.host)
 

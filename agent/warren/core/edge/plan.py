@@ -5,16 +5,17 @@ why; it takes nothing from the others. What is equal to before stays in its plac
 the driver finds little to do. Called by `worker/edge.py` at each change.
 """
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 
 from warren.core.edge import refusals, slots
 from warren.model.assignments import Endpoint, ServiceTraffic
-from warren.model.certificates import covers
+from warren.model.certificates import covers, shortened
 from warren.model.edges import EdgeRoute, EdgeTable
 from warren.model.ingress import (
     NEW,
     WAITING,
+    CaBundle,
     Certificate,
     Door,
     Served,
@@ -24,8 +25,10 @@ from warren.model.ingress import (
     Trial,
     Users,
 )
-from warren.model.routes import RouteTls
+from warren.model.ingress_settings import IngressSettings
+from warren.model.routes import ForwardAuth
 from warren.model.services import Affinity
+from warren.model.web_addresses import ANY_HOST
 
 _ALL = 10_000
 
@@ -36,26 +39,30 @@ class Secrets:
 
     certificates: Mapping[str, Certificate] = field(default_factory=dict)
     users: Mapping[str, Users] = field(default_factory=dict)
+    ca_bundles: Mapping[str, CaBundle] = field(default_factory=dict)
     problems: Mapping[str, str] = field(default_factory=dict)
     """Why the newest version of one cannot be used."""
 
 
-def with_news(secrets: Secrets, news: Mapping[str, Certificate | Users | str]) -> Secrets:
-    """`news`: the newest of each secret, or a sentence that says why it cannot be used."""
-    certificates, users, problems = {}, {}, {}
-    for name, value in news.items():
+SecretValue = Certificate | Users | CaBundle | str
+"""The content of a secret, or a sentence that says why it cannot be used."""
+
+
+def with_news(secrets: Secrets, news: Iterable[tuple[str, SecretValue]]) -> Secrets:
+    """`news` has the newest value of each secret, once for each purpose that it serves."""
+    certificates, users = dict(secrets.certificates), dict(secrets.users)
+    ca_bundles, problems = dict(secrets.ca_bundles), dict(secrets.problems)
+    for name, value in news:
         match value:
             case Certificate():
                 certificates[name] = value
             case Users():
                 users[name] = value
+            case CaBundle():
+                ca_bundles[name] = value
             case str():
                 problems[name] = value
-    return Secrets(
-        certificates={**secrets.certificates, **certificates},
-        users={**secrets.users, **users},
-        problems={**secrets.problems, **problems},
-    )
+    return Secrets(certificates=certificates, users=users, ca_bundles=ca_bundles, problems=problems)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -67,6 +74,8 @@ class Part:
     problem: str = ""
     site: Site | None = None
     """None: it cannot be served."""
+    unserved: tuple[str, str] | None = None
+    """The host and path of a route that cannot be served, if clients can ask for them."""
     door: Door = Door.PLAIN
     has_certificate: bool = False
     pools: Mapping[str, Slots] = field(default_factory=dict)
@@ -96,10 +105,13 @@ def plan(
     parts: dict[str, Part] = {}
     for route_id, edge_route in sorted(table.routes.items()):
         traffic = services.get(edge_route.service)
-        made_of = (edge_route, traffic, *_secrets_of(edge_route, secrets))
+        auth = edge_route.declared.forward_auth
+        auth_traffic = services.get(auth.service) if auth is not None else None
+        made_of = (edge_route, traffic, auth_traffic, *_secrets_of(edge_route, secrets))
         part = known.get(route_id)
         if part is None or part.made_of != made_of:
-            part = _plan_route(edge_route, traffic, secrets, before, made_of)
+            declared = replace(edge_route, route=edge_route.declared, extended=None)
+            part = _plan_route(declared, services, secrets, before, made_of)
         parts[route_id] = part
     return Plan(
         served=_join(table, secrets, parts.values()),
@@ -109,35 +121,47 @@ def plan(
 
 
 def trusting(planned: Plan, proxies: tuple[str, ...]) -> Plan:
-    """The same, and these say who the client is."""
+    """Add the cluster's trusted proxies to a plan."""
     return replace(planned, served=replace(planned.served, trusted_proxies=proxies))
 
 
+def with_settings(planned: Plan, settings: IngressSettings) -> Plan:
+    """Add the cluster's ingress settings to a plan."""
+    return replace(planned, served=replace(planned.served, settings=settings))
+
+
 def _secrets_of(edge_route: EdgeRoute, secrets: Secrets) -> tuple[object, ...]:
-    """What its part of a plan is made of. Who may sign in is no matter there."""
+    """Return what the route's part of a plan depends on in the secrets."""
+    route = edge_route.declared
+    users = secrets.users.get(route.users_secret)
     return (
         secrets.certificates.get(edge_route.certificate),
-        secrets.problems.get(edge_route.certificate),
-        secrets.problems.get(edge_route.route.users_secret),
+        users and (users.hashes, users.problem),
+        *(name in secrets.ca_bundles for name in route.ca_secrets),
+        *map(secrets.problems.get, (edge_route.certificate, route.users_secret, *route.ca_secrets)),
     )
 
 
 def _plan_route(
     edge_route: EdgeRoute,
-    traffic: ServiceTraffic | None,
+    services: Mapping[str, ServiceTraffic],
     secrets: Secrets,
     before: Served,
     made_of: tuple[object, ...],
 ) -> Part:
-    refusal = refusals.refuse(edge_route)
-    if refusal:
+    route, traffic = edge_route.route, services.get(edge_route.service)
+    if refusal := refusals.refuse_address(route):
         return Part(made_of=made_of, problem=refusal)
-    site = _site(edge_route, traffic)
+    if refusal := refusals.refuse(edge_route) or _missing_ca(edge_route, secrets):
+        return Part(made_of=made_of, problem=refusal, unserved=(route.host, route.path))
+    auth_address, auth_problem = _authenticator(route.forward_auth, services)
+    users = secrets.users.get(route.users_secret, Users(version=0))
+    site = replace(_site(edge_route, traffic), auth_address=auth_address, hashes=users.hashes)
     certificate = secrets.certificates.get(edge_route.certificate)
     has_certificate = certificate is not None and covers(certificate.names, edge_route.route.host)
     part = Part(
         made_of=made_of,
-        problem=_secret_problem(edge_route, secrets),
+        problem=_secret_problem(edge_route, secrets) or users.problem or auth_problem,
         site=site,
         door=_door(edge_route, has_certificate=has_certificate),
         has_certificate=has_certificate,
@@ -154,13 +178,40 @@ def _plan_route(
     )
 
 
-def _join(table: EdgeTable, secrets: Secrets, parts: Iterable[Part]) -> Served:
+def _missing_ca(edge_route: EdgeRoute, secrets: Secrets) -> str:
+    for name in edge_route.route.ca_secrets:
+        if name not in secrets.ca_bundles:
+            return secrets.problems.get(name, f"there is no secret {name}")
+    return ""
+
+
+def _authenticator(
+    auth: ForwardAuth | None, services: Mapping[str, ServiceTraffic]
+) -> tuple[str, str]:
+    """Return the virtual address of the authentication service, and what is wrong with it."""
+    if auth is None:
+        return "", ""
+    traffic, result = services.get(auth.service), "so requests get 503"
+    if traffic is None:
+        return "", f"forward_auth: there is no service {auth.service}, {result}"
+    if not traffic.vip or all(port.target != auth.port for port in traffic.ports):
+        return traffic.vip, f"forward_auth: service {auth.service} has no port {auth.port}"
+    if not traffic.endpoints:
+        return traffic.vip, f"forward_auth: service {auth.service} has no ready task, {result}"
+    return traffic.vip, ""
+
+
+def _join(table: EdgeTable, secrets: Secrets, parts: Collection[Part]) -> Served:
     served = [(part.site, part) for part in parts if part.site is not None]
     hosts: dict[str, set[str]] = {}
+    chosen = catch_all = ""
     for site, part in served:
         if part.has_certificate:
-            certificate = table.routes[site.route.id].certificate
-            hosts.setdefault(certificate, set()).add(site.route.route.host)
+            route, certificate = site.route.route, table.routes[site.route.id].certificate
+            hosts.setdefault(certificate, set()).add(route.host)
+            chosen = chosen or (certificate if route.default_certificate else "")
+            catch_all = catch_all or (certificate if route.host == ANY_HOST else "")
+    ca_secrets = {name for site, _ in served for name in site.route.route.ca_secrets}
     return Served(
         sites={site.name: site for site, _ in served},
         pools={name: slots for _, part in served for name, slots in part.pools.items()},
@@ -174,6 +225,9 @@ def _join(table: EdgeTable, secrets: Secrets, parts: Iterable[Part]) -> Served:
             for name in sorted({site.route.route.users_secret for site, _ in served} - {""})
         },
         thumbprint=table.thumbprint,
+        ca_bundles={name: secrets.ca_bundles[name] for name in sorted(ca_secrets)},
+        default_certificate=chosen or catch_all,
+        unserved=frozenset(part.unserved for part in parts if part.unserved),
     )
 
 
@@ -202,19 +256,20 @@ def _site(edge_route: EdgeRoute, traffic: ServiceTraffic | None) -> Site:
 def _door(edge_route: EdgeRoute, *, has_certificate: bool) -> Door:
     if edge_route.route.maintenance:
         return Door.CLOSED
-    if edge_route.route.tls is RouteTls.OFF:
+    if not edge_route.route.terminates_tls:
         return Door.PLAIN
     return Door.SECURE if has_certificate else Door.PENDING
 
 
 def _secret_problem(edge_route: EdgeRoute, secrets: Secrets) -> str:
-    for name in (edge_route.certificate, edge_route.route.users_secret):
+    route = edge_route.route
+    for name in (edge_route.certificate, route.users_secret, *route.ca_secrets):
         if name in secrets.problems:
             return secrets.problems[name]
     certificate = secrets.certificates.get(edge_route.certificate)
     if certificate is None or covers(certificate.names, edge_route.route.host):
         return ""
-    names = ", ".join(certificate.names) or "nobody"
+    names = shortened(certificate.names) or "nobody"
     return (
         f"the certificate in secret {edge_route.certificate} is for {names}, "
         f"not for {edge_route.route.host}"

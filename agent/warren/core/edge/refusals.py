@@ -4,9 +4,10 @@ manager has let through, or a newer one, leaves itself out here."""
 import re
 
 from warren.model.edges import EdgeRoute
+from warren.model.routes import Route
 
 _LABEL = r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?"
-_HOST = re.compile(rf"(\*\.)?{_LABEL}(\.{_LABEL})*")
+_HOST = re.compile(rf"\*|(\*\.)?{_LABEL}(\.{_LABEL})*")
 _PATH = re.compile(r"/[!-\"$->@-~]*")
 _URL = re.compile(r"https?://[!-~]+")
 _TOKEN = re.compile(r"[!#$%&'*+.^_`|~0-9A-Za-z-]+")
@@ -18,13 +19,18 @@ _FRAMING = frozenset(
 """They say where a message ends, which is between client, ingress and task."""
 
 
-def refuse(edge_route: EdgeRoute) -> str:
-    """Why the route cannot be served; empty: it can."""
-    route = edge_route.route
+def refuse_address(route: Route) -> str:
+    """Return why no client can ask for the route's host and path, if none can."""
     if not _HOST.fullmatch(route.host):
         return f"host {route.host!r} is not a name, such as shop.example or *.shop.example"
     if not _PATH.fullmatch(route.path):
         return f"path {route.path!r} is not a path as clients send it, such as /api"
+    return ""
+
+
+def refuse(edge_route: EdgeRoute) -> str:
+    """Return why the route's options cannot be served, if they cannot."""
+    route = edge_route.route
     if edge_route.redirect and not _URL.fullmatch(edge_route.redirect):
         return f"redirect {edge_route.redirect!r} is not an address, such as https://shop.example"
     for name in route.request_headers:

@@ -4,24 +4,18 @@ The types have ruled out what one value alone can be wrong in; here is what take
 Each refusal names the field by its path.
 """
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
-from datetime import timedelta
-from ipaddress import IPv4Address
 
-from warren.core.specs import merging
+from warren.core.specs import merging, route_options
 from warren.model import manifest, web_addresses
 from warren.model.errors import FailedPrecondition, InvalidInput
+from warren.model.ingress_settings import HEADER_SIZE_MAX, HEADER_SIZE_MIN, IngressSettings
 from warren.model.routes import NamedRoute, Route, RouteTls
 from warren.model.services import ServiceSpec
-from warren.model.units import format_duration
+from warren.model.units import format_bytes
 from warren.state import routes
 from warren.state.cluster import ClusterState
-
-_TIMEOUT = (timedelta(seconds=1), timedelta(days=1))
-_PERIOD = (timedelta(seconds=1), timedelta(hours=1))
-_FRAMING = ("connection", "content-length", "transfer-encoding", "upgrade")
-"""Headers that say how a message is read, not what it is about."""
 
 
 def merge(before: NamedRoute | None, given: NamedRoute, fields: Iterable[str]) -> NamedRoute:
@@ -47,7 +41,7 @@ def check_service(spec: ServiceSpec, state: ClusterState) -> None:
         if first != place:
             raise InvalidInput(f"{route.address} is that of routes[{first}] already", path=path)
         _check_port(spec, route, path)
-        _check(route, path)
+        route_options.check(route, path)
     _require(routes.taken_from_edges(state, spec))
     _check_free(state, routes.of_service(spec))
 
@@ -66,7 +60,9 @@ def check_object(spec: NamedRoute, state: ClusterState) -> None:
     elif _leads_to_itself(spec):
         message = f"{spec.redirect} is this route itself: clients would go round in circles"
         raise InvalidInput(message, path=f"{spec.name}.redirect")
-    _check(spec, spec.name)
+    elif spec.tls is RouteTls.PASSTHROUGH:
+        raise InvalidInput("cannot be used with tls passthrough", path=f"{spec.name}.redirect")
+    route_options.check(spec, spec.name)
     _check_free(state, (routes.of_object(spec, spec.name),))
 
 
@@ -78,9 +74,55 @@ def check_no_part(state: ClusterState, name: str) -> None:
         raise InvalidInput(message, path="name")
 
 
+def check_settings(settings: IngressSettings) -> None:
+    """Raise InvalidInput if the cluster's ingress settings are out of range."""
+    if not HEADER_SIZE_MIN <= settings.header_limit <= HEADER_SIZE_MAX:
+        size, low, high = map(
+            format_bytes, (settings.header_limit, HEADER_SIZE_MIN, HEADER_SIZE_MAX)
+        )
+        message = f"{size} is not between {low} and {high}"
+        raise InvalidInput(message, path="cluster.ingress.max_header_size")
+
+
 def _check_free(state: ClusterState, wanted: tuple[routes.Placed, ...]) -> None:
     _require(routes.conflict(state, wanted))
     _require(routes.missing_secret(state, wanted))
+    for each in wanted:
+        others = (o for o in _possible_rivals(state, each.route) if o.holder != each.holder)
+        for other in (*wanted, *others):
+            if other is not each:
+                _require(_tls_conflict(each, other))
+
+
+def _possible_rivals(state: ClusterState, route: Route) -> Iterator[routes.Placed]:
+    """Yield the stored routes that can conflict with the TLS options of `route`."""
+    if route.tls is RouteTls.PASSTHROUGH or route.client_ca_secret or route.default_certificate:
+        yield from routes.every(state)
+        return
+    # Only a passthrough route can conflict, and its path is /. This avoids a scan of all services.
+    if service := state.holder_of_route(f"{route.host}/"):
+        yield from routes.of_service(state.services[service].spec)
+    yield from (routes.of_object(each.spec, name) for name, each in state.routes.items())
+
+
+def _tls_conflict(wanted: routes.Placed, other: routes.Placed) -> str:
+    """The TLS handshake precedes the request, so its options apply to a whole host."""
+    mine, theirs = wanted.route, other.route
+    if mine.default_certificate and theirs.default_certificate:
+        return f"{wanted.id}.default_certificate: {other.id} has the default certificate already"
+    if mine.host != theirs.host:
+        return ""
+    if RouteTls.PASSTHROUGH in (mine.tls, theirs.tls):
+        return (
+            f"{wanted.id}: {other.id} has the same host, and a route with tls passthrough must be"
+            " the only route of its host"
+        )
+    if len({mine.client_ca_secret, theirs.client_ca_secret} - {""}) > 1:
+        return (
+            f"{wanted.id}.client_ca_secret: {other.id} uses {theirs.client_ca_secret} for the same"
+            " host, and a host has one client CA secret"
+        )
+    return ""
 
 
 def _require(refusal: str) -> None:
@@ -97,45 +139,6 @@ def _check_port(service: ServiceSpec, route: Route, path: str) -> None:
     else:
         message = f"service {service.name} has no port of TCP: write ports: [{{target: 8080}}]"
     raise InvalidInput(message, path=f"{path}.port")
-
-
-def _check(route: Route, path: str) -> None:
-    if route.tls is RouteTls.OFF and route.tls_secret:
-        message = "is for tls auto: with off, nothing is encrypted"
-        raise InvalidInput(message, path=f"{path}.tls_secret")
-    if route.tls is RouteTls.AUTO and _is_address(route.host):
-        message = f"{route.host} is an address, which clients name only without TLS: write tls: off"
-        raise InvalidInput(message, path=f"{path}.host")
-    _within(route.timeout, _TIMEOUT, f"{path}.timeout")
-    if route.rate_limit is not None:
-        _within(route.rate_limit.per, _PERIOD, f"{path}.rate_limit.per")
-    _check_headers(route.request_headers, f"{path}.request_headers")
-    _check_headers(route.response_headers, f"{path}.response_headers")
-
-
-def _check_headers(headers: Mapping[str, str | None], path: str) -> None:
-    seen: dict[str, str] = {}
-    for name in headers:
-        if name.lower() in _FRAMING:
-            raise InvalidInput(f"{name} is set by the edge node itself", path=path)
-        other = seen.setdefault(name.lower(), name)
-        if other != name:
-            raise InvalidInput(f"{name} and {other} are the same header", path=path)
-
-
-def _within(value: timedelta, limits: tuple[timedelta, timedelta], path: str) -> None:
-    low, high = limits
-    if not low <= value <= high:
-        bounds = f"{format_duration(low)} and {format_duration(high)}"
-        raise InvalidInput(f"{format_duration(value)} is not between {bounds}", path=path)
-
-
-def _is_address(host: str) -> bool:
-    try:
-        IPv4Address(host)
-    except ValueError:
-        return False
-    return True
 
 
 def _leads_to_itself(spec: NamedRoute) -> bool:

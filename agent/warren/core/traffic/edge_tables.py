@@ -63,17 +63,26 @@ def _changes(
     changes: dict[str, EdgeRoute | None] = {}
     if secrets:
         for key, route in before.table.routes.items():
-            if needs.secret_for(route.route) in secrets:
-                changes[key] = replace(route, certificate=_certificate(state, route.route))
+            if needs.secret_for(route.declared) in secrets:
+                changes[key] = replace(route, certificate=_certificate(state, route.declared))
     if state.services is before.services and state.routes is before.objects:
         return changes
     for _, was, now in maps.changes(before.services, state.services):
         if was is not None:
             changes |= {each.id: None for each in routes.of_service(was.spec)}
         if now is not None:
-            changes |= {route.id: route for route in _of_service(state, now)}
+            changes |= {route.id: _compatible(route) for route in _of_service(state, now)}
     changes |= {f"routes.{name}": None for name in before.objects}
-    return changes | {route.id: route for route in _of_objects(state)}
+    return changes | {route.id: _compatible(route) for route in _of_objects(state)}
+
+
+def _compatible(edge_route: EdgeRoute) -> EdgeRoute:
+    """Make older workers answer 503 for a route whose options they would ignore."""
+    route = edge_route.route
+    if not route.needs_current_worker:
+        return edge_route
+    placeholder = Route(host=route.host, path=route.path, maintenance=True)
+    return replace(edge_route, route=placeholder, extended=route)
 
 
 def _of_service(state: ClusterState, service: Service) -> Iterator[EdgeRoute]:
@@ -122,7 +131,8 @@ def _secrets(state: ClusterState, table: Mapping[str, EdgeRoute]) -> Mapping[str
     """Those that edge nodes must hold: certificates in the version that is good, of all others the
     newest."""
     certificates = {route.certificate for route in table.values()} - {""}
-    users = {route.route.users_secret for route in table.values()} & state.secrets.keys()
-    found = {name: state.secrets[name].newest.number for name in users}
+    declared = (route.declared for route in table.values())
+    others = {name for route in declared for name in (route.users_secret, *route.ca_secrets)}
+    found = {name: state.secrets[name].newest.number for name in others & state.secrets.keys()}
     found |= {name: state.certificates[name].number for name in certificates}
     return dict(sorted(found.items()))

@@ -119,7 +119,7 @@ def everything(served: Served, kept: Served) -> tuple[Change, ...]:
         *(
             SetCertificate(secret=secret, certificate=certificate)
             for secret, certificate in served.certificates.items()
-            if kept.certificates.get(secret) != certificate
+            if secret not in kept.certificates or kept.certificates[secret].pem != certificate.pem
         ),
         *(
             SetUsers(secret=secret, users=users, before=kept.users.get(secret))
@@ -135,16 +135,34 @@ def everything(served: Served, kept: Served) -> tuple[Change, ...]:
 
 
 def without(served: Served, sites: Set[str]) -> Served:
-    """The same, but for these."""
+    """Return `served` with these sites left out."""
     if not sites:
         return served
+    routes = [site.route.route for name, site in served.sites.items() if name in sites]
     return replace(
         served,
+        unserved=served.unserved | {(route.host, route.path) for route in routes},
         sites={name: site for name, site in served.sites.items() if name not in sites},
         pools={n: slots for n, slots in served.pools.items() if n.partition(":")[0] not in sites},
         doors={name: door for name, door in served.doors.items() if name not in sites},
         trials={name: trial for name, trial in served.trials.items() if name not in sites},
         waiting=served.waiting - sites,
+    )
+
+
+def awaiting_reload(running: Served, wanted: Served) -> tuple[str, ...]:
+    """Return the ids of the routes whose settings or certificate need a reload."""
+    hosts = {
+        host
+        for secret, names in wanted.hosts.items()
+        if running.certificates.get(secret) != wanted.certificates[secret]
+        or running.hosts[secret] != names
+        for host in names
+    }
+    return tuple(
+        site.route.id
+        for name, site in wanted.sites.items()
+        if running.sites.get(name) != site or site.route.route.host in hosts
     )
 
 

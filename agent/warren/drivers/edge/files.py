@@ -2,15 +2,26 @@
 
 import json
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 
-from warren.drivers.edge import settings, sites
+from warren.drivers.edge import (
+    access,
+    frontend,
+    passthrough,
+    replies,
+    rewrites,
+    scripts,
+    settings,
+    sites,
+    tls,
+)
+from warren.drivers.edge.routing import PASSTHROUGH, Routing
 from warren.drivers.edge.settings import Place
-from warren.model.ingress import Served, Site
+from warren.drivers.edge.syntax import map_file
+from warren.model.ingress import Door, Served
 
 CONFIGURATION = "haproxy.cfg"
 SECRETS = "secrets.json"
-_CLIENT_MS = 60_000
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -28,56 +39,37 @@ class Written:
 
 def write(served: Served, place: Place) -> Written:
     """As HAProxy reads them when it starts."""
-    guarded = sorted({site.route.route.host for site in served.sites.values() if _guards(site)})
-    silences = (site.route.route.timeout.total_seconds() for site in served.sites.values())
-    client_ms = max(_CLIENT_MS, *(round(1000 * silence) for silence in silences), 0)
-    head = (
-        settings.global_section(
-            place,
-            is_guarded=bool(guarded),
-            counts=any(site.route.route.rate_limit for site in served.sites.values()),
-        )
-        + settings.frontend_section(
-            place,
-            served,
-            is_guarded=bool(guarded),
-            has_wildcards=any(site.route.route.host[:1] == "*" for site in served.sites.values()),
-            client_ms=client_ms,
-        )
-        + sites.choice(served)
-    )
+    routing = Routing(served)
+    head = settings.head(place, served) + access.user_lists(served)
+    head += frontend.sections(place, served, routing)
     parts, owners, line = [head], [], head.count("\n") + 1
     for site in served.sites.values():
-        part = sites.rate_tables(site) + sites.section(served, site)
+        part = sites.section(served, site)
         owners.append((line, site.name))
         parts.append(part)
         line += part.count("\n")
     files = {
         CONFIGURATION: "".join(parts),
-        "routes.map": _lines(_routes(served)),
-        "states.map": _lines((name, state(served, name)) for name in served.sites),
-        "headers.map": _lines(
-            pair for site in served.sites.values() for pair in sites.header_values(site)
+        "states.map": map_file(_states(served)),
+        "texts.map": map_file(
+            pair
+            for site in served.sites.values()
+            for pair in (*access.map_values(site), *rewrites.map_values(site))
         ),
-        "users.map": _lines(
+        "users.map": map_file(
             (f"{secret}:{found}", "1")
             for secret, users in served.users.items()
             for found in sorted(users.sums)
         ),
-        "guarded.map": _lines((host, "1") for host in guarded),
-        "certs.list": "".join(
-            f"{certificate_name(secret)} {' '.join(hosts)}\n"
-            for secret, hosts in served.hosts.items()
-        ),
+        "verified.map": "",  # HAProxy fills it in memory.
         SECRETS: json.dumps(_secrets(served)),
-        **{certificate_name(name): each.pem for name, each in served.certificates.items()},
+        **routing.maps(),
+        **passthrough.maps(served),
+        **tls.files(served, routing.reachable),
+        **replies.files(served),
+        **scripts.files(served, CONFIGURATION),
     }
     return Written(files=files, owners=tuple(owners))
-
-
-def certificate_name(secret: str) -> str:
-    """Of its file, and for the socket."""
-    return f"{secret}.pem"
 
 
 def state(served: Served, site: str) -> str:
@@ -88,6 +80,11 @@ def state(served: Served, site: str) -> str:
     if trial is not None:
         return f"{door}:trial:{trial.share}:{trial.service}"
     return f"{door}::"
+
+
+def _states(served: Served) -> Iterator[tuple[str, str]]:
+    yield PASSTHROUGH, f"{Door.SECURE.value}::"
+    yield from ((name, state(served, name)) for name in served.sites)
 
 
 def _secrets(served: Served) -> Mapping[str, object]:
@@ -102,20 +99,6 @@ def _secrets(served: Served) -> Mapping[str, object]:
             for name, each in served.certificates.items()
         },
         "users": {name: users.version for name, users in served.users.items()},
+        "hashes": {name: list(map(asdict, users.hashes)) for name, users in served.users.items()},
+        "ca_bundles": list(served.ca_bundles),
     }
-
-
-def _routes(served: Served) -> Iterator[tuple[str, str]]:
-    """Whole segments: `/api` is found in `/api/x`, and not in `/apix`."""
-    for site in served.sites.values():
-        route = site.route.route
-        yield f"{route.host}{route.path.rstrip('/')}/", site.name
-
-
-def _lines(pairs: Iterator[tuple[str, str]]) -> str:
-    return "".join(f"{key} {value}\n" for key, value in pairs)
-
-
-def _guards(site: Site) -> bool:
-    route = site.route.route
-    return bool(route.allow or route.users_secret)

@@ -12,34 +12,36 @@ import asyncio
 import logging
 import re
 from collections.abc import Awaitable, Callable, Mapping
+from dataclasses import replace
 from datetime import timedelta
 from pathlib import Path
 
 from warren.drivers import commands
 from warren.drivers.balancer.listeners import Listeners
-from warren.drivers.edge import changes, files, sets, sockets, statistics
+from warren.drivers.edge import changes, files, master, reloads, sets, sockets, statistics
 from warren.drivers.edge.changes import Change, SetCertificate
 from warren.drivers.edge.files import Written
 from warren.drivers.edge.master import UNIT, Processes
+from warren.drivers.edge.rejections import Rejections
 from warren.drivers.edge.sets import Kept
 from warren.drivers.edge.settings import Place
 from warren.drivers.edge.sockets import NotRunning
 from warren.drivers.ports import IngressFigures, IngressReport
 from warren.model.errors import DriverError
-from warren.model.ingress import Served, Site
+from warren.model.ingress import Served
 from warren.model.services import Protocol
+from warren.model.units import format_bytes_short
 
 log = logging.getLogger(__name__)
 
 RELOAD_PAUSE = 2.0
-"""Seconds from one reload to the next."""
+"""The least seconds from one reload to the next."""
+FAILURE_PAUSE_FACTOR = 5
+"""After a failed reload, the pause is this many times as long."""
 PORTS = frozenset(((Protocol.TCP, 80), (Protocol.TCP, 443)))
 _LOOK_AGAIN = timedelta(seconds=0.1)
 """While a reload goes on."""
-_BAD_ROUTES_MAX = 20
-_LINE = re.compile(rf"parsing \[[^\]]*/{re.escape(files.CONFIGURATION)}:(\d+)\]\s*:?\s*(.*)")
 _ALERT = re.compile(r"^\[ALERT\]\s*\(\d+\)\s*:\s*(config\s*:\s*)*")
-_QUOTED = re.compile(r"'([^':]+)[^']*'")
 
 
 async def restart_unit() -> None:
@@ -61,8 +63,12 @@ class HAProxy:
         place: Place | None = None,
         listeners: Listeners | None = None,
         reload_pause: float = RELOAD_PAUSE,
+        old_memory_bytes: int = 0,
     ) -> None:
-        """`directory` holds what it starts from, `run_dir` its sockets."""
+        """`directory` holds what it starts from, `run_dir` its sockets. `old_memory_bytes` limits
+        the processes from before a reload; 0 means a share of the host's memory."""
+        share = round(reloads.MEMORY_SHARE * master.host_memory_bytes())
+        self._old_memory_bytes = old_memory_bytes or share
         self._reload_pause = reload_pause
         self._place = place or Place(run_dir=str(run_dir), ipv6=Path("/proc/net/if_inet6").exists())
         self._admin = run_dir / "admin.sock"
@@ -79,15 +85,18 @@ class HAProxy:
         self._process = 0
         self._reloaded_at = float("-inf")
         self._wanted = Served()
-        """The newest."""
+        """The newest, including what HAProxy rejects."""
         self._renewal: asyncio.Task[None] | None = None
         """A reload that goes on, or has ended since we looked."""
         self._meanwhile: list[Change] = []
         """What was said during the reload. Which of the two processes has heard it is not known."""
         self._lock = asyncio.Lock()
         """Of what is said to HAProxy, and written."""
-        self._refused: dict[str, tuple[Site, str]] = {}
-        """What HAProxy cannot take, by name, and why."""
+        self._rejections = Rejections()
+        self._failure = ""
+        """Why the last reload failed."""
+        self._delay = ""
+        """Why the next reload waits longer than usual."""
 
     async def kept(self) -> Served:
         return (await self._load()).served
@@ -102,36 +111,51 @@ class HAProxy:
 
     async def _apply(self, served: Served) -> IngressReport:
         await self._load()
-        self._wanted = served = self._without_refused(served)
+        self._wanted = served
+        self._rejections.forget_changed(served)
+        self._end_renewal()
         down, again_after = "", None
         try:
-            self._end_renewal()
             process = await self._processes.find()
             if process or self._renewal is not None:
-                again_after = await self._bring(process, served)
+                again_after = await self._bring(process)
             else:
-                await self._start_anew(served)
+                await self._start_anew()
         except NotRunning as error:
             self._running, down = None, str(error)
-        refused = {site.route.id: why for site, why in self._refused.values()}
-        lags = self._renewal is not None and bool(self._meanwhile)
-        return IngressReport(refused=refused, down=down, again_after=again_after, lags=lags)
+        pending: tuple[str, ...] = ()
+        if again_after is None:
+            self._failure = self._delay = ""
+        elif self._running is not None:
+            pending = changes.awaiting_reload(self._running, self._accepted())
+        elif self._renewal is None:
+            raise DriverError(self._failure or "HAProxy waits for a reload")
+        return IngressReport(
+            refused=self._rejections.problems(served),
+            refused_certificates=self._rejections.certificates,
+            down=down,
+            again_after=again_after,
+            lags=self._renewal is not None and bool(self._meanwhile),
+            pending=pending,
+            delay=self._delay,
+            failure=self._failure,
+        )
 
-    async def _bring(self, process: int, served: Served) -> timedelta | None:
+    async def _bring(self, process: int) -> timedelta | None:
         """From what the process has to what it shall serve; answers how long the rest must wait."""
         if self._renewal is None and process != self._process:
-            await self._adopt(served)
+            await self._adopt(self._accepted())
             self._process = process
         if self._running is not None:
-            await self._change(changes.between(self._running, served))
+            await self._change(changes.between(self._running, self._accepted()))
         if self._renewal is not None:
             return _LOOK_AGAIN
-        if self._running == served:
+        if self._running == self._accepted():
             return None
-        again_after = self._rest()
+        again_after = await self._rest()
         if again_after is None:
             self._meanwhile = []
-            self._renewal = asyncio.create_task(self._renew(served))
+            self._renewal = asyncio.create_task(self._renew())
             return _LOOK_AGAIN
         return again_after
 
@@ -152,14 +176,11 @@ class HAProxy:
             self._texts = self._kept.texts
         return self._kept
 
-    def _without_refused(self, served: Served) -> Served:
-        """What HAProxy has refused before, and is the same since, it would refuse again."""
-        self._refused = {
-            name: (site, why)
-            for name, (site, why) in self._refused.items()
-            if served.sites.get(name) == site
-        }
-        return changes.without(served, self._refused.keys())
+    def _accepted(self) -> Served:
+        """Return what is wanted, without what HAProxy has rejected."""
+        assert self._kept is not None, "the files are read first"
+        previous = self._running or self._kept.served
+        return self._rejections.accepted(self._wanted, previous.certificates)
 
     # ------------------------------------------------------------ without a reload
 
@@ -170,28 +191,39 @@ class HAProxy:
         kept = (await self._load(again=True)).served
         written = files.write(served, self._place)
         if sets.frame(written.files) == sets.frame(self._texts):
-            self._running = served
-            await self._change(changes.everything(served, kept))
+            news = changes.everything(served, kept)
+            # Until HAProxy has taken a certificate, it has the one from the files.
+            secrets = (each.secret for each in news if isinstance(each, SetCertificate))
+            older = {secret: kept.certificates[secret] for secret in secrets}
+            self._running = replace(served, certificates={**served.certificates, **older})
+            await self._change(news)
 
     async def _change(self, news: tuple[Change, ...]) -> None:
         assert self._running is not None, "only a known one is changed"
         if not news:
             return
-        after = changes.carry_out(self._running, news)
+        certificates = [each for each in news if isinstance(each, SetCertificate)]
+        others = tuple(each for each in news if not isinstance(each, SetCertificate))
+        after = changes.carry_out(self._running, others)
         states = {site: files.state(after, site) for site in after.sites}
         if self._renewal is not None:
             self._meanwhile += news
         try:
-            await sockets.tell(self._admin, sockets.commands(news, states))
-            for change in news:
-                if isinstance(change, SetCertificate):
-                    await sockets.replace_certificate(self._admin, change)
+            await sockets.tell(self._admin, sockets.commands(others, states))
+            taken = tuple([each for each in certificates if await self._set_certificate(each)])
         except DriverError:
             self._running, self._process = None, 0  # it is told all again
             raise
-        self._running = after
+        self._running = changes.carry_out(after, taken) if taken else after
         if self._renewal is None:
-            await self._follow(after)
+            await self._follow(self._running)
+
+    async def _set_certificate(self, change: SetCertificate) -> bool:
+        """Return whether HAProxy has taken the certificate."""
+        reason = await sockets.replace_certificate(self._admin, change)
+        if reason:
+            self._rejections.reject_certificate(change.secret, change.certificate, reason)
+        return not reason
 
     async def _follow(self, served: Served) -> None:
         """The files say what the process has been told."""
@@ -201,20 +233,32 @@ class HAProxy:
 
     # ------------------------------------------------------------ with one
 
-    def _rest(self) -> timedelta | None:
-        """How long the next reload must wait."""
-        left = self._reloaded_at + self._reload_pause - asyncio.get_running_loop().time()
-        return timedelta(seconds=left) if left > 0 else None
+    async def _rest(self) -> timedelta | None:
+        """Return how long the next reload must wait. Before a reload, make room for one more old
+        process."""
+        elapsed = asyncio.get_running_loop().time() - self._reloaded_at
+        shortest = self._reload_pause * (FAILURE_PAUSE_FACTOR if self._failure else 1)
+        if elapsed < shortest:
+            return timedelta(seconds=shortest - elapsed)
+        old, budget = await self._processes.old(), self._old_memory_bytes
+        memory = f"the {format_bytes_short(budget)} that old HAProxy processes may use"
+        if self._reload_pause and elapsed < reloads.pause_seconds(old, budget, shortest):
+            self._delay = f"the change waits up to a minute: open connections hold most of {memory}"
+            return timedelta(seconds=shortest)
+        for process in reloads.to_stop(old, budget):
+            log.warning("closing the connections of process %d, to stay in %s", process.pid, memory)
+            master.stop(process)
+        return None
 
-    async def _renew(self, served: Served) -> None:
+    async def _renew(self) -> None:
         """While `apply` goes on with what needs no reload."""
         old = self._sets.current()
         try:
-            served, written = await self._write_good(served)
+            served, written = await self._write_good()
             self._reloaded_at = asyncio.get_running_loop().time()
             reason = await self._processes.reload()
             if reason:
-                raise DriverError(f"HAProxy goes on with its routes of before: {reason}")
+                raise DriverError(f"HAProxy keeps its previous routes: the reload {reason}")
         except DriverError:
             async with self._lock:
                 if old is not None:
@@ -228,29 +272,33 @@ class HAProxy:
             await self._tell_again(served)
 
     def _end_renewal(self) -> None:
-        """If it is over: raises why it failed."""
-        if self._renewal is not None and self._renewal.done():
-            renewal, self._renewal = self._renewal, None
+        """Record the outcome of a reload that is over."""
+        if self._renewal is None or not self._renewal.done():
+            return
+        renewal, self._renewal = self._renewal, None
+        self._failure = self._delay = ""
+        try:
             renewal.result()
+        except DriverError as error:
+            self._failure, self._reloaded_at = str(error), asyncio.get_running_loop().time()
 
     async def _tell_again(self, served: Served) -> None:
         """What has changed since the files were written. The new process may have heard some of
         it already, which is no longer wanted."""
         heard = changes.carry_out(served, changes.known(served, self._meanwhile))
-        await self._change(
-            (*changes.between(heard, self._wanted), *changes.between(served, self._wanted))
-        )
+        wanted = self._accepted()
+        await self._change((*changes.between(heard, wanted), *changes.between(served, wanted)))
         assert self._running is not None, "it has just been told"
         await self._follow(self._running)
 
-    async def _start_anew(self, served: Served) -> None:
+    async def _start_anew(self) -> None:
         """Whatever goes wrong, nothing is served."""
         try:
-            await self._start(served)
+            await self._start()
         except DriverError as error:
             raise NotRunning(f"no route is served here: {error}") from error
 
-    async def _start(self, served: Served) -> None:
+    async def _start(self) -> None:
         held = await self._listeners.held(PORTS, besides="")
         if held:
             (_, port), holder = min(held.items(), key=lambda item: item[0][1])
@@ -259,7 +307,7 @@ class HAProxy:
                 " the host out of warren_edges"
             )
         await self._load(again=True)
-        served, written = await self._write_good(served)
+        served, written = await self._write_good()
         self._reloaded_at = asyncio.get_running_loop().time()
         await self._restart()
         self._process = await self._processes.wait_up()
@@ -269,37 +317,25 @@ class HAProxy:
         self._texts, self._running = written.files, served
         await asyncio.to_thread(self._sets.remove_others)
 
-    async def _write_good(self, served: Served) -> tuple[Served, Written]:
-        """A set that HAProxy can start from, in use from now on. A route that it refuses is left
-        out."""
-        complaint = ""
-        for _ in range(_BAD_ROUTES_MAX):
-            written = files.write(served, self._place)
-            new = await asyncio.to_thread(self._sets.write_new, self._texts, written.files)
-            complaint = await _check(new / files.CONFIGURATION)
-            if not complaint:
-                self._sets.lead_to(new)
+    async def _write_good(self) -> tuple[Served, Written]:
+        """Write a set that HAProxy can start from, and use it from now on."""
+        while True:  # Each round leaves out one more route or certificate.
+            served = self._accepted()
+            written, alerts = await self._try(served, keep=True)
+            if not alerts:
                 return served, written
+            await self._rejections.trace(served, written, alerts, self._try)
+
+    async def _try(self, served: Served, *, keep: bool = False) -> tuple[Written, str]:
+        """Have HAProxy check a new set. With `keep`, a good one becomes the current set."""
+        written = files.write(served, self._place)
+        new = await asyncio.to_thread(self._sets.write_new, self._texts, written.files)
+        alerts = await _check(new / files.CONFIGURATION)
+        if keep and not alerts:
+            self._sets.lead_to(new)
+        else:
             await asyncio.to_thread(self._sets.remove_others)
-            name, reason = _culprit(complaint, served, written)
-            if not name:
-                break
-            site = served.sites[name]
-            log.warning("route %s is left out: HAProxy refuses it: %s", site.route.id, reason)
-            self._refused[name] = site, f"HAProxy refuses it: {reason}"
-            served = changes.without(served, {name})
-        raise DriverError(f"HAProxy refuses its new configuration: {complaint.splitlines()[0]}")
-
-
-def _culprit(complaint: str, served: Served, written: Written) -> tuple[str, str]:
-    """The site that a complaint is about, by a line or by name, and what is wrong with it."""
-    for line in complaint.splitlines():
-        if (found := _LINE.search(line)) is not None and written.owner(int(found[1])):
-            return written.owner(int(found[1])), found[2]
-        for name in _QUOTED.findall(line):
-            if name in served.sites:
-                return name, line
-    return "", ""
+        return written, alerts.replace(f"{new}/", "")
 
 
 async def _check(path: Path) -> str:
@@ -307,5 +343,7 @@ async def _check(path: Path) -> str:
     code, _, complaints = await commands.run_whole(("haproxy", "-c", "-f", str(path)))
     if not code:
         return ""
-    alerts = [line for line in complaints.splitlines() if line.startswith("[ALERT]")]
-    return "\n".join(_ALERT.sub("", line) for line in alerts) or complaints
+    # An alert can continue on the following lines.
+    joined = re.sub(r"\n(?!\[)\s*", " ", complaints)
+    alerts = [line.strip() for line in joined.splitlines() if line.startswith("[ALERT]")]
+    return "\n".join(_ALERT.sub("", line) for line in alerts) or complaints or f"exit code {code}"

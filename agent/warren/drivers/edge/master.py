@@ -5,10 +5,14 @@ each start of a worker. So its list of processes is asked until it shows the out
 """
 
 import asyncio
+import os
 import re
+import signal
+from contextlib import suppress
 from pathlib import Path
 
 from warren.drivers.edge import sockets
+from warren.drivers.edge.reloads import OldProcess
 from warren.drivers.edge.sockets import NotRunning
 
 UNIT = "warren-edge.service"
@@ -17,6 +21,19 @@ START_SECONDS = 60.0
 _PAUSE = 0.02
 _MASTER = re.compile(r"^\d+\s+master\s+(\d+)(?:\s+\[failed: (\d+)\])?", re.MULTILINE)
 _PROCESS = re.compile(r"^Pid: (\d+)$", re.MULTILINE)
+_WORKER = re.compile(r"^(\d+)\s+worker\s+(\d+)", re.MULTILINE)
+_PAGE_BYTES = os.sysconf("SC_PAGE_SIZE")
+
+
+def host_memory_bytes() -> int:
+    """Return the size of this host's memory."""
+    return os.sysconf("SC_PHYS_PAGES") * _PAGE_BYTES
+
+
+def stop(process: OldProcess) -> None:
+    """End an old process and its connections."""
+    with suppress(ProcessLookupError):
+        os.kill(process.pid, signal.SIGTERM)
 
 
 class Processes:
@@ -55,6 +72,12 @@ class Processes:
                     raise
             await asyncio.sleep(_PAUSE)
 
+    async def old(self) -> tuple[OldProcess, ...]:
+        """Return the processes from before a reload, oldest first."""
+        found = _WORKER.findall((await self.list()).partition("# old workers")[2])
+        found.sort(key=lambda pid_and_reloads: -int(pid_and_reloads[1]))
+        return tuple(OldProcess(pid=int(pid), memory_bytes=_memory_bytes(pid)) for pid, _ in found)
+
     async def reloads(self) -> tuple[int, int]:
         """How many there were, and how many of the last have failed."""
         found = _MASTER.search(await self.list())
@@ -71,7 +94,16 @@ class Processes:
                 while True:
                     new_count, failed = await self.reloads()
                     if new_count != count:
-                        return f"it failed; see journalctl -u {UNIT}" if failed else ""
+                        return f"failed; see journalctl -u {UNIT}" if failed else ""
                     await asyncio.sleep(_PAUSE)
         except TimeoutError:
-            return f"it has not reloaded within {START_SECONDS:.0f} s"
+            return f"did not finish within {START_SECONDS:.0f} s"
+
+
+def _memory_bytes(pid: str) -> int:
+    """Return the resident memory without shared libraries; 0 if the process has ended."""
+    try:
+        _, resident, shared, *_ = Path(f"/proc/{pid}/statm").read_text().split()
+    except OSError:
+        return 0
+    return (int(resident) - int(shared)) * _PAGE_BYTES

@@ -16,13 +16,13 @@ from datetime import datetime
 from pathlib import Path
 
 from warren import files as whole_files
-from warren.drivers.edge import changes, files
+from warren.drivers.edge import changes, files, tls
 from warren.drivers.host_errors import translated
-from warren.model.ingress import Certificate, Served, Server, Slots, Users
+from warren.model.ingress import CaBundle, Certificate, PasswordHash, Served, Server, Slots, Users
 
 _WRITERS = 16
 """At once: a disk that is waited for a thousand times in a row takes seconds."""
-_BACKEND = re.compile(r"backend (\S+)")
+_BACKEND = re.compile(r"backend (\S+)(?: from \w+)?")
 _SERVER = re.compile(r"( {4}server t\d+) (\S+) (?:weight (\d+)|disabled)")
 
 
@@ -45,22 +45,31 @@ class Sets:
     def load(self) -> Kept:
         """What an agent before this one has written. Nothing, if it cannot be read."""
         try:
-            texts = {path.name: path.read_text() for path in self._current.iterdir()}
+            texts = {path.name: path.read_bytes().decode() for path in self._current.iterdir()}
             secrets = json.loads(texts[files.SECRETS])
+            hashes = secrets.get("hashes", {})
             served = Served(
                 pools=_pools(texts[files.CONFIGURATION]),
                 certificates={
                     secret: Certificate(
                         version=said["version"],
-                        pem=texts[files.certificate_name(secret)],
+                        pem=texts[tls.certificate_name(secret)],
                         names=tuple(said["names"]),
                         expires_at=datetime.fromisoformat(said["expires_at"]),
                     )
                     for secret, said in secrets["certificates"].items()
                 },
                 users={
-                    secret: Users(version=version, sums=_sums(texts["users.map"], secret))
+                    secret: Users(
+                        version=version,
+                        sums=_sums(texts["users.map"], secret),
+                        hashes=tuple(PasswordHash(**each) for each in hashes.get(secret, ())),
+                    )
                     for secret, version in secrets["users"].items()
+                },
+                ca_bundles={
+                    secret: CaBundle(pem=texts[tls.ca_name(secret)])
+                    for secret in secrets.get("ca_bundles", ())
                 },
             )
         except (OSError, ValueError, KeyError):

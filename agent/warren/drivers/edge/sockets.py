@@ -5,7 +5,7 @@ import asyncio
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 
-from warren.drivers.edge import files
+from warren.drivers.edge import tls
 from warren.drivers.edge.changes import (
     Change,
     SetCertificate,
@@ -70,15 +70,19 @@ def commands(changes: Iterable[Change], states: dict[str, str]) -> tuple[str, ..
     return tuple(found)
 
 
-async def replace_certificate(socket: Path, change: SetCertificate) -> None:
-    """New clients are shown it; connections go on."""
-    name = files.certificate_name(change.secret)
+async def replace_certificate(socket: Path, change: SetCertificate) -> str:
+    """Serve the certificate to new connections. Return why HAProxy refuses it, if it does."""
+    name = tls.certificate_name(change.secret)
     answer = await ask(socket, f"set ssl cert {name} <<\n{change.certificate.pem}")
-    if "Transaction" not in answer:
-        raise DriverError(f"HAProxy refuses the certificate of secret {change.secret}: {answer}")
-    answer = await ask(socket, f"commit ssl cert {name}")
-    if "Success!" not in answer:
-        raise DriverError(f"HAProxy refuses the certificate of secret {change.secret}: {answer}")
+    if "Transaction" in answer:
+        answer = await ask(socket, f"commit ssl cert {name}")
+    if "Success!" in answer:
+        return ""
+    # HAProxy has one transaction at a time, so an open one would block all other certificates.
+    await ask(socket, f"abort ssl cert {name}")
+    if not answer:
+        raise DriverError(f"HAProxy did not answer the update of secret {change.secret}")
+    return " ".join(answer.split())
 
 
 def _server(change: SetServer) -> Iterable[str]:
@@ -97,5 +101,8 @@ def _server(change: SetServer) -> Iterable[str]:
 
 
 def _is_fine(line: str) -> bool:
-    """What changed is told, too: `IP changed from …`, `no need to change …`, `nothing changed`."""
+    """HAProxy also reports successes: `IP changed from …`, `no need to change …`. And a user may
+    be deleted twice, because a new process is told all changes again."""
+    if line == "Key not found.":
+        return True
     return "change" in line and any(word in line for word in (" from ", "no need", "nothing"))

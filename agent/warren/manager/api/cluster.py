@@ -8,7 +8,7 @@ import warren
 from warren.api import convert, warren_pb2
 from warren.core import views
 from warren.core.cluster import ca_rotation
-from warren.core.specs import merging
+from warren.core.specs import merging, route_specs
 from warren.core.specs.merging import Edit
 from warren.manager.api.changing import Decide, Intent, WriteOptions, carry_out, edit_fields
 from warren.manager.api.members import AskMember, ask_nobody, members_of
@@ -32,6 +32,7 @@ CHANGEABLE = (
     "default_access",
     "acme",
     "trusted_proxies",
+    "ingress",
     "gateway_port",
 )
 """Fields of `ClusterSpec` that can change, including everything nested in them. The others are
@@ -94,6 +95,7 @@ class ClusterApi:
             manifest.check(after, request.fields, ("cluster",))
             _check(cluster.spec, after)
             _check_gateway_port(state, after)
+            route_specs.check_settings(after.ingress)
             edit = Edit(before=cluster.spec, after=after, version=cluster.version)
             expected = request.expected_version or cluster.version
             put = PutClusterSpec(spec=after, expected_version=expected)

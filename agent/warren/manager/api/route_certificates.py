@@ -5,7 +5,8 @@ from collections.abc import Iterable
 from functools import partial
 
 from warren.api import convert, warren_pb2
-from warren.core.certificates import acts, checks, needs, views
+from warren.core.certificates import acts, needs, views
+from warren.core.specs import route_secrets
 from warren.manager.api import changing
 from warren.manager.authorization import Caller
 from warren.manager.cluster import ManagerContext, cluster_of
@@ -22,9 +23,9 @@ logger = logging.getLogger(__name__)
 def check(
     opener: Opener, state: ClusterState, wanted: Iterable[Placed], known: Iterable[Route]
 ) -> None:
-    """As `checks.check_routes`, as far as this manager can open secrets."""
+    """As `route_secrets.check_routes`, as far as this manager can open secrets."""
     if not opener.is_locked(state):
-        checks.check_routes(state, wanted, known, partial(opener.newest, state))
+        route_secrets.check_routes(state, wanted, known, partial(opener.newest, state))
 
 
 class RouteCertificatesApi:

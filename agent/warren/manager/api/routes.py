@@ -61,9 +61,8 @@ class RoutesApi:
         self, request: warren_pb2.GetRouteRequest, caller: Caller
     ) -> warren_pb2.RouteView:
         state = await self._context.read(stale=request.stale)
-        found = known_routes.view(
-            state, request.name, self._context.now(), self._sessions.edge_reports()
-        )
+        reports, carried = self._sessions.edge_reports(), self._sessions.edges_carried()
+        found = known_routes.view(state, request.name, self._context.now(), reports, carried)
         view: warren_pb2.RouteView = convert.to_message(found)
         return view
 
@@ -71,7 +70,8 @@ class RoutesApi:
         self, request: warren_pb2.ListRoutesRequest, caller: Caller
     ) -> warren_pb2.ListRoutesResponse:
         state = await self._context.read(stale=request.stale)
-        views = known_routes.views(state, self._context.now(), self._sessions.edge_reports())
+        reports, carried = self._sessions.edge_reports(), self._sessions.edges_carried()
+        views = known_routes.views(state, self._context.now(), reports, carried)
         return warren_pb2.ListRoutesResponse(routes=map(convert.to_message, views))
 
     async def delete_route(

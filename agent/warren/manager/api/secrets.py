@@ -6,8 +6,7 @@ followers in the same command.
 
 from warren.api import convert, warren_pb2
 from warren.core import secrets
-from warren.core.certificates import checks
-from warren.core.specs import registry_credentials
+from warren.core.specs import registry_credentials, route_secrets
 from warren.core.specs.merging import Edit
 from warren.manager.api import secret_keys, versioned_files
 from warren.manager.api.changing import Decide, Intent, WriteOptions, carry_out
@@ -51,7 +50,7 @@ class SecretsApi:
             secrets.check_value(FileKind.SECRET, given.name, value, is_new=stored is None)
             if value is not None:
                 registry_credentials.check_secret(state, after.name, value)
-                checks.check_secret(state, after.name, value)
+                route_secrets.check_secret(state, after.name, value)
             edit = Edit(before=before, after=after, version=version)
             command = PutSecret(
                 value=self._sealed(state, stored, after.name, value),

@@ -365,6 +365,10 @@ class Sessions:
         """By the name of each edge node that is connected here and has said something."""
         return {s.node_name: s.edge for s in self._sessions.values() if s.edge is not None}
 
+    def edges_carried(self) -> dict[str, int]:
+        """Return, for the same nodes, the index up to which each has applied its assignment."""
+        return {s.node_name: s.carried for s in self._sessions.values() if s.edge is not None}
+
     def ca_followed(self) -> dict[str, int]:
         """By node id: up to which step the node has followed the replacement of the CA."""
         return {node_id: session.ca_followed for node_id, session in self._sessions.items()}

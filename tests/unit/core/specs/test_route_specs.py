@@ -96,8 +96,8 @@ def refusal_of(*routes: Any, **more: Any) -> str:
         ),
         (
             {"host": "a.example", "allow": ["shop"]},
-            "web.routes[0].allow[0]: 'shop' is not an IPv4 address or network, such as "
-            "192.0.2.0/24",
+            "web.routes[0].allow[0]: 'shop' is not an address or network, such as "
+            "192.0.2.0/24 or fd00::/8",
         ),
     ],
 )

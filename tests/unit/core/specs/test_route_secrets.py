@@ -4,12 +4,15 @@ from datetime import timedelta
 
 import pytest
 from warren.api import certificates
-from warren.core.certificates import checks, pem
+from warren.core.certificates import pem
+from warren.core.specs import route_secrets
 from warren.model.errors import InvalidInput
 from warren.model.routes import Route
 from warren.state import routes
 from warren.testing.builders import NOON, a_secret, a_service, a_state
 from warren.testing.fake_authority import a_chain
+
+from tests.password_hashes import APR1
 
 KEY, OTHER = certificates.new_key(), certificates.new_key()
 CHAIN = a_chain("shop.example", KEY, NOON, timedelta(days=90))
@@ -58,8 +61,8 @@ def test_a_new_route_is_refused_by_name_and_one_that_is_there_is_not_looked_at_a
     wanted = routes.of_service(service.spec)
 
     with pytest.raises(InvalidInput) as refused:
-        checks.check_routes(state, wanted, (), lambda _: GOOD)
-    checks.check_routes(state, wanted, service.spec.routes, lambda _: GOOD)
+        route_secrets.check_routes(state, wanted, (), lambda _: GOOD)
+    route_secrets.check_routes(state, wanted, service.spec.routes, lambda _: GOOD)
 
     reason = "secret own holds a certificate for shop.example, not for api.example"
     assert str(refused.value) == f"web.routes[0].tls_secret: {reason}"
@@ -69,10 +72,35 @@ def test_another_value_must_do_for_the_routes_that_there_are() -> None:
     service = a_service("web", routes=(Route(host="shop.example", tls_secret="own"),))
     state = a_state(services=[service], secrets=[a_secret("own")])
 
-    checks.check_secret(state, "own", GOOD)
-    checks.check_secret(state, "others", b"anything")
+    route_secrets.check_secret(state, "own", GOOD)
+    route_secrets.check_secret(state, "others", b"anything")
     with pytest.raises(InvalidInput) as refused:
-        checks.check_secret(state, "own", CHAIN.encode())
+        route_secrets.check_secret(state, "own", CHAIN.encode())
 
     reason = "holds no private key: put it below the certificate (web.routes[0] is served with it)"
     assert str(refused.value) == f"own.value: {reason}"
+
+
+@pytest.mark.parametrize(
+    ("field", "value", "reason"),
+    [
+        ("users_secret", f"bob:{APR1}", "line 1 of secret own has an Apache MD5 (apr1) hash"),
+        ("users_secret", "bob", "line 1 of secret own is not user:password"),
+        ("client_ca_secret", KEY, "holds no certificate as PEM"),
+        ("task_ca_secret", "/etc/ssl/ca.pem", "holds no certificate as PEM"),
+    ],
+    ids=["hash", "no colon", "key", "path"],
+)
+def test_users_and_cas_are_checked_for_a_new_route_and_for_a_new_value(field, value, reason):
+    service = a_service("web", routes=(Route(host="shop.example", **{field: "own"}),))
+    state = a_state(services=[service], secrets=[a_secret("own")])
+    wanted = routes.of_service(service.spec)
+
+    with pytest.raises(InvalidInput) as route:
+        route_secrets.check_routes(state, wanted, (), lambda _: value.encode())
+    with pytest.raises(InvalidInput) as secret:
+        route_secrets.check_secret(state, "own", value.encode())
+
+    assert (route.value.path, secret.value.path) == (f"web.routes[0].{field}", "own.value")
+    assert reason in str(route.value)
+    assert reason in str(secret.value)

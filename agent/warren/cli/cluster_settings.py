@@ -1,0 +1,55 @@
+"""`warren cluster update`: changes the trusted proxies and the ingress settings."""
+
+import argparse
+from typing import Any
+
+from warren.cli import common, deploying, described_options
+from warren.cli.common import Nouns, Options
+from warren.model.ingress_settings import IngressSettings
+from warren.model.manifest import parse_cluster, to_dict
+
+
+def register(verbs: Nouns, shared: argparse.ArgumentParser) -> None:
+    """Add the verb to `warren cluster`."""
+    verb = common.add_verb(verbs, shared, "update", "change the settings of the ingress", update)
+    verb.add_argument(
+        "--trusted-proxies",
+        action="append",
+        default=[],
+        metavar="CIDR",
+        help="networks of proxies whose X-Forwarded headers are trusted; '' for none",
+    )
+    described_options.add_to(verb, IngressSettings, "the ingress")
+    verb.add_argument("--dry-run", action="store_true", help="show what would change")
+
+
+def update(options: Options) -> int:
+    """Change the settings that were given, and keep the others."""
+    flags = described_options.manifest(options, IngressSettings)
+    given = described_options.given_only(flags, IngressSettings)
+    with common.client(options) as client:
+        cluster = client.get_cluster()
+        ingress = to_dict(cluster.spec.ingress) | {k: _entries(v) for k, v in given.items()}
+        settings: dict[str, Any] = {"ingress": ingress}
+        if options.trusted_proxies:
+            settings["trusted_proxies"] = _entries(options.trusted_proxies)
+        spec, fields = parse_cluster(settings)
+        applied = client.apply_cluster(
+            spec, fields, expected_version=cluster.version, dry_run=options.dry_run
+        )
+    if options.output != "table":
+        return common.show_data(options, deploying.change_data(applied))
+    suffix = " (dry run)" if options.dry_run else ""
+    print(f"{applied.after.name}: {deploying.what_became(applied)}{suffix}")
+    for change in applied.changes:
+        print(f"  {change.path}  {deploying.change_text(change)}")
+    return 0
+
+
+def _entries(value: Any) -> Any:
+    """Drop empty entries of a list or a mapping, so that an empty value clears the setting."""
+    if isinstance(value, list):
+        return [part for each in value for part in each.replace(",", " ").split()]
+    if isinstance(value, dict):
+        return {key: text for key, text in value.items() if text}
+    return value

@@ -1,0 +1,105 @@
+"""Checks that the options of one route fit together. Called by `route_specs.py` at apply time."""
+
+from collections.abc import Mapping
+from dataclasses import fields
+from datetime import timedelta
+from ipaddress import IPv4Address
+
+from warren.model.errors import InvalidInput
+from warren.model.routes import ProxyProtocol, Route, RouteProtocol, RouteTls
+from warren.model.units import format_duration
+from warren.model.web_addresses import ANY_HOST
+
+ADDED_HEADERS_MAX = 8192
+"""Bytes that a route may add to a request, and to a response. Every HAProxy buffer reserves room
+for the route that adds the most."""
+_TIMEOUT = (timedelta(seconds=1), timedelta(days=1))
+_PERIOD = (timedelta(seconds=1), timedelta(hours=1))
+_FRAMING = ("connection", "content-length", "transfer-encoding", "upgrade")
+"""Headers that say how a message is read, not what it is about."""
+_PASSTHROUGH_OPTIONS = frozenset(
+    ("host", "port", "tls", "allow", "max_requests", "timeout", "maintenance", "proxy_protocol")
+)
+_TLS_OPTIONS = ("tls_secret", "default_certificate", "client_ca_secret")
+
+
+def check(route: Route, path: str) -> None:
+    """Raise InvalidInput for the first option that cannot take effect."""
+    if route.tls is RouteTls.PASSTHROUGH:
+        _check_passthrough(route, path)
+    _check_tls(route, path)
+    _check_task_connection(route, path)
+    if route.allow_preflight and not (route.users_secret or route.forward_auth):
+        raise InvalidInput("needs users_secret or forward_auth", path=f"{path}.allow_preflight")
+    _within(route.timeout, _TIMEOUT, f"{path}.timeout")
+    if route.rate_limit is not None:
+        _within(route.rate_limit.per, _PERIOD, f"{path}.rate_limit.per")
+    if route.forward_auth is not None:
+        copied = dict.fromkeys(route.forward_auth.headers)
+        _check_headers(copied, f"{path}.forward_auth.headers")
+    _check_headers(route.request_headers, f"{path}.request_headers")
+    _check_headers(route.response_headers, f"{path}.response_headers")
+
+
+def _check_passthrough(route: Route, path: str) -> None:
+    if route.host == ANY_HOST:
+        message = "must be a name or a wildcard: passthrough routes are selected by SNI"
+        raise InvalidInput(message, path=f"{path}.host")
+    plain = Route(host=route.host)
+    for name in (each.name for each in fields(Route) if each.name not in _PASSTHROUGH_OPTIONS):
+        if getattr(route, name) != getattr(plain, name):
+            message = "cannot be used with tls passthrough: edge nodes do not see the requests"
+            raise InvalidInput(message, path=f"{path}.{name}")
+
+
+def _check_tls(route: Route, path: str) -> None:
+    if route.tls is RouteTls.OFF:
+        for name in _TLS_OPTIONS:
+            if getattr(route, name):
+                message = "is for tls auto: with off, nothing is encrypted"
+                raise InvalidInput(message, path=f"{path}.{name}")
+    elif _is_address(route.host):
+        message = f"{route.host} is an address, which clients name only without TLS: write tls: off"
+        raise InvalidInput(message, path=f"{path}.host")
+    elif route.host == ANY_HOST and not route.tls_secret:
+        message = "no certificate can be ordered for '*': set tls_secret, or tls: off"
+        raise InvalidInput(message, path=f"{path}.host")
+    elif route.host == ANY_HOST and route.client_ca_secret:
+        message = "needs a host name or a wildcard: the CA is selected by SNI"
+        raise InvalidInput(message, path=f"{path}.client_ca_secret")
+
+
+def _check_task_connection(route: Route, path: str) -> None:
+    for name in ("task_ca_secret", "task_server_name"):
+        if getattr(route, name) and route.protocol is not RouteProtocol.HTTPS:
+            raise InvalidInput("needs protocol: https", path=f"{path}.{name}")
+    if route.proxy_protocol is not ProxyProtocol.NONE and route.protocol is RouteProtocol.H2:
+        raise InvalidInput("cannot be used with protocol h2", path=f"{path}.proxy_protocol")
+
+
+def _check_headers(headers: Mapping[str, str | None], path: str) -> None:
+    seen: dict[str, str] = {}
+    for name in headers:
+        if name.lower() in _FRAMING:
+            raise InvalidInput(f"{name} is set by the edge node itself", path=path)
+        other = seen.setdefault(name.lower(), name)
+        if other != name:
+            raise InvalidInput(f"{name} and {other} are the same header", path=path)
+    size = sum(len(name) + len(value or "") for name, value in headers.items())
+    if size > ADDED_HEADERS_MAX:
+        raise InvalidInput(f"has {size} bytes, and the limit is {ADDED_HEADERS_MAX}", path=path)
+
+
+def _within(value: timedelta, limits: tuple[timedelta, timedelta], path: str) -> None:
+    low, high = limits
+    if not low <= value <= high:
+        bounds = f"{format_duration(low)} and {format_duration(high)}"
+        raise InvalidInput(f"{format_duration(value)} is not between {bounds}", path=path)
+
+
+def _is_address(host: str) -> bool:
+    try:
+        IPv4Address(host)
+    except ValueError:
+        return False
+    return True

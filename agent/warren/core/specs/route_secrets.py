@@ -1,0 +1,57 @@
+"""Checks at apply time that a secret holds what the routes use it for.
+
+The leader opens the value for that. `manager/issuer.py` finds certificates that expire later.
+"""
+
+from collections.abc import Callable, Iterable, Iterator
+
+from warren.core.certificates import pem
+from warren.core.edge import passwords
+from warren.model.errors import InvalidInput
+from warren.model.routes import Route
+from warren.state import routes
+from warren.state.cluster import ClusterState
+from warren.state.routes import SECRET_FIELDS, Placed
+
+
+def check_routes(
+    state: ClusterState,
+    wanted: Iterable[Placed],
+    known: Iterable[Route],
+    open_secret: Callable[[str], bytes],
+) -> None:
+    """Raise InvalidInput for the first route whose secret is unusable. What the `known` routes use
+    already is not checked again."""
+    seen = {(route.host, *use) for route in known for use in _uses(route)}
+    for each in wanted:
+        for field, name in _uses(each.route):
+            if name not in state.secrets or (each.route.host, field, name) in seen:
+                continue
+            if refusal := _refusal(each.route, field, name, open_secret(name)):
+                subject = "" if field == "users_secret" else f"secret {name} "
+                raise InvalidInput(subject + refusal, path=f"{each.id}.{field}")
+
+
+def check_secret(state: ClusterState, name: str, value: bytes) -> None:
+    """Raise InvalidInput if a route uses the secret, and could not use this value."""
+    for each in routes.every(state):
+        for field, used in _uses(each.route):
+            if used == name and (refusal := _refusal(each.route, field, name, value)):
+                raise InvalidInput(f"{refusal} ({each.id} is served with it)", path=f"{name}.value")
+
+
+def _uses(route: Route) -> Iterator[tuple[str, str]]:
+    """Yield each field that names a secret, with that name."""
+    return ((field, name) for field in SECRET_FIELDS if (name := getattr(route, field)))
+
+
+def _refusal(route: Route, field: str, name: str, value: bytes) -> str:
+    if field == "tls_secret":
+        return pem.refusal(value, (route.host,))
+    if field == "users_secret":
+        return passwords.parse(name, 0, value).problem
+    try:
+        pem.authorities(value)
+    except InvalidInput as error:
+        return str(error)
+    return ""

@@ -1,0 +1,97 @@
+"""The HTTP frontend: from a connection to the backend of a site.
+
+Every request pays for every rule here, so rules that no route needs are left out.
+"""
+
+import re
+from collections.abc import Iterator
+
+from warren.drivers.edge import clients, logs, passthrough, replies, rollouts, tls
+from warren.drivers.edge.routing import PASSTHROUGH, UNSERVED, Routing
+from warren.drivers.edge.settings import Place
+from warren.drivers.edge.syntax import section
+from warren.model.ingress import Served
+from warren.model.units import format_bytes
+
+_THUMBPRINT = re.compile(r"[A-Za-z0-9_-]+")
+_HOST = r"'^(?!.{261})(|([\w-]+\.)*[\w-]+\.?|\[[0-9A-Fa-f:.]+\])(:\d*)?$'"
+"""A name or an address, with an optional port. HAProxy 2.6 accepts any text, and a slash would
+become part of the path in the lookup of the route."""
+_CLIENT_MS = 60_000
+_RETRY_BUDGET = (
+    "http-request track-sc1 var(txn.to) table retries",
+    "http-request disable-l7-retry unless METH_GET",
+    "http-request set-var(txn.requests) sc_http_req_rate(1) if { sc_http_fail_rate(1) gt 5 }",
+    "http-request disable-l7-retry if { var(txn.requests) -m found }"
+    " { sc_http_fail_rate(1),mul(5),sub(txn.requests) gt 0 }",
+)
+_RETRY_TABLE = (
+    "stick-table type string len 128 size 20k expire 1m"
+    " store http_req_rate(10s),http_fail_rate(10s)"
+)
+
+
+def sections(place: Place, served: Served, routing: Routing) -> str:
+    """Return the frontends, and the backends that belong to no route."""
+    text = section("backend retries", (_RETRY_TABLE,))
+    text += section("frontend edge", _edge(place, served, routing))
+    unserved = "This route is not served: warren route ls shows why."
+    text += section(
+        f"backend {UNSERVED}", (replies.respond(503, unserved, served.settings.error_pages),)
+    )
+    if passthrough.is_used(served):
+        misdirected = "This host needs a TLS connection of its own, with its name in SNI."
+        text += section(f"backend {PASSTHROUGH}", (replies.respond(421, misdirected, {}),))
+        text += passthrough.sections(place, served)
+    return text
+
+
+def _edge(place: Place, served: Served, routing: Routing) -> Iterator[str]:
+    yield f"bind {place.addresses(80)}"
+    address = f"{passthrough.RELAY} accept-proxy" if passthrough.is_used(served) else ""
+    yield f"bind {address or place.addresses(443)} {tls.bind_options(served)}"
+    silences = (site.route.route.timeout.total_seconds() for site in served.sites.values())
+    yield f"timeout client {max(_CLIENT_MS, round(1000 * max(silences, default=0)))}ms"
+    yield from clients.proxy_protocol(served)
+    yield from logs.of_requests(served.settings)
+    yield from _own_paths(served)
+    yield from _validation(served)
+    yield from clients.forwarded_headers(served)
+    yield from routing.rules()
+    not_found = replies.respond(404, "No route leads here.", served.settings.error_pages)
+    yield f"{not_found} if !{{ var(txn.to) -m found }}"
+    yield "http-request set-var(txn.state) var(txn.to),map(states.map)"
+    yield (
+        r"http-request redirect location 'https://%[req.fhdr(host),regsub(:\d*$,)]%[pathq]'"
+        " code 308 if !https { var(txn.state) -m beg secure }"
+    )
+    yield (
+        f"{replies.respond(503, 'There is no certificate for this name yet.', {})}"
+        " hdr Retry-After 10 if !https { var(txn.state) -m beg pending }"
+    )
+    yield from _RETRY_BUDGET
+    yield from rollouts.backend_choice(served, is_http=True)
+
+
+def _own_paths(served: Served) -> Iterator[str]:
+    """Answer health checks, and the ACME server's challenges for any host."""
+    if path := served.settings.health_path:
+        yield f"http-request set-log-level silent if {{ path -m str {path} }}"
+        yield f"{replies.respond(200, 'OK', {})} if {{ path -m str {path} }}"
+    if _THUMBPRINT.fullmatch(served.thumbprint):
+        yield (
+            "http-request return status 200 content-type text/plain"
+            f' lf-string "%[path,field(4,/)].{served.thumbprint}"'
+            " if !{ ssl_fc } { path_beg /.well-known/acme-challenge/ }"
+            " { path -m reg ^/.well-known/acme-challenge/[A-Za-z0-9_-]+$ }"
+        )
+
+
+def _validation(served: Served) -> Iterator[str]:
+    """Set `txn.host`, and reject requests with an invalid host or too many header bytes."""
+    limit = served.settings.header_limit
+    yield "http-request set-var(txn.host) req.fhdr(host),field(1,:),rtrim(.),lower"
+    invalid = replies.respond(400, "The Host header is not a name or an address.", {})
+    yield f"{invalid} if !{{ req.fhdr(host) -m reg {_HOST} }} {{ req.fhdr(host) -m found }}"
+    text = f"The request headers are larger than {format_bytes(limit)} (ingress.max_header_size)."
+    yield f"{replies.respond(431, text, {})} if {{ req.hdrs,length gt {limit} }}"

@@ -1,0 +1,103 @@
+"""Decides which routes a host can reach, and where an ambiguous path could bypass an access rule.
+
+Applications read paths more leniently than edge nodes match them: `/admin;x`, `//admin`, `/ADMIN`
+and `/%61dmin` can all mean `/admin`. The canonical form of a path is its most lenient reading. If a
+path and its canonical form select the same route, so does every reading in between. Pure; called
+when the maps are written.
+"""
+
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from urllib.parse import unquote_to_bytes
+
+from warren.model.ingress import Served, Site
+from warren.model.web_addresses import patterns_for
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Target:
+    """A route of a host."""
+
+    prefix: str
+    """The path with a trailing slash."""
+    site: Site | None
+    """None if the route is left out."""
+
+    @property
+    def is_restricted(self) -> bool:
+        """A route that is left out admits nobody."""
+        return self.site is None or self.site.route.route.is_restricted
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Guard:
+    """What happens to a request whose canonical path is below `prefix`, if its literal path
+    selects a route with another prefix."""
+
+    prefix: bytes
+    """In canonical form."""
+    is_needed: bool
+    """False if no reading of such a path reaches a restricted route."""
+    site: str = ""
+    """The only restricted route that a reading can reach. Empty: the request is rejected."""
+
+
+def reachable(served: Served) -> Mapping[str, tuple[Target, ...]]:
+    """Return, by route host, its own routes and the wildcard and catch-all routes it falls to."""
+    own: dict[str, list[Target]] = {}
+    for site in served.sites.values():
+        route = site.route.route
+        own.setdefault(route.host, []).append(Target(prefix=prefix_of(route.path), site=site))
+    for host, path in sorted(served.unserved):
+        own.setdefault(host, []).append(Target(prefix=prefix_of(path), site=None))
+    found = {}
+    for host in own:
+        targets: list[Target] = []
+        for pattern in patterns_for(host):
+            taken = tuple(each.prefix for each in targets)
+            targets += (each for each in own.get(pattern, ()) if not each.prefix.startswith(taken))
+        found[host] = tuple(targets)
+    return found
+
+
+def guards(targets: tuple[Target, ...]) -> tuple[Guard, ...]:
+    """Return the guards of one host. There are none if the choice of route restricts nobody."""
+    if len(targets) < 2 or not any(each.is_restricted for each in targets):
+        return ()
+    restricted: dict[bytes, list[Target]] = {canonical(each.prefix): [] for each in targets}
+    for each in targets:
+        if each.is_restricted:
+            restricted[canonical(each.prefix)].append(each)
+    return tuple(
+        _guard(prefix, [each for above in _prefixes(prefix) for each in restricted.get(above, ())])
+        for prefix in sorted(restricted)
+    )
+
+
+def client_ca(targets: tuple[Target, ...]) -> str:
+    """Return the secret that verifies client certificates in the handshakes of one host."""
+    secrets = (each.site.route.route.client_ca_secret for each in targets if each.site)
+    return next(filter(None, secrets), "")
+
+
+def prefix_of(path: str) -> str:
+    """Routes match whole segments: `/api/` is a prefix of `/api/x/`, and not of `/apix/`."""
+    return f"{path.rstrip('/')}/"
+
+
+def canonical(path: str) -> bytes:
+    """Decode the path, lower its case, drop `;parameters`, and merge slashes and backslashes."""
+    return re.sub(rb"[/\\]+", b"/", re.sub(rb";[^/\\]*", b"", unquote_to_bytes(path).lower()))
+
+
+def _prefixes(prefix: bytes) -> Iterator[bytes]:
+    return (prefix[: found.end()] for found in re.finditer(rb"/", prefix))
+
+
+def _guard(prefix: bytes, restricted: list[Target]) -> Guard:
+    site = restricted[0].site if len(restricted) == 1 else None
+    # strip_path removes a fixed number of bytes, so it needs the literal prefix.
+    if site is None or (site.route.route.strip_path and site.route.route.path != "/"):
+        return Guard(prefix=prefix, is_needed=bool(restricted))
+    return Guard(prefix=prefix, is_needed=True, site=site.name)

@@ -1,0 +1,60 @@
+"""TLS passthrough: a TCP frontend on port 443 that routes connections by SNI.
+
+HAProxy cannot start a handshake after it has inspected a connection. So connections for all other
+hosts are relayed to the HTTP frontend through an abstract socket. That costs a second connection,
+and exists only while some route uses passthrough.
+"""
+
+from collections.abc import Iterator, Mapping
+
+from warren.drivers.edge import clients, logs, rollouts
+from warren.drivers.edge.settings import Place
+from warren.drivers.edge.syntax import NOTHING, host_lookup, map_file, section, set_parent
+from warren.model.ingress import Served
+from warren.model.routes import RouteTls
+
+RELAY = "abns@warren-edge-tls"
+_TERMINATE = "terminate"
+_RULE = "tcp-request content"
+
+
+def is_used(served: Served) -> bool:
+    """Return whether any route uses passthrough."""
+    return any(site.route.route.tls is RouteTls.PASSTHROUGH for site in served.sites.values())
+
+
+def sections(place: Place, served: Served) -> str:
+    """Return the TCP frontend and the backend of the relay."""
+    relay = (
+        # The HTTP frontend enforces the timeouts and writes the log.
+        "timeout tunnel 24d",
+        f"{_RULE} set-log-level silent",
+        f"server relay {RELAY} send-proxy-v2 no-check",
+    )
+    frontend = section("frontend tls from tcp", _frontend(place, served))
+    return frontend + section(f"backend {_TERMINATE} from tcp", relay)
+
+
+def maps(served: Served) -> Mapping[str, str]:
+    """Return the map from SNI to a site. A host with HTTP routes precedes a wildcard."""
+    if not is_used(served):
+        return {}
+    routes = {site.name: site.route.route for site in served.sites.values()}
+    found = {host: NOTHING for host, _ in sorted(served.unserved)}
+    found |= {route.host: NOTHING for route in routes.values()}
+    found |= {r.host: name for name, r in routes.items() if r.tls is RouteTls.PASSTHROUGH}
+    return {"passthrough.map": map_file(found.items())}
+
+
+def _frontend(place: Place, served: Served) -> Iterator[str]:
+    yield f"bind {place.addresses(443)}"
+    yield from logs.of_connections(served.settings)
+    yield from clients.proxy_protocol(served)
+    yield "tcp-request inspect-delay 10s"
+    yield f"{_RULE} reject unless {{ req.ssl_hello_type 1 }}"
+    yield f"{_RULE} set-var(txn.host) req.ssl_sni,rtrim(.),lower"
+    yield set_parent(_RULE)
+    yield from host_lookup(_RULE, "txn.to", "passthrough.map")
+    yield f"{_RULE} set-var(txn.state) var(txn.to),map(states.map)"
+    yield f"{_RULE} set-var(txn.to) str({_TERMINATE}) unless {{ var(txn.state) -m found }}"
+    yield from rollouts.backend_choice(served, is_http=False)

@@ -1,0 +1,167 @@
+"""Traces what HAProxy rejects to a route or a certificate, and leaves only that out.
+
+A rejected route answers 503. A rejected certificate is replaced by its previous version, if HAProxy
+has one. Either is tried again when it changes.
+"""
+
+import logging
+import re
+from collections.abc import Awaitable, Callable, Mapping, Set
+from dataclasses import dataclass, replace
+
+from warren.drivers.edge import changes, files, tls
+from warren.drivers.edge.files import Written
+from warren.model.errors import DriverError
+from warren.model.ingress import Certificate, Door, Served, Site
+
+log = logging.getLogger(__name__)
+
+_LINE = re.compile(rf"\[{re.escape(files.CONFIGURATION)}:(\d+)\]")
+_WORD = re.compile(r"[\w.-]+")
+_LOCATION = re.compile(r"^(parsing )?\[[^\]]*\]\s*:?\s*('bind [^']*'( in section '\w+')?\s*:\s*)?")
+
+Check = Callable[[Served], Awaitable[tuple[Written, str]]]
+"""Returns the files of a configuration, and HAProxy's alerts if it rejects them."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class _Rejection:
+    inputs: object
+    """The rejection holds for as long as these are unchanged."""
+    reason: str
+
+
+class Rejections:
+    """What one HAProxy has rejected."""
+
+    def __init__(self) -> None:
+        self._sites: dict[str, _Rejection] = {}
+        self._certificates: dict[str, _Rejection] = {}
+
+    @property
+    def certificates(self) -> frozenset[str]:
+        """The secrets whose newest certificate is not served."""
+        return frozenset(self._certificates)
+
+    def forget_changed(self, wanted: Served) -> None:
+        """Give another try to whatever has changed since it was rejected."""
+        self._sites = {
+            name: each
+            for name, each in self._sites.items()
+            if name in wanted.sites and each.inputs == _inputs(wanted, wanted.sites[name])
+        }
+        self._certificates = {
+            secret: each
+            for secret, each in self._certificates.items()
+            if each.inputs == wanted.certificates.get(secret)
+        }
+
+    def accepted(self, wanted: Served, previous: Mapping[str, Certificate]) -> Served:
+        """Return `wanted` without the rejected parts. `previous` has the certificates in use."""
+        served = changes.without(wanted, self._sites.keys())
+        if not self._certificates:
+            return served
+        older = {
+            secret: previous[secret]
+            for secret, each in self._certificates.items()
+            if secret in served.certificates and previous.get(secret, each.inputs) != each.inputs
+        }
+        served = replace(served, certificates={**served.certificates, **older})
+        return _without_certificates(served, self._certificates.keys() - older.keys())
+
+    def problems(self, wanted: Served) -> Mapping[str, str]:
+        """Return the reason for each affected route, by route id."""
+        by_host = {
+            host: each.reason
+            for secret, each in self._certificates.items()
+            for host in wanted.hosts.get(secret, ())
+        }
+        found = {}
+        for name, site in wanted.sites.items() if self._sites or by_host else ():
+            route = site.route.route
+            if name in self._sites:
+                found[site.route.id] = self._sites[name].reason
+            elif route.terminates_tls and route.host in by_host:
+                found[site.route.id] = by_host[route.host]
+        return found
+
+    def reject_certificate(self, secret: str, certificate: Certificate, reason: str) -> None:
+        """Remember that HAProxy does not take this version of a certificate."""
+        message = f"HAProxy refuses version {certificate.version} of secret {secret}: {reason}"
+        log.warning("%s", message)
+        self._certificates[secret] = _Rejection(inputs=certificate, reason=message)
+
+    async def trace(self, served: Served, written: Written, alerts: str, check: Check) -> None:
+        """Reject the route or certificate that causes the alerts. DriverError if none does."""
+        name, reason = _named(served, written, alerts) or await _bisect(served, alerts, check)
+        if name in served.sites:
+            site = served.sites[name]
+            log.warning("route %s is left out: HAProxy refuses it: %s", site.route.id, reason)
+            message = f"HAProxy refuses it: {reason}"
+            self._sites[name] = _Rejection(inputs=_inputs(served, site), reason=message)
+        else:
+            secret = name.removesuffix(tls.certificate_name(""))
+            self.reject_certificate(secret, served.certificates[secret], reason)
+
+
+def _inputs(served: Served, site: Site) -> object:
+    bundles = [served.ca_bundles.get(secret) for secret in site.route.route.ca_secrets]
+    return site, bundles, served.settings
+
+
+def _parts(served: Served) -> list[str]:
+    """Certificates come first, because a route's client CA is loaded only with its certificate."""
+    return [*map(tls.certificate_name, served.certificates), *served.sites]
+
+
+def _named(served: Served, written: Written, alerts: str) -> tuple[str, str] | None:
+    """Return the part that an alert names by line or by name, and the reason."""
+    parts = set(_parts(served))
+    for line in alerts.splitlines():
+        found = _LINE.search(line)
+        names = (written.owner(int(found[1])) if found else "", *_WORD.findall(line))
+        if name := next((each for each in names if each in parts), ""):
+            return name, _reason(line)
+    return None
+
+
+async def _bisect(served: Served, alerts: str, check: Check) -> tuple[str, str]:
+    """Find the first part with which HAProxy rejects the configuration."""
+    parts = _parts(served)
+    good, bad = -1, len(parts)
+    while bad - good > 1:
+        middle = (good + bad) // 2
+        rest = set(parts[middle:])
+        secrets = {each for each in served.certificates if tls.certificate_name(each) in rest}
+        smaller = changes.without(served, rest & served.sites.keys())
+        _, found = await check(_without_certificates(smaller, secrets))
+        if found:
+            bad, alerts = middle, found
+        else:
+            good = middle
+    if not bad:
+        raise DriverError(f"HAProxy refuses its new configuration: {_reason(alerts)}")
+    return parts[bad - 1], _reason(alerts)
+
+
+def _reason(alerts: str) -> str:
+    return _LOCATION.sub("", alerts.splitlines()[0])
+
+
+def _without_certificates(served: Served, secrets: Set[str]) -> Served:
+    hosts = {secret: names for secret, names in served.hosts.items() if secret not in secrets}
+    lost = {host for secret in secrets for host in served.hosts.get(secret, ())}
+    lost -= {host for names in hosts.values() for host in names}
+    pending = {
+        name: Door.PENDING
+        for name, site in served.sites.items()
+        if site.route.route.host in lost and served.doors[name] is Door.SECURE
+    }
+    default = served.default_certificate
+    return replace(
+        served,
+        certificates={secret: served.certificates[secret] for secret in hosts},
+        hosts=hosts,
+        doors={**served.doors, **pending},
+        default_certificate="" if default in secrets else default,
+    )

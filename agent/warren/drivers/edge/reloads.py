@@ -1,0 +1,39 @@
+"""Decides how soon HAProxy may reload, and which old processes must stop.
+
+Each reload leaves an old process for as long as that process has a connection, such as a websocket.
+Old processes have no limit on age or number, only on memory. Reloads are spaced out as the limit
+nears, so that more changes share one reload. Pure; called before each reload.
+"""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+MEMORY_SHARE = 0.25
+"""The part of the host's memory that old processes may use."""
+PAUSE_MAX_SECONDS = 60.0
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class OldProcess:
+    """An HAProxy process that only serves connections from before a reload."""
+
+    pid: int
+    memory_bytes: int
+
+
+def pause_seconds(old: Sequence[OldProcess], budget_bytes: int, shortest: float) -> float:
+    """Return the least time between reloads. It grows once half of the budget is used."""
+    used = min(1.0, sum(each.memory_bytes for each in old) / budget_bytes)
+    return max(shortest, PAUSE_MAX_SECONDS * (2 * used - 1))
+
+
+def to_stop(old: Sequence[OldProcess], budget_bytes: int) -> tuple[OldProcess, ...]:
+    """Return the oldest processes, as many as exceed the budget. `old` is ordered oldest first."""
+    excess = sum(each.memory_bytes for each in old) - budget_bytes
+    found = []
+    for each in old:
+        if excess <= 0:
+            break
+        found.append(each)
+        excess -= each.memory_bytes
+    return tuple(found)

@@ -1,0 +1,31 @@
+"""The Lua scripts for what HAProxy has no directive for. Each is loaded only if a route uses it."""
+
+from collections.abc import Iterator, Mapping
+from functools import cache
+from importlib import resources
+
+from warren.model.ingress import Served
+
+
+def directives(served: Served) -> Iterator[str]:
+    """Load the scripts. Threads load them after `default-path` has ended, so their paths are made
+    from that of the configuration file."""
+    return (f'lua-load-per-thread "${{.FILE}}.{name}"' for name in _needed(served))
+
+
+def files(served: Served, configuration: str) -> Mapping[str, str]:
+    """Return the scripts by file name, given the name of the configuration file."""
+    return {f"{configuration}.{name}": _read(name) for name in _needed(served)}
+
+
+def _needed(served: Served) -> Iterator[str]:
+    routes = [site.route.route for site in served.sites.values()]
+    if any(route.forward_auth for route in routes):
+        yield "forward_auth.lua"
+    if any(route.max_body_size for route in routes):
+        yield "body_limit.lua"
+
+
+@cache
+def _read(name: str) -> str:
+    return resources.files(__package__).joinpath(name).read_text()
