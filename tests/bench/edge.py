@@ -23,7 +23,7 @@ from warren.model.edges import EdgeRoute, EdgeTable
 from warren.model.routes import Route
 
 from tests.bench import processes
-from tests.contract import edge_network, namespaces
+from tests.contract import edge_network, edge_websockets, namespaces
 from tests.contract.edge_network import (
     PORT,
     Edge,
@@ -130,6 +130,28 @@ async def measure_losses(edge: Edge, process: Process, changes: int) -> None:
         heard = await Load().during(replace_tasks)
         tell("replaced tasks", heard=heard, reloads=await process.reloads() - before)
         await measure_certificates(edge, process, changes, addresses[0])
+
+
+async def measure_websockets(edge: Edge, process: Process, changes: int) -> None:
+    """Opens one before each change of another route, so that each change leaves a process."""
+    service = a_service("10.88.1.9")
+    async with AsyncExitStack() as stack:
+        await stack.enter_async_context(
+            edge_network.listening("10.88.1.9", PORT, edge_websockets.echo)
+        )
+        await edge.serve(a_route(), service)
+        sockets = []
+        for number in range(changes):
+            sockets.append(await stack.enter_async_context(edge_websockets.connected()))
+            await edge.serve(a_table(a_route(), a_route(f"other-{number}.example")), service)
+        old = await Processes(process.run_dir).old()
+        tell(
+            "websockets",
+            changes=changes,
+            cut=[await is_open() for is_open in sockets].count(False),
+            old_processes=len(old),
+            old_memory_mb=sum(each.memory_bytes for each in old) // 2**20,
+        )
 
 
 async def measure_certificates(edge: Edge, process: Process, changes: int, address: str) -> None:
@@ -245,6 +267,7 @@ async def measure(options: argparse.Namespace) -> None:
         edge = Edge(process.driver())
         try:
             await measure_losses(edge, process, options.changes)
+            await measure_websockets(edge, process, options.changes)
             await measure_costs(edge, process, Path(name))
             await measure_memory(edge, process, options.routes)
         finally:
