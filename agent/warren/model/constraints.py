@@ -91,15 +91,19 @@ class MaxSize:
 
 @dataclass(frozen=True, slots=True)
 class Caller:
-    """The name of a service, or an IPv4 address or network."""
+    """The name of a service, or an address or network of either family."""
 
     def check(self, value: object) -> str | None:
         assert isinstance(value, str)
         if DNS_LABEL.check(value) is None:
             return None
-        if any(character in value for character in ".:/"):
-            return Network().check(value)
-        return f"{value!r} is neither the name of a service nor an IPv4 address or network"
+        if not any(character in value for character in ".:/"):
+            return f"{value!r} is neither the name of a service nor an address or network"
+        refusal = Network(ipv6=True).check(value)
+        if refusal is None and "." in value and ":" in value:
+            # Workers of every version read an entry with a dot as IPv4.
+            return f"{value!r} mixes IPv6 and IPv4: write it as IPv4, or in hexadecimal only"
+        return refusal
 
 
 @dataclass(frozen=True, slots=True)
