@@ -99,7 +99,7 @@ options:
         description: A path that every edge node answers with 200, for any host.
         type: str
       max_header_size:
-        description: The limit for request headers, V(16KiB) to V(256KiB). By default V(32KiB).
+        description: The limit for request headers, V(16KiB) to V(256KiB). By default V(16KiB).
         type: str
       allow_underscores:
         description: Pass on request headers that have an underscore in their name.

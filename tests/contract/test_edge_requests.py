@@ -128,10 +128,10 @@ async def test_large_added_headers_fit_beside_large_bodies(edge):
 async def test_headers_over_the_limit_get_a_line_that_names_the_setting(edge, process):
     await apply(edge, web(OPEN))
 
-    fits, over, far = [await ask(headers={"Cookie": "x" * n}) for n in (32_000, 64_000, 99_000)]
+    fits, over, far = [await ask(headers={"Cookie": "x" * n}) for n in (16_000, 17_000, 99_000)]
 
     assert (fits.status, over.status) == (200, 431)
-    assert over.body == "The request headers are larger than 32KiB (ingress.max_header_size)."
+    assert over.body == "The request headers are larger than 16KiB (ingress.max_header_size)."
     assert far.status == 400
     assert "exceeds ingress.max_header_size" in (await process.wait_logged('"status":400'))["error"]
 

@@ -9,7 +9,6 @@ from warren.model.meanings import Meaning
 from warren.model.routes import ErrorPage
 from warren.model.units import Bytes
 
-HEADER_SIZE_DEFAULT = Bytes(32 * 1024)
 HEADER_SIZE_MIN, HEADER_SIZE_MAX = Bytes(16 * 1024), Bytes(256 * 1024)
 
 _UNSET = Bytes(0)
@@ -35,7 +34,7 @@ class IngressSettings:
         Meaning("a path that every edge node answers with 200, for any host"),
     ] = ""
     max_header_size: Annotated[
-        Bytes, Meaning("the limit for request headers, 16KiB to 256KiB; 0 means 32KiB")
+        Bytes, Meaning("the limit for request headers, 16KiB to 256KiB; 0 means 16KiB")
     ] = _UNSET
     allow_underscores: Annotated[
         bool, Meaning("pass on request headers that have an underscore in their name")
@@ -49,4 +48,4 @@ class IngressSettings:
     @property
     def header_limit(self) -> Bytes:
         """The effective `max_header_size`."""
-        return self.max_header_size or HEADER_SIZE_DEFAULT
+        return self.max_header_size or HEADER_SIZE_MIN

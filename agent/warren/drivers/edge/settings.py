@@ -10,10 +10,11 @@ from warren.drivers.edge import replies, scripts
 from warren.drivers.edge.syntax import section
 from warren.model.ingress import Served, Site
 
-_OVERSIZE_ROOM = 32 * 1024
-"""Buffer space above the header limit. A request that fits gets 431. HAProxy itself rejects a
-larger one, with a stream reset or a 400 page that cannot be replaced."""
-_REWRITE_ROOM = 2048
+_OVERSIZE_FACTOR = 1.25
+"""How much larger than the header limit a buffer is. A request in between gets 431. HAProxy itself
+rejects a larger one, with a stream reset or a 400 page that cannot be replaced. Larger buffers
+cost CPU time, because HAProxy copies the whole buffer of each request that it may have to retry."""
+_REWRITE_ROOM = 1024
 """Buffer space for the headers that every request gets."""
 _IDENTITY_ROOM = 8192
 """Buffer space for a client certificate, or for headers from the authentication service."""
@@ -77,7 +78,7 @@ def head(place: Place, served: Served) -> str:
 def upstream_errors(pages: replies.Pages) -> Iterator[str]:
     """Set the responses for requests that no task has answered."""
     texts = {
-        502: "The service gave no valid answer: it closed the connection, or its headers are far"
+        502: "The service gave no valid answer: it closed the connection, or its headers are"
         " larger than ingress.max_header_size.",
         503: "No task of this service answers.",
         504: "The service did not answer in time.",
@@ -96,7 +97,8 @@ def _global(place: Place, served: Served) -> Iterator[str]:
     yield "localpeer warren"
     yield f"fd-hard-limit {place.files_max}"
     # HAProxy reserves at most half of a buffer.
-    yield f"tune.bufsize {max(served.settings.header_limit + _OVERSIZE_ROOM, reserve) + reserve}"
+    usable = max(round(served.settings.header_limit * _OVERSIZE_FACTOR), reserve)
+    yield f"tune.bufsize {usable + reserve}"
     yield f"tune.maxrewrite {reserve}"
     yield f"tune.http.maxhdr {_HEADER_COUNT_MAX}"
     yield f"ssl-default-bind-ciphers {_CIPHERS}"
