@@ -10,6 +10,7 @@ from typing import Any
 
 import pytest
 from warren.core.edge import plan
+from warren.drivers import commands
 from warren.drivers.edge import sockets
 from warren.drivers.edge.haproxy import HAProxy
 from warren.drivers.edge.master import Processes
@@ -544,3 +545,29 @@ async def test_an_ingress_that_cannot_be_started_is_down_and_says_why(process: P
     assert await ingress.apply(Served()) == IngressReport(
         down="no route is served here: warren-edge.service cannot be started: no such unit"
     )
+
+
+async def test_a_failed_reload_is_reported_until_one_succeeds_and_blames_no_route(
+    edge, monkeypatch
+):
+    await edge.serve(a_route(), a_service(FIRST))
+    more = a_table(a_route(), a_route("other.example"))
+    wanted = plan.plan(more, {"web": a_service(SECOND)}, plan.Secrets(), edge.served).served
+
+    async def killed(_):
+        return -9, "", ""
+
+    with monkeypatch.context() as patched:
+        patched.setattr(commands, "run_whole", killed)
+        async with asyncio.timeout(10):
+            while not (report := await edge.ingress.apply(wanted)).failure:
+                assert report.again_after is not None
+        again = await edge.ingress.apply(wanted)
+        meanwhile = (await ask()).task
+    async with asyncio.timeout(10):
+        while (last := await edge.ingress.apply(wanted)).again_after:
+            assert last.refused == {}
+
+    assert report.failure == again.failure == "haproxy -c ended with exit code -9: "
+    assert (meanwhile, last) == (SECOND, IngressReport())
+    assert (await ask("other.example")).task == SECOND

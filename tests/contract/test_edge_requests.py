@@ -1,5 +1,6 @@
 """How edge nodes read hosts and paths, what they rewrite, and their limits."""
 
+import asyncio
 import gzip
 
 import pytest
@@ -232,3 +233,28 @@ def _dechunked(text):
         data = data.partition(b"\r\n")[2]
         found, data = found + data[:size], data[size + 2 :]
     return found
+
+
+async def test_http2_requests_meet_the_same_rules(edge, process):
+    secure = {"host": "shop.example", "max_body_size": 10}
+    await apply(edge, web(secure, {**secure, "path": "/admin", "allow": ["127.0.7.0/24"]}))
+
+    async def status(path, *options, body=b""):
+        curl = await asyncio.create_subprocess_exec(
+            *("curl", "--http2", "--insecure", "--silent", "--path-as-is", "--noproxy", "*"),
+            *("--resolve", "shop.example:443:127.0.0.1", "--output", "/dev/null"),
+            *("--write-out", "%{http_version} %{http_code}", *options),
+            f"https://shop.example{path}",
+            stdin=asyncio.subprocess.PIPE,
+            stdout=asyncio.subprocess.PIPE,
+        )
+        return (await curl.communicate(body))[0].decode().removeprefix("2 ")
+
+    reset = "0 000"
+    assert await status("/admin", "--header", "Host: shop.example/x") in ("400", reset)
+    assert await status("/", "--request-target", "admin") == reset
+    assert await status("/admin;x") == "403"
+    assert await status("/", "--header", f"Cookie: {'x' * 17_000}") == "431"
+    assert await status("/", "--upload-file", "-", body=b"x" * 10) == "200"
+    assert await status("/over", "--upload-file", "-", body=b"x" * 12) in ("413", reset)
+    assert (await process.wait_logged("/over"))["status"] == 413

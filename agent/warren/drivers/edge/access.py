@@ -1,11 +1,11 @@
 """Backend rules that decide whether a request is admitted, in the order in which they apply."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 
 from warren.drivers.edge import replies, tls
 from warren.drivers.edge.replies import Pages, respond
 from warren.drivers.edge.syntax import NOTHING, host_lookup, quote, section, source_acl
-from warren.model.ingress import Served, Site
+from warren.model.ingress import PasswordHash, Served, Site
 from warren.model.routes import ForwardAuth, RateLimit
 from warren.model.units import format_bytes
 
@@ -65,7 +65,7 @@ def tables(site: Site) -> str:
 
 def user_lists(served: Served) -> str:
     """Return the hashed passwords of each secret, and the table that counts wrong ones."""
-    lists = {s.route.route.users_secret: s.hashes for s in served.sites.values() if s.hashes}
+    lists = _hashes(served)
     if not lists:
         return ""
     table = "stick-table type ipv6 size 100k expire 20s store gpc0,gpc0_rate(10s)"
@@ -78,15 +78,19 @@ def user_lists(served: Served) -> str:
     )
 
 
-def map_values(site: Site) -> Iterator[tuple[str, str]]:
+def map_values(served: Served) -> Iterator[tuple[str, str]]:
     """Return the entries of `texts.map` that the rules read."""
-    route = site.route.route
-    for each in site.hashes:
-        yield f"{site.name}:user:{each.user.encode().hex().upper()}", each.digest
-    if route.forward_auth is not None:
-        yield f"{site.name}:auth", route.forward_auth.path
-        if route.forward_auth.sign_in:
-            yield f"{site.name}:sign-in", route.forward_auth.sign_in
+    for secret, hashes in _hashes(served).items():
+        yield from ((f"{secret}:user:{h.user.encode().hex().upper()}", h.digest) for h in hashes)
+    for site in served.sites.values():
+        if (auth := site.route.route.forward_auth) is not None:
+            yield f"{site.name}:auth", auth.path
+            if auth.sign_in:
+                yield f"{site.name}:sign-in", auth.sign_in
+
+
+def _hashes(served: Served) -> Mapping[str, tuple[PasswordHash, ...]]:
+    return {s.route.route.users_secret: s.hashes for s in served.sites.values() if s.hashes}
 
 
 def _rate_limit(name: str, limit: RateLimit, pages: Pages) -> Iterator[str]:
@@ -133,7 +137,7 @@ def _hashed_passwords(site: Site, pages: Pages) -> Iterator[str]:
     cost_ms = max(each.cost_ms for each in site.hashes)
     failures = min(CLIENT_FAILURES_MAX, max(3, CLIENT_HASH_MS // cost_ms))
     yield "http-request set-var(txn.user) http_auth_user,hex"
-    digest = f"str({site.name}:user:),concat(,txn.user),map(texts.map)"
+    digest = f"str({secret}:user:),concat(,txn.user),map(texts.map)"
     yield f"http-request set-var(txn.digest) {digest}"
     # users.map changes without a reload, so a removed user is rejected at once.
     yield f"acl hashed str({secret}:),concat(,txn.digest),map(users.map) -m found"

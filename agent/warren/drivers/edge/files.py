@@ -3,6 +3,7 @@
 import json
 from collections.abc import Iterator, Mapping
 from dataclasses import asdict, dataclass
+from itertools import chain
 
 from warren.drivers.edge import (
     access,
@@ -52,9 +53,7 @@ def write(served: Served, place: Place) -> Written:
         CONFIGURATION: "".join(parts),
         "states.map": map_file(_states(served)),
         "texts.map": map_file(
-            pair
-            for site in served.sites.values()
-            for pair in (*access.map_values(site), *rewrites.map_values(site))
+            chain(access.map_values(served), *map(rewrites.map_values, served.sites.values()))
         ),
         "users.map": map_file(
             (f"{secret}:{found}", "1")

@@ -346,4 +346,6 @@ async def _check(path: Path) -> str:
     # An alert can continue on the following lines.
     joined = re.sub(r"\n(?!\[)\s*", " ", complaints)
     alerts = [line.strip() for line in joined.splitlines() if line.startswith("[ALERT]")]
-    return "\n".join(_ALERT.sub("", line) for line in alerts) or complaints or f"exit code {code}"
+    if not alerts:  # It was killed, for example. No route is to blame.
+        raise DriverError(f"haproxy -c ended with exit code {code}: {complaints.strip()}")
+    return "\n".join(_ALERT.sub("", line) for line in alerts)
