@@ -5,11 +5,9 @@ packaged scripts, virtual addresses, secrets from managers, and the journal.
 """
 
 import json
+import shlex
 import socket
-import ssl
 import subprocess
-import threading
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
 import yaml
@@ -19,10 +17,24 @@ from ingress_on_hosts import asked, own_certificate
 from tests.password_hashes import APR1, BCRYPT
 
 BRIDGE = REGISTRY.partition(":")[0]
-NODES = ("m1", "w1")
+NODES = ("m1", "w2")
 """One of each Debian release."""
 SECRETS = ("features-tls", "features-ca", "features-task-ca", "features-staff")
 STATUS = ("--no-fail", "--output", "/dev/null", "--write-out", "%{http_code}")
+TLS_SERVER = """
+import http.server, ssl
+
+class Answer(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.wfile.write(b"HTTP/1.0 200 OK\\r\\nContent-Length: 8\\r\\n\\r\\nover TLS")
+
+context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+context.load_cert_chain("/run/tls-server.pem")
+server = http.server.ThreadingHTTPServer(("", 18443), Answer)
+# Health checks connect without a handshake, which must not block accept().
+server.socket = context.wrap_socket(server.socket, True, do_handshake_on_connect=False)
+server.serve_forever()
+"""
 
 
 def warren(*arguments, **options):
@@ -30,25 +42,15 @@ def warren(*arguments, **options):
     return subprocess.run(command, capture_output=True, text=True, check=False, **options)
 
 
-class Answer(BaseHTTPRequestHandler):
-    def do_GET(self):
-        self.send_response(200)
-        self.send_header("Content-Length", "8")
-        self.end_headers()
-        self.wfile.write(b"over TLS")
-
-
 @pytest.fixture
-def tls_server(tmp_path):
+def tls_server(addresses, tmp_path):
     """No image of the fleet speaks TLS, so a task relays its connections to this server."""
     certificate = own_certificate(tmp_path, "vault.example", "task")
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.load_cert_chain(certificate.path, certificate.path.with_suffix(".key"))
-    with ThreadingHTTPServer((BRIDGE, 0), Answer) as server:
-        server.socket = context.wrap_socket(server.socket, server_side=True)
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        yield server.server_port, certificate
-        server.shutdown()
+    on_host("m2", f"echo {shlex.quote(certificate.pem.decode())} > /run/tls-server.pem")
+    on_host("m2", f"echo {shlex.quote(TLS_SERVER)} > /run/tls-server.py")
+    on_host("m2", "systemd-run --collect --unit tls-server python3 /run/tls-server.py")
+    yield f"{addresses['m2']} 18443", certificate
+    on_host("m2", "systemctl stop tls-server && rm /run/tls-server.*")
 
 
 @pytest.fixture
@@ -63,7 +65,7 @@ def cleanup(client):
         client.delete_secret(name)
 
 
-def declaration(directory, port, task):
+def declaration(directory, server, task):
     edge, partner = (own_certificate(directory, f"{n}.example", n) for n in ("mtls", "partner"))
     values = (edge.pem, partner.path.read_bytes(), task.path.read_bytes(), f"ann:{BCRYPT}".encode())
     plain, auth = {"service": "hello", "tls": "off"}, {"service": "hello", "port": 8080}
@@ -78,7 +80,7 @@ def declaration(directory, port, task):
         "https": {**plain, "host": "https.example", "service": "relay", "protocol": "https"}
         | {"task_ca_secret": "features-task-ca", "task_server_name": "vault.example"},
     }
-    relay = f"exec busybox nc -ll -p 8443 -e busybox nc {BRIDGE} {port}"
+    relay = f"exec busybox nc -ll -p 8443 -e busybox nc {server}"
     return {
         "secrets": {name: {"value": v.decode()} for name, v in zip(SECRETS, values, strict=True)},
         "services": [
@@ -90,8 +92,8 @@ def declaration(directory, port, task):
 
 
 def test_the_options_work_on_hosts(addresses, playbook, tls_server, cleanup, tmp_path):
-    port, task = tls_server
-    apply = {"warren.core.warren_apply": declaration(tmp_path, port, task)}
+    server, task = tls_server
+    apply = {"warren.core.warren_apply": declaration(tmp_path, server, task)}
     play = tmp_path / "play.yml"
     play.write_text(
         yaml.safe_dump([{"hosts": "localhost", "gather_facts": False, "tasks": [apply]}])
