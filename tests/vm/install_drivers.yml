@@ -12,9 +12,9 @@
         name: warren.core.bundle
         tasks_from: host
 
-    - name: Install nft and wg
+    - name: Install conntrack, nft and wg
       warren.core.warren_packages:
-        names: [nftables, wireguard-tools]
+        names: [conntrack, nftables, wireguard-tools]
         source: /opt/warren/bundle/debs/{{ ansible_facts.warren_host.release }}
 
     - name: Install the agent

@@ -1,57 +1,15 @@
 """Runs `guest/kernel_drivers.py` on the kernel and with the nft of each Debian release."""
 
-import importlib.util
-import shutil
-from pathlib import Path
-
 import pytest
 
 from tests.fleet import fleets
-from tests.vm.cluster import ROOT, empty_cluster
+from tests.vm import guest_tests
 
 pytestmark = pytest.mark.fleet
-
-KERNELS = {"bookworm": "6.1.", "trixie": "6.12."}
-GUEST_DIRECTORY = "opt/checks"
-# Hosts have no package index. These packages are pure Python, so they work with either release.
-PYTEST_PACKAGES = (
-    *("_pytest", "iniconfig", "packaging", "pluggy", "py", "pygments", "pytest", "pytest_asyncio"),
-    "typing_extensions",
-)
-PYTEST = (
-    f"cd /{GUEST_DIRECTORY} && /opt/warren/venv/bin/python -m pytest -q --noconftest"
-    " -p pytest_asyncio.plugin -o asyncio_mode=auto -o asyncio_default_fixture_loop_scope=function"
-    " tests/vm/guest/kernel_drivers.py"
-)
 
 
 @pytest.mark.parametrize("release", fleets.RELEASES)
 def test_the_drivers_work_on_the_kernel(release, tmp_path):
-    with empty_cluster("vm-drivers", "10.75.0.0/24", tmp_path) as cluster:
-        cluster.create_host("m1", "--vm", "--release", release)
-        cluster.write_inventory(managers="m1", workers="m1")
-        copy_tests(cluster.fleet.host("m1").root / GUEST_DIRECTORY)
-        with cluster.booted_as_container("m1"):
-            cluster.play("tests/vm/install_drivers.yml")
-            cluster.on_host("m1", f"{PYTEST} --collect-only")  # compiles the tests natively
-        cluster.fleet_command("start", "m1")
+    output = guest_tests.run("kernel_drivers.py", release, tmp_path)
 
-        output = cluster.on_host("m1", f"uname -r && {PYTEST} --durations=5")
-
-    print(output)
-    assert output.startswith(KERNELS[release])
-
-
-def copy_tests(directory):
-    without_bytecode = shutil.ignore_patterns("__pycache__")
-    for name in ("tests/contract", "tests/vm"):
-        shutil.copytree(ROOT / name, directory / name, ignore=without_bytecode)
-    for name in PYTEST_PACKAGES:
-        origin = Path(importlib.util.find_spec(name).origin)
-        if origin.name == "__init__.py":
-            shutil.copytree(origin.parent, directory / name, ignore=without_bytecode)
-        else:
-            shutil.copy(origin, directory)
-    # pytest-asyncio reads its own version from there.
-    (metadata,) = origin.parent.glob("pytest_asyncio-*.dist-info")
-    shutil.copytree(metadata, directory / metadata.name, ignore=shutil.ignore_patterns("entry_*"))
+    assert output.startswith(guest_tests.KERNELS[release])
