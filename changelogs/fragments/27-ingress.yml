@@ -3,7 +3,7 @@ minor_changes:
   - >-
     routes - new options C(forward_auth), C(client_ca_secret), C(allow_preflight), C(default_certificate),
     C(proxy_protocol), C(task_ca_secret), C(task_server_name), C(max_body_size), C(compression), C(hsts) and C(error_pages),
-    and new values C(*) for C(host), C(passthrough) for C(tls) and C(https) for C(protocol). See docs/ingress-recipes.md.
+    catch-all routes, and the values C(passthrough) for C(tls) and C(https) for C(protocol). See docs/ingress-recipes.md.
   - >-
     cluster - the new setting C(ingress) (C(warren_ingress_settings), C(warren cluster update)) has the PROXY protocol from
     load balancers, a health path, the header size, underscores in headers, an access log and error pages.
@@ -18,7 +18,7 @@ security_fixes:
   - >-
     ingress - C(users_secret) verifies bcrypt and SHA-crypt hashes, and refuses other hashes by name. The hash itself was
     accepted as the password.
-  - ingress - all C(X-Forwarded-*) headers of a client that is not a trusted proxy are removed.
+  - ingress - all C(X-Forwarded) headers of a client that is not a trusted proxy are removed.
 bugfixes:
   - >-
     ingress - C(strip_path) keeps the rest of the path at any length, sets C(X-Forwarded-Prefix), and redirects a GET request

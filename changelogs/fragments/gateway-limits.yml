@@ -1,3 +1,4 @@
+---
 security_fixes:
   - >-
     REST API - a client without credentials cannot block a manager with a large request. Managers check the credentials
