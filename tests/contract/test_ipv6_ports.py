@@ -16,6 +16,7 @@ from dataclasses import replace
 
 import pytest
 from warren.core.traffic import ipv6_ports
+from warren.drivers.balancer import forward_filters
 from warren.drivers.balancer.ipv6 import RelayedPorts
 from warren.drivers.balancer.nftables import Nftables
 from warren.drivers.relay import addresses
@@ -417,6 +418,15 @@ async def test_rules_that_cannot_be_changed_are_removed_and_reported(node: Node)
 
 async def test_a_missing_relay_is_reported(node: Node) -> None:
     assert await node.publish(a_service(FIRST)) == ["80 IPv6: warren-relay.socket is not active"]
+
+
+async def test_only_rules_of_iptables_legacy_count_and_not_its_empty_table() -> None:
+    with namespaces.own_network():
+        run("iptables-legacy -S")
+        empty = await forward_filters.find(("nft",))
+        run("iptables-legacy -A FORWARD -p tcp --dport 80 -j DROP")
+
+        assert (empty, await forward_filters.find(("nft",))) == ("", "iptables-legacy")
 
 
 async def test_a_host_without_ipv6_is_not_changed() -> None:

@@ -24,10 +24,21 @@ async def find(command: Sequence[str]) -> str:
             place = (chain["family"], chain["table"], chain["name"])
             if chain.get("policy") == "drop" or await _list(command, "rule", "chain", *place):
                 return f"chain {' '.join(place)}"
-    return "iptables-legacy" if _has_legacy_filter() else ""
+    return "iptables-legacy" if await _has_legacy_filter() else ""
 
 
-def _has_legacy_filter() -> bool:
+async def _has_legacy_filter() -> bool:
+    """Any query creates the empty table, as that of `site.yml` does, so its rules decide."""
+    if not _has_legacy_table():
+        return False
+    try:
+        _, printed, _ = await run(("iptables-legacy", "--wait", "2", "-S", "FORWARD"))
+    except DriverError:  # Another program has made the table, and its rules are unknown.
+        return True
+    return printed.strip() != "-P FORWARD ACCEPT"
+
+
+def _has_legacy_table() -> bool:
     return _LEGACY_TABLES.exists() and "filter" in _LEGACY_TABLES.read_text().split()
 
 
