@@ -92,6 +92,9 @@ async def test_a_websocket_outlives_changes_reloads_and_its_task_leaving(
                 assert await is_open()
 
             assert await process.reloads() == 12
+            async with asyncio.timeout(10):  # Old processes without a connection exit.
+                while (count := (await edge.ingress.figures()).old_processes) != 1:
+                    assert count > 1
             assert (await ask()).task == FIRST
 
 

@@ -162,12 +162,12 @@ class HAProxy:
     async def figures(self) -> IngressFigures:
         try:
             text = await sockets.ask(self._admin, "show stat")
-            processes = await self._processes.list()
+            old = await self._processes.old()
         except DriverError:
             return IngressFigures()
         sites = self._running.sites if self._running is not None else {}
         names = {name: site.route.id for name, site in sites.items()}
-        return statistics.figures(text, processes, names)
+        return statistics.figures(text, len(old), names)
 
     async def _load(self, *, again: bool = False) -> Kept:
         """Others write them, too: who takes this node out of the ingress removes them all."""

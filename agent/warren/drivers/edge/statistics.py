@@ -1,7 +1,6 @@
 """What HAProxy tells of itself, as figures. Pure."""
 
 import csv
-import re
 from collections import defaultdict
 from collections.abc import Mapping
 
@@ -10,14 +9,13 @@ from warren.drivers.ports import IngressFigures, RouteFigures
 _CLASSES = ("2xx", "3xx", "4xx", "5xx")
 
 
-def figures(stat: str, processes: str, names: Mapping[str, str]) -> IngressFigures:
-    """Of `show stat` and the master's `show proc`. `names`: routes' ids by the names of sites."""
+def figures(stat: str, old_processes: int, names: Mapping[str, str]) -> IngressFigures:
+    """Parse the output of `show stat`. `names` maps the name of each site to its route's id."""
     found: defaultdict[str, list[Mapping[str, str]]] = defaultdict(list)
     for row in csv.DictReader(stat.removeprefix("# ").splitlines()):
         site = row["pxname"].partition(":")[0]
         if row["svname"] == "BACKEND" and site in names:
             found[names[site]].append(row)
-    _, _, old = processes.partition("# old workers")
     return IngressFigures(
         routes={
             route: RouteFigures(
@@ -26,7 +24,7 @@ def figures(stat: str, processes: str, names: Mapping[str, str]) -> IngressFigur
             )
             for route, rows in sorted(found.items())
         },
-        old_processes=sum(1 for line in old.splitlines() if re.match(r"\d+\s+worker", line)),
+        old_processes=old_processes,
     )
 
 
