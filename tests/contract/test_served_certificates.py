@@ -79,7 +79,7 @@ def test_what_is_accepted_is_served(
     value = make(argument)
 
     assert pem.refusal(value, (HOST,)) == ""
-    assert is_served(pem.chain_and_key(value).encode(), tmp_path)
+    assert is_served(pem.load(value).text.encode(), tmp_path)
 
 
 @pytest.mark.parametrize(

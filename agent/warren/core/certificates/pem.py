@@ -60,11 +60,6 @@ def read(value: bytes) -> CertificateFacts:
     return load(value).facts
 
 
-def chain_and_key(value: bytes) -> str:
-    """Returns the PEM text for HAProxy. Raises InvalidInput as `load` does."""
-    return load(value).text
-
-
 def refusal(value: bytes, hosts: tuple[str, ...]) -> str:
     """Says in one line why these hosts cannot be served with the value; empty if they can."""
     try:

@@ -24,14 +24,14 @@ def test_the_order_of_the_blocks_and_duplicates_make_no_difference() -> None:
     blocks = (LEAF.certificate, INTERMEDIATE.certificate, ROOT.certificate, LEAF.key)
     values = [b"".join((*each, each[0])) for each in permutations(blocks)]
 
-    assert {pem.chain_and_key(value) for value in values} == {CLEAN.decode()}
+    assert {pem.load(value).text for value in values} == {CLEAN.decode()}
     assert {pem.read(value) for value in values} == {pem.read(CLEAN)}
 
 
 def test_the_issuer_is_told_from_an_older_ca_of_the_same_name() -> None:
     older = a_pair("intermediate", "P-384", ROOT)
 
-    served = pem.chain_and_key(a_bundle(LEAF, older, ROOT, INTERMEDIATE))
+    served = pem.load(a_bundle(LEAF, older, ROOT, INTERMEDIATE)).text
 
     assert served == a_bundle(LEAF, INTERMEDIATE, ROOT, older).decode()
 
@@ -67,7 +67,7 @@ def test_the_text_around_the_blocks_makes_no_difference(written: Callable[[], by
     value = written()
 
     assert refusal(value) == ""
-    assert pem.chain_and_key(value) == CLEAN.decode()
+    assert pem.load(value).text == CLEAN.decode()
 
 
 def _with_key(command: str) -> bytes:

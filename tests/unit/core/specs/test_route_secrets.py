@@ -44,7 +44,7 @@ def test_a_secret_must_hold_a_certificate_for_the_host(
 def test_an_edge_node_serves_the_chain_and_its_key_alone() -> None:
     value = f"From our authority:\n{KEY}\n\n{CHAIN}".replace("\n", "\r\n").encode()
 
-    assert pem.chain_and_key(value) == GOOD.decode()
+    assert pem.load(value).text == GOOD.decode()
 
 
 def test_a_wildcard_is_good_for_one_label() -> None:
