@@ -88,14 +88,11 @@ def _object(text: str, field: DescribedField, flag: str) -> dict[str, Any]:
     for part in text.split(","):
         ((key, value),) = common.pairs([part], flag).items()
         outer, _, inner = key.partition(".")
-        if key in lists and inner:
-            found.setdefault(outer, {}).setdefault(inner, []).append(value)
-        elif inner:
-            found.setdefault(outer, {})[inner] = value
-        elif key in lists:
-            found.setdefault(key, []).append(value)
+        target, name = (found.setdefault(outer, {}), inner) if inner else (found, key)
+        if key in lists:
+            target.setdefault(name, []).append(value)
         else:
-            found[key] = value
+            target[name] = value
     for key, each in fields.items():
         if is_mapping(each.kind) and key in found:
             found[key] = _with_nulls(found[key], each)
