@@ -17,7 +17,7 @@ from tests.certificate_files import a_bundle, a_pair
 from tests.contract.acme_servers import API, AcmeServer
 
 ROOT = a_pair("root")
-"""As `openssl req -x509` makes it: without the key usage that strict verification requires."""
+"""Like any CA from `openssl req -x509`, it lacks the key usage that strict verification needs."""
 INTERMEDIATE = a_pair("intermediate", issuer=ROOT)
 _LEAF = a_pair("front", issuer=INTERMEDIATE, options="-addext subjectAltName=IP:127.0.0.1")
 

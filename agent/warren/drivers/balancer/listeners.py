@@ -56,8 +56,8 @@ class Listeners:
         return await self._holders(each for each in found if not self._is_ipv6_only.get(each.inode))
 
     async def held_on_ipv6(self, wanted: Set[Held]) -> dict[Held, str]:
-        """The same for the host's IPv6 addresses. It reads in a thread, because each UDP session
-        of the relay is listed, too."""
+        """Returns the ports that a process holds on the host's IPv6 addresses. It reads in a
+        thread, because each UDP session of the relay is listed, too."""
         read = partial(_sockets, wanted, ("6",), _counts_on_ipv6, self._root)
         found = await asyncio.to_thread(read)
         if found:

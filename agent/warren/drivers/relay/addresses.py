@@ -15,7 +15,7 @@ ENTRY = str(ALIASES[1])
 
 
 def alias(client: str) -> str:
-    """The same on every node, which `affinity: source` relies on. It is never `ENTRY`, nor the
-    first or last address of the network."""
+    """Returns the client's IPv4 alias. It is the same on every node, which `affinity: source`
+    relies on, and is never `ENTRY`, nor the first or last address of the network."""
     number = zlib.crc32(IPv6Address(client).packed)
     return str(ALIASES[2 + number % (ALIASES.num_addresses - 3)])

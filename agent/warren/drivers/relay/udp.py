@@ -15,7 +15,7 @@ from warren.drivers.relay import addresses
 
 SESSIONS_MAX = 4096
 IDLE_SECONDS = 120.0
-"""As long as the kernel remembers a flow of UDP."""
+"""This equals the kernel's conntrack timeout for a UDP flow."""
 IPV6_TRANSPARENT = 75
 _IPV6_ORIGDSTADDR = 74
 _SOCKADDR_IN6_BYTES = 28

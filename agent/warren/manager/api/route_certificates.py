@@ -23,7 +23,7 @@ logger = logging.getLogger(__name__)
 def check(
     opener: Opener, state: ClusterState, wanted: Iterable[Placed], known: Iterable[Route]
 ) -> None:
-    """As `route_secrets.check_routes`, as far as this manager can open secrets."""
+    """Check the routes' secrets, unless this manager is locked and cannot read them."""
     if not opener.is_locked(state):
         route_secrets.check_routes(state, wanted, known, partial(opener.newest, state))
 

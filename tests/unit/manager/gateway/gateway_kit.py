@@ -48,7 +48,7 @@ class Site:
         return f"https://{self.address}:{PORT}"
 
     async def connect(self, source: str = "127.0.0.1") -> Connection:
-        """As a client at the address `source` that has said nothing yet."""
+        """Opens a TLS connection from the address `source`, without sending a request."""
         tls = ssl.create_default_context(cafile=self.ca)
         return await asyncio.open_connection(self.address, PORT, ssl=tls, local_addr=(source, 0))
 
