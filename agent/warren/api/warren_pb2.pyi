@@ -2679,6 +2679,7 @@ class Rollout(_message.Message):
     PREPARED_FIELD_NUMBER: _builtins.int
     JOB_RUN_FIELD_NUMBER: _builtins.int
     JOB_FAILURES_FIELD_NUMBER: _builtins.int
+    POLICY_OVERRIDDEN_FIELD_NUMBER: _builtins.int
     id: _builtins.str
     from_revision: _builtins.int
     to_revision: _builtins.int
@@ -2697,6 +2698,7 @@ class Rollout(_message.Message):
     prepared: _builtins.bool
     job_run: _builtins.int
     job_failures: _builtins.int
+    policy_overridden: _builtins.bool
     @_builtins.property
     def policy(self) -> Global___UpdatePolicy: ...
     @_builtins.property
@@ -2748,10 +2750,11 @@ class Rollout(_message.Message):
         prepared: _builtins.bool = ...,
         job_run: _builtins.int = ...,
         job_failures: _builtins.int = ...,
+        policy_overridden: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_ended_at", b"_ended_at", "_next_at", b"_next_at", "_ready_at", b"_ready_at", "_resumed_at", b"_resumed_at", "_weight", b"_weight", "_weight_at", b"_weight_at", "ended_at", b"ended_at", "next_at", b"next_at", "policy", b"policy", "progress_at", b"progress_at", "ready_at", b"ready_at", "resumed_at", b"resumed_at", "started_at", b"started_at", "weight", b"weight", "weight_at", b"weight_at"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_ended_at", b"_ended_at", "_next_at", b"_next_at", "_ready_at", b"_ready_at", "_resumed_at", b"_resumed_at", "_weight", b"_weight", "_weight_at", b"_weight_at", "analyses", b"analyses", "batch", b"batch", "batches", b"batches", "ended_at", b"ended_at", "failed", b"failed", "from_revision", b"from_revision", "id", b"id", "job_failures", b"job_failures", "job_run", b"job_run", "next_at", b"next_at", "phase", b"phase", "policy", b"policy", "prepared", b"prepared", "progress_at", b"progress_at", "ready_at", b"ready_at", "reason", b"reason", "resumed_at", b"resumed_at", "rollback", b"rollback", "slots_before", b"slots_before", "started_at", b"started_at", "started_because", b"started_because", "started_by", b"started_by", "state", b"state", "step", b"step", "to_revision", b"to_revision", "version", b"version", "weight", b"weight", "weight_at", b"weight_at"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_ended_at", b"_ended_at", "_next_at", b"_next_at", "_ready_at", b"_ready_at", "_resumed_at", b"_resumed_at", "_weight", b"_weight", "_weight_at", b"_weight_at", "analyses", b"analyses", "batch", b"batch", "batches", b"batches", "ended_at", b"ended_at", "failed", b"failed", "from_revision", b"from_revision", "id", b"id", "job_failures", b"job_failures", "job_run", b"job_run", "next_at", b"next_at", "phase", b"phase", "policy", b"policy", "policy_overridden", b"policy_overridden", "prepared", b"prepared", "progress_at", b"progress_at", "ready_at", b"ready_at", "reason", b"reason", "resumed_at", b"resumed_at", "rollback", b"rollback", "slots_before", b"slots_before", "started_at", b"started_at", "started_because", b"started_because", "started_by", b"started_by", "state", b"state", "step", b"step", "to_revision", b"to_revision", "version", b"version", "weight", b"weight", "weight_at", b"weight_at"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__ended_at: _TypeAlias = _typing.Literal["ended_at"]  # noqa: Y015
     _WhichOneofArgType__ended_at: _TypeAlias = _typing.Literal["_ended_at", b"_ended_at"]  # noqa: Y015
@@ -4489,11 +4492,14 @@ class Provenance(_message.Message):
     CHANGED_AT_FIELD_NUMBER: _builtins.int
     CHANGED_BY_FIELD_NUMBER: _builtins.int
     ORIGIN_FIELD_NUMBER: _builtins.int
+    DECLARED_KEYS_FIELD_NUMBER: _builtins.int
     owner: _builtins.str
     changed_by: _builtins.str
     origin: _builtins.str
     @_builtins.property
     def changed_at(self) -> _timestamp_pb2.Timestamp: ...
+    @_builtins.property
+    def declared_keys(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -4501,10 +4507,11 @@ class Provenance(_message.Message):
         changed_at: _timestamp_pb2.Timestamp | None = ...,
         changed_by: _builtins.str = ...,
         origin: _builtins.str = ...,
+        declared_keys: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_changed_at", b"_changed_at", "changed_at", b"changed_at"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_changed_at", b"_changed_at", "changed_at", b"changed_at", "changed_by", b"changed_by", "origin", b"origin", "owner", b"owner"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_changed_at", b"_changed_at", "changed_at", b"changed_at", "changed_by", b"changed_by", "declared_keys", b"declared_keys", "origin", b"origin", "owner", b"owner"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__changed_at: _TypeAlias = _typing.Literal["changed_at"]  # noqa: Y015
     _WhichOneofArgType__changed_at: _TypeAlias = _typing.Literal["_changed_at", b"_changed_at"]  # noqa: Y015
@@ -5996,6 +6003,7 @@ class StartRollout(_message.Message):
     ROLLBACK_FIELD_NUMBER: _builtins.int
     STARTED_BECAUSE_FIELD_NUMBER: _builtins.int
     SLOTS_BEFORE_FIELD_NUMBER: _builtins.int
+    POLICY_FIELD_NUMBER: _builtins.int
     expected_version: _builtins.int
     revision: _builtins.int
     rollout_id: _builtins.str
@@ -6007,6 +6015,8 @@ class StartRollout(_message.Message):
     def spec(self) -> Global___ServiceSpec: ...
     @_builtins.property
     def now(self) -> _timestamp_pb2.Timestamp: ...
+    @_builtins.property
+    def policy(self) -> Global___UpdatePolicy: ...
     def __init__(
         self,
         *,
@@ -6019,12 +6029,15 @@ class StartRollout(_message.Message):
         rollback: _builtins.bool = ...,
         started_because: _builtins.str = ...,
         slots_before: _builtins.int = ...,
+        policy: Global___UpdatePolicy | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["now", b"now", "spec", b"spec"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_policy", b"_policy", "now", b"now", "policy", b"policy", "spec", b"spec"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["expected_version", b"expected_version", "now", b"now", "revision", b"revision", "rollback", b"rollback", "rollout_id", b"rollout_id", "slots_before", b"slots_before", "spec", b"spec", "started_because", b"started_because", "started_by", b"started_by"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_policy", b"_policy", "expected_version", b"expected_version", "now", b"now", "policy", b"policy", "revision", b"revision", "rollback", b"rollback", "rollout_id", b"rollout_id", "slots_before", b"slots_before", "spec", b"spec", "started_because", b"started_because", "started_by", b"started_by"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    def WhichOneof(self, oneof_group: _Never) -> None: ...
+    _WhichOneofReturnType__policy: _TypeAlias = _typing.Literal["policy"]  # noqa: Y015
+    _WhichOneofArgType__policy: _TypeAlias = _typing.Literal["_policy", b"_policy"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__policy) -> _WhichOneofReturnType__policy | None: ...
 
 Global___StartRollout: _TypeAlias = StartRollout  # noqa: Y015
 
@@ -6815,6 +6828,7 @@ class Transaction(_message.Message):
     OWNER_FIELD_NUMBER: _builtins.int
     OWNED_FIELD_NUMBER: _builtins.int
     NOW_FIELD_NUMBER: _builtins.int
+    DECLARED_FIELD_NUMBER: _builtins.int
     based_on: _builtins.int
     by: _builtins.str
     origin: _builtins.str
@@ -6825,6 +6839,8 @@ class Transaction(_message.Message):
     def owned(self) -> _containers.RepeatedCompositeFieldContainer[Global___ObjectKey]: ...
     @_builtins.property
     def now(self) -> _timestamp_pb2.Timestamp: ...
+    @_builtins.property
+    def declared(self) -> _containers.RepeatedCompositeFieldContainer[Global___ManifestKeys]: ...
     def __init__(
         self,
         *,
@@ -6835,14 +6851,39 @@ class Transaction(_message.Message):
         owner: _builtins.str = ...,
         owned: _abc.Iterable[Global___ObjectKey] | None = ...,
         now: _timestamp_pb2.Timestamp | None = ...,
+        declared: _abc.Iterable[Global___ManifestKeys] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["now", b"now"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["based_on", b"based_on", "by", b"by", "commands", b"commands", "now", b"now", "origin", b"origin", "owned", b"owned", "owner", b"owner"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["based_on", b"based_on", "by", b"by", "commands", b"commands", "declared", b"declared", "now", b"now", "origin", b"origin", "owned", b"owned", "owner", b"owner"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___Transaction: _TypeAlias = Transaction  # noqa: Y015
+
+@_typing.final
+class ManifestKeys(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    OBJECT_FIELD_NUMBER: _builtins.int
+    KEYS_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def object(self) -> Global___ObjectKey: ...
+    @_builtins.property
+    def keys(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    def __init__(
+        self,
+        *,
+        object: Global___ObjectKey | None = ...,
+        keys: _abc.Iterable[_builtins.str] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["object", b"object"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["keys", b"keys", "object", b"object"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ManifestKeys: _TypeAlias = ManifestKeys  # noqa: Y015
 
 @_typing.final
 class Command(_message.Message):
@@ -7862,6 +7903,7 @@ class ClusterView(_message.Message):
     WARREN_FIELD_NUMBER: _builtins.int
     AUTOLOCK_FIELD_NUMBER: _builtins.int
     CA_ROTATION_FIELD_NUMBER: _builtins.int
+    COMMANDS_VERSION_FIELD_NUMBER: _builtins.int
     id: _builtins.str
     version: _builtins.int
     leader: _builtins.str
@@ -7874,6 +7916,8 @@ class ClusterView(_message.Message):
     ca_digest: _builtins.str
     warren: _builtins.str
     autolock: _builtins.bool
+    commands_version: _builtins.int
+    """The newest command set that all managers know. Leaders before version 6 send 0."""
     @_builtins.property
     def spec(self) -> Global___ClusterSpec: ...
     @_builtins.property
@@ -7901,10 +7945,11 @@ class ClusterView(_message.Message):
         warren: _builtins.str = ...,
         autolock: _builtins.bool = ...,
         ca_rotation: Global___CaRotationView | None = ...,
+        commands_version: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_ca_rotation", b"_ca_rotation", "ca_rotation", b"ca_rotation", "created_at", b"created_at", "spec", b"spec"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_ca_rotation", b"_ca_rotation", "autolock", b"autolock", "ca_digest", b"ca_digest", "ca_rotation", b"ca_rotation", "created_at", b"created_at", "id", b"id", "index", b"index", "leader", b"leader", "managers", b"managers", "nodes", b"nodes", "nodes_ready", b"nodes_ready", "services", b"services", "spec", b"spec", "tasks_running", b"tasks_running", "term", b"term", "version", b"version", "warren", b"warren"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_ca_rotation", b"_ca_rotation", "autolock", b"autolock", "ca_digest", b"ca_digest", "ca_rotation", b"ca_rotation", "commands_version", b"commands_version", "created_at", b"created_at", "id", b"id", "index", b"index", "leader", b"leader", "managers", b"managers", "nodes", b"nodes", "nodes_ready", b"nodes_ready", "services", b"services", "spec", b"spec", "tasks_running", b"tasks_running", "term", b"term", "version", b"version", "warren", b"warren"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__ca_rotation: _TypeAlias = _typing.Literal["ca_rotation"]  # noqa: Y015
     _WhichOneofArgType__ca_rotation: _TypeAlias = _typing.Literal["_ca_rotation", b"_ca_rotation"]  # noqa: Y015
@@ -8830,10 +8875,13 @@ class ApplyServiceRequest(_message.Message):
     DRY_RUN_FIELD_NUMBER: _builtins.int
     FORESEE_FIELD_NUMBER: _builtins.int
     FORESEEN_FIELD_NUMBER: _builtins.int
+    UPDATE_OVERRIDE_FIELD_NUMBER: _builtins.int
     expected_version: _builtins.int
     dry_run: _builtins.bool
     foresee: _builtins.bool
     """A dry run that takes what the service refers to for granted, and names what is missing."""
+    update_override: _builtins.str
+    """A JSON object that is merged into `update` for the rollout that this request starts."""
     @_builtins.property
     def spec(self) -> Global___ServiceSpec: ...
     @_builtins.property
@@ -8851,10 +8899,11 @@ class ApplyServiceRequest(_message.Message):
         dry_run: _builtins.bool = ...,
         foresee: _builtins.bool = ...,
         foreseen: _abc.Iterable[Global___ServiceSpec] | None = ...,
+        update_override: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["spec", b"spec"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "expected_version", b"expected_version", "fields", b"fields", "foresee", b"foresee", "foreseen", b"foreseen", "spec", b"spec"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "expected_version", b"expected_version", "fields", b"fields", "foresee", b"foresee", "foreseen", b"foreseen", "spec", b"spec", "update_override", b"update_override"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -10615,12 +10664,16 @@ class ApplyDeclarationRequest(_message.Message):
     ALLOW_EMPTY_FIELD_NUMBER: _builtins.int
     TAKE_OVER_FIELD_NUMBER: _builtins.int
     DRY_RUN_FIELD_NUMBER: _builtins.int
+    PRUNE_KEYS_FIELD_NUMBER: _builtins.int
+    FORGET_KEYS_FIELD_NUMBER: _builtins.int
     owner: _builtins.str
     prune: _builtins.bool
     prune_volumes: _builtins.bool
     allow_empty: _builtins.bool
     take_over: _builtins.bool
     dry_run: _builtins.bool
+    prune_keys: _builtins.bool
+    forget_keys: _builtins.bool
     @_builtins.property
     def secrets(self) -> _containers.RepeatedCompositeFieldContainer[Global___ApplySecretRequest]: ...
     @_builtins.property
@@ -10651,10 +10704,12 @@ class ApplyDeclarationRequest(_message.Message):
         allow_empty: _builtins.bool = ...,
         take_over: _builtins.bool = ...,
         dry_run: _builtins.bool = ...,
+        prune_keys: _builtins.bool = ...,
+        forget_keys: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_cluster", b"_cluster", "cluster", b"cluster"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_cluster", b"_cluster", "allow_empty", b"allow_empty", "cluster", b"cluster", "configs", b"configs", "dry_run", b"dry_run", "nodes", b"nodes", "owner", b"owner", "prune", b"prune", "prune_volumes", b"prune_volumes", "routes", b"routes", "secrets", b"secrets", "services", b"services", "take_over", b"take_over", "volumes", b"volumes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_cluster", b"_cluster", "allow_empty", b"allow_empty", "cluster", b"cluster", "configs", b"configs", "dry_run", b"dry_run", "forget_keys", b"forget_keys", "nodes", b"nodes", "owner", b"owner", "prune", b"prune", "prune_keys", b"prune_keys", "prune_volumes", b"prune_volumes", "routes", b"routes", "secrets", b"secrets", "services", b"services", "take_over", b"take_over", "volumes", b"volumes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__cluster: _TypeAlias = _typing.Literal["cluster"]  # noqa: Y015
     _WhichOneofArgType__cluster: _TypeAlias = _typing.Literal["_cluster", b"_cluster"]  # noqa: Y015
@@ -10730,6 +10785,7 @@ class DeclarationApplied(_message.Message):
     ROUTES_FIELD_NUMBER: _builtins.int
     PRUNED_FIELD_NUMBER: _builtins.int
     PROVENANCES_FIELD_NUMBER: _builtins.int
+    UNDECLARED_KEYS_FIELD_NUMBER: _builtins.int
     changed: _builtins.bool
     @_builtins.property
     def secrets(self) -> _containers.RepeatedCompositeFieldContainer[Global___SecretApplied]: ...
@@ -10749,6 +10805,10 @@ class DeclarationApplied(_message.Message):
     def pruned(self) -> _containers.RepeatedCompositeFieldContainer[Global___PrunedObject]: ...
     @_builtins.property
     def provenances(self) -> _containers.MessageMap[_builtins.str, Global___Provenance]: ...
+    @_builtins.property
+    def undeclared_keys(self) -> _containers.RepeatedCompositeFieldContainer[Global___ManifestKeys]:
+        """Keys that the owner declared earlier, that this request omits, and that keep their values."""
+
     def __init__(
         self,
         *,
@@ -10762,10 +10822,11 @@ class DeclarationApplied(_message.Message):
         routes: _abc.Iterable[Global___RouteApplied] | None = ...,
         pruned: _abc.Iterable[Global___PrunedObject] | None = ...,
         provenances: _abc.Mapping[_builtins.str, Global___Provenance] | None = ...,
+        undeclared_keys: _abc.Iterable[Global___ManifestKeys] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_cluster", b"_cluster", "cluster", b"cluster"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_cluster", b"_cluster", "changed", b"changed", "cluster", b"cluster", "configs", b"configs", "nodes", b"nodes", "provenances", b"provenances", "pruned", b"pruned", "routes", b"routes", "secrets", b"secrets", "services", b"services", "volumes", b"volumes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_cluster", b"_cluster", "changed", b"changed", "cluster", b"cluster", "configs", b"configs", "nodes", b"nodes", "provenances", b"provenances", "pruned", b"pruned", "routes", b"routes", "secrets", b"secrets", "services", b"services", "undeclared_keys", b"undeclared_keys", "volumes", b"volumes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__cluster: _TypeAlias = _typing.Literal["cluster"]  # noqa: Y015
     _WhichOneofArgType__cluster: _TypeAlias = _typing.Literal["_cluster", b"_cluster"]  # noqa: Y015
@@ -11467,10 +11528,13 @@ class LogLine(_message.Message):
     TIME_FIELD_NUMBER: _builtins.int
     STDERR_FIELD_NUMBER: _builtins.int
     LINE_FIELD_NUMBER: _builtins.int
+    REVISION_FIELD_NUMBER: _builtins.int
     task_id: _builtins.str
     stderr: _builtins.bool
     line: _builtins.bytes
     """without the newline"""
+    revision: _builtins.int
+    """of the task; set by the manager"""
     @_builtins.property
     def time(self) -> _timestamp_pb2.Timestamp: ...
     def __init__(
@@ -11480,10 +11544,11 @@ class LogLine(_message.Message):
         time: _timestamp_pb2.Timestamp | None = ...,
         stderr: _builtins.bool = ...,
         line: _builtins.bytes = ...,
+        revision: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["time", b"time"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["line", b"line", "stderr", b"stderr", "task_id", b"task_id", "time", b"time"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["line", b"line", "revision", b"revision", "stderr", b"stderr", "task_id", b"task_id", "time", b"time"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

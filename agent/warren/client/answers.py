@@ -8,7 +8,7 @@ from warren.model.clusters import ClusterSpec
 from warren.model.declarations import PrunedObject
 from warren.model.leases import LeaseView
 from warren.model.nodes import NodeSpec
-from warren.model.provenance import Provenance
+from warren.model.provenance import ManifestKeys, Provenance
 from warren.model.route_views import RouteApplied
 from warren.model.views import Change, ConfigApplied, SecretApplied, ServiceApplied, VolumeApplied
 
@@ -56,6 +56,8 @@ class DeclarationApplied:
     pruned: tuple[PrunedObject, ...] = ()
     provenances: Mapping[str, Provenance] = field(default_factory=dict)
     """Of what there was before, by `service web`."""
+    undeclared_keys: tuple[ManifestKeys, ...] = ()
+    """Keys that the owner declared earlier, that it omits now, and that keep their values."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -105,6 +107,8 @@ class LogLine:
     time: datetime
     stderr: bool
     line: bytes
+    revision: int = 0
+    """The task's revision, or 0 if the manager is of an older release."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -49,6 +49,16 @@ class Provenance:
     """By the name in the user's certificate."""
     origin: str = ""
     """The job that did it, as its client claims."""
+    declared_keys: tuple[str, ...] = ()
+    """The manifest keys that the owner declares, and those that it dropped but did not reset."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ManifestKeys:
+    """Top-level keys of one object's manifest."""
+
+    object: ObjectKey
+    keys: tuple[str, ...] = ()
 
 
 def cleaned(origin: str) -> str:

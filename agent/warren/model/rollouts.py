@@ -233,6 +233,8 @@ class Rollout:
     """The last good one: where a rollback leads."""
     to_revision: int
     policy: UpdatePolicy
+    policy_overridden: bool = False
+    """The policy was given for this rollout, and is not the one in the service's spec."""
     state: RolloutState = RolloutState.RUNNING
     phase: RolloutPhase = RolloutPhase.REPLACE
     step: int = 0

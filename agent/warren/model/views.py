@@ -327,6 +327,8 @@ class ClusterView:
     autolock: bool = False
     """A manager that starts is locked until it is given the passphrase."""
     ca_rotation: CaRotationView | None = None
+    commands_version: int = 0
+    """The newest command set that all managers know. Leaders before version 6 report 0."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

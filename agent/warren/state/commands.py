@@ -17,8 +17,8 @@ from warren.model.nodes import (
     NodeSpec,
     NodeStatus,
 )
-from warren.model.provenance import ObjectKey
-from warren.model.rollouts import AnalysisRecord, Rollout
+from warren.model.provenance import ManifestKeys, ObjectKey
+from warren.model.rollouts import AnalysisRecord, Rollout, UpdatePolicy
 from warren.model.secrets import (
     ConfigSpec,
     ConfigVersion,
@@ -323,6 +323,8 @@ class StartRollout:
     """See `Rollout`."""
     rollback: bool = False
     """It is a way back: see `Rollout.rollback`."""
+    policy: UpdatePolicy | None = None
+    """If set, this rollout uses it instead of the policy in `spec`."""
     now: datetime
 
 
@@ -511,6 +513,8 @@ class Transaction:
     owner: str = ""
     owned: tuple[ObjectKey, ...] = ()
     """Objects that belong to `owner` from now on."""
+    declared: tuple[ManifestKeys, ...] = ()
+    """New values of `Provenance.declared_keys`."""
     now: datetime
 
 

@@ -231,6 +231,10 @@ FIELDS_SINCE: Mapping[tuple[type, str], int] = {
     (Certificate, "directory"): 6,
     (Certificate, "retry_after"): 6,
     (CertificateOrder, "directory"): 6,
+    (StartRollout, "policy"): 6,
+    (Rollout, "policy_overridden"): 6,
+    (Transaction, "declared"): 6,
+    (Provenance, "declared_keys"): 6,
 }
 """Fields that came after their type; they count only where they are not at their default."""
 VALUES_SINCE: Mapping[Enum, int] = {RouteTls.PASSTHROUGH: 6, RouteProtocol.HTTPS: 6}
