@@ -15,6 +15,7 @@ from acme import client, errors, messages
 from josepy import jwa, jwk
 from requests.adapters import HTTPAdapter
 
+from warren import tls
 from warren.model.errors import AuthorityUnavailable, DriverError
 from warren.model.pem import certificates_in
 
@@ -97,10 +98,7 @@ class _PrivateCaAdapter(HTTPAdapter):
     """Trusts the user's CA certificates, for direct connections and through a proxy."""
 
     def __init__(self, ca: str) -> None:
-        # From Python 3.13 on, ssl.create_default_context refuses a CA without the key usage
-        # extension, and before 3.13 it does not accept an intermediate as a trust anchor.
-        self._context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-        self._context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
+        self._context = tls.client_context(system_cas=False)
         try:
             self._context.load_verify_locations(cadata="\n".join(certificates_in(ca)))
         except (ssl.SSLError, ValueError, TypeError):

@@ -14,6 +14,8 @@ from collections.abc import Iterator
 from typing import Any
 from urllib.parse import unquote, urlencode, urlsplit
 
+from warren import tls
+from warren.drivers import http_requests
 from warren.drivers import probe_texts as texts
 from warren.drivers.ports import ProbeResult
 from warren.drivers.probes import Probes
@@ -59,10 +61,10 @@ def _ask(query: PrometheusQuery, timeout_s: float) -> str:
     asked = f"{url.rstrip('/')}/api/v1/query?{urlencode({'query': query.query})}"
     try:
         request = urllib.request.Request(asked)
-        if credentials:
-            # Not for whom the server sends us on to.
-            request.add_unredirected_header("Authorization", f"Basic {credentials}")
-        with urllib.request.urlopen(request, timeout=timeout_s) as answer:
+        origin = http_requests.origin_of(asked)
+        authorizations = {origin: f"Basic {credentials}"} if credentials else {}
+        context = tls.client_context(system_cas=True)
+        with http_requests.send(request, authorizations, context, timeout_s) as answer:
             data = json.loads(answer.read(_ANSWER_MAX))
     except urllib.error.HTTPError as error:
         return f"{url} answers {error.code}{_reason(error)}"

@@ -9,6 +9,7 @@ from collections.abc import Callable
 from types import TracebackType
 from typing import Any
 
+from warren import tls
 from warren.model.errors import DriverError, FailedPrecondition, Unavailable
 from warren.swarm.addresses import Address, Certificates
 
@@ -153,8 +154,9 @@ class _Connection(http.client.HTTPConnection):
 
 
 def _tls(certificates: Certificates) -> ssl.SSLContext:
-    authority = str(certificates.authority) if certificates.authority else None
-    context = ssl.create_default_context(cafile=authority)
+    context = tls.client_context(system_cas=certificates.authority is None)
+    if certificates.authority is not None:
+        context.load_verify_locations(certificates.authority)
     if not certificates.verify:
         context.check_hostname = False
         context.verify_mode = ssl.CERT_NONE

@@ -4,10 +4,10 @@ import hashlib
 import http.server
 import json
 import os
-import threading
 from collections.abc import Iterator
 from pathlib import Path
 from typing import ClassVar
+from urllib.parse import parse_qs, urlsplit
 
 import pytest
 from warren.api.certificates import create_authority
@@ -19,9 +19,11 @@ from warren.model.images import ImageFindings
 from warren.model.services import RegistryAuth, Secret
 from warren.testing.builders import at
 
+from tests.unit.http_servers import serving
+
 AUTH = RegistryAuth(username="deploy", password=Secret("marker"))
 BASIC = "Basic ZGVwbG95Om1hcmtlcg=="
-TOKEN = "Bearer t1"
+TOKEN = "Bearer repository:web:pull"
 
 
 def _blob(value: object) -> tuple[str, bytes]:
@@ -40,19 +42,28 @@ class Registry(http.server.BaseHTTPRequestHandler):
 
     asked: ClassVar[list[tuple[str, str, str | None]]] = []
     manifest: ClassVar[bytes] = MANIFEST
+    other: ClassVar[str] = ""
+    """The URL of a second server with the same content."""
 
     def do_GET(self) -> None:
         path, authorization = self.path.partition("?")[0], self.headers.get("Authorization")
         self.asked.append((self.command, path, authorization))
+        repository = path.removeprefix("/v2/").partition("/")[0]
         if path == "/token":
-            self._answer(200, b'{"token": "t1"}')
+            token = "+".join(parse_qs(urlsplit(self.path).query)["scope"])
+            self._answer(200, json.dumps({"token": token}).encode())
         elif path == "/contents":
             self._answer(200, CONFIG)
-        elif authorization != TOKEN:
+        elif repository == "moved":
+            self._answer(307, b"", ("Location", self.other + path.replace("/moved/", "/web/")))
+        elif (scope := f"repository:{repository}:pull") not in (authorization or ""):
             realm = f"http://{self.headers['Host']}/token"
-            self._answer(401, b"", ("WWW-Authenticate", f'Bearer realm="{realm}",service="s"'))
+            challenge = f'Bearer realm="{realm}",service="s",scope="{scope}"'
+            self._answer(401, b"", ("WWW-Authenticate", challenge))
+        elif repository == "renamed":
+            self._answer(307, b"", ("Location", path.replace("/renamed/", "/web/")))
         elif "/blobs/" in path:
-            self._answer(307, b"", ("Location", "/contents"))
+            self._answer(307, b"", ("Location", f"{self.other}/contents"))
         else:
             self._answer(200, self.manifest, ("Docker-Content-Digest", MANIFEST_DIGEST))
 
@@ -73,19 +84,14 @@ class Registry(http.server.BaseHTTPRequestHandler):
 
 @pytest.fixture
 def address() -> Iterator[str]:
-    server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Registry)
-    Registry.asked, Registry.manifest = [], MANIFEST
-    serving = threading.Thread(target=server.serve_forever)
-    serving.start()
-    yield f"127.0.0.1:{server.server_port}"
-    server.shutdown()
-    serving.join()
-    server.server_close()
+    with serving(Registry) as own, serving(Registry) as other:
+        Registry.asked, Registry.manifest, Registry.other = [], MANIFEST, f"http://{other}"
+        yield own
 
 
-def examine(client: RegistryClient, address: str) -> ImageFindings:
+def examine(client: RegistryClient, address: str, image: str = "web:1") -> ImageFindings:
     hosts = [RegistryHost(url=f"http://{address}/v2")]
-    return client.examine(f"{address}/web:1", hosts, AUTH, "amd64")
+    return client.examine(f"{address}/{image}", hosts, AUTH, "amd64")
 
 
 def test_a_token_is_fetched_once_and_not_sent_to_where_the_registry_leads(address: str) -> None:
@@ -102,6 +108,21 @@ def test_a_token_is_fetched_once_and_not_sent_to_where_the_registry_leads(addres
         ("GET", f"/v2/web/blobs/{CONFIG_DIGEST}", TOKEN),
         ("GET", "/contents", None),
     ]
+
+
+def test_a_redirect_within_the_registry_keeps_the_token_and_the_method(address: str) -> None:
+    found = examine(RegistryClient(), address, "renamed:1")
+
+    both = "Bearer repository:renamed:pull+repository:web:pull"
+    assert found.digest == MANIFEST_DIGEST
+    assert ("HEAD", "/v2/web/manifests/1", both) in Registry.asked
+
+
+def test_a_redirect_to_another_registry_gets_a_token_without_the_credentials(address: str) -> None:
+    found = examine(RegistryClient(), address, "moved:1")
+
+    assert found.digest == MANIFEST_DIGEST
+    assert [sent for _, path, sent in Registry.asked if path == "/token"] == [None]
 
 
 def test_what_is_known_of_a_digest_is_not_read_again(address: str) -> None:

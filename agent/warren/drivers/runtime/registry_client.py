@@ -19,6 +19,9 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
+from warren import tls
+from warren.drivers import http_requests
+from warren.drivers.http_requests import Origin, origin_of
 from warren.drivers.runtime.registry_hosts import RegistryHost
 from warren.model import registries
 from warren.model.errors import CredentialsRefused, ImageUnavailable
@@ -30,6 +33,7 @@ _TIMEOUT = 5.0
 _BYTES_MAX = 4 * 2**20
 _KNOWN_MAX = 1000
 _TRUSTS_MAX = 8
+_CHALLENGES_MAX = 3
 _ACCEPT = ", ".join(
     (
         "application/vnd.oci.image.index.v1+json",
@@ -112,9 +116,11 @@ class _Conversation:
         self._auth = auth if place == own else None
         """A mirror of the registry is not sent what is for the registry."""
         self._query = "" if place == own else f"?ns={urllib.parse.quote(registry)}"
-        self._authorization = ""
-        handler = urllib.request.HTTPSHandler(context=_trust(host))
-        self._opener = urllib.request.build_opener(handler)
+        self._https_url = f"https://{place}"
+        """An insecure registry may redirect to itself with TLS."""
+        self._context = _trust(host)
+        self._authorizations: dict[Origin, str] = {}
+        self._scopes: dict[Origin, dict[str, None]] = {}
 
     def digest(self) -> str:
         """Empty if the registry does not say it by itself."""
@@ -132,40 +138,46 @@ class _Conversation:
         """What a build says of itself."""
         return _checked(self._ask(f"blobs/{digest}")[0], digest)[1]
 
-    def _ask(self, what: str, method: str = "GET") -> tuple[bytes, Mapping[str, str]]:
-        try:
-            return self._send(what, method)
-        except urllib.error.HTTPError as error:
-            challenge = error.headers.get("WWW-Authenticate", "")
-            if error.code != http.HTTPStatus.UNAUTHORIZED or self._authorization or not challenge:
-                raise
-            self._authorization = self._answer(challenge)
-            if not self._authorization:
-                raise
-        return self._send(what, method)
+    def _ask(self, what: str, method: str = "GET") -> tuple[bytes, http.client.HTTPMessage]:
+        url = f"{self._host.url}/{self._path}/{what}{self._query}"
+        for _ in range(_CHALLENGES_MAX):
+            try:
+                return self._send(url, method, self._authorizations)
+            except urllib.error.HTTPError as error:
+                if error.code != http.HTTPStatus.UNAUTHORIZED or not self._authorize(error):
+                    raise
+        return self._send(url, method, self._authorizations)
 
-    def _send(self, what: str, method: str) -> tuple[bytes, Mapping[str, str]]:
-        request = urllib.request.Request(
-            f"{self._host.url}/{self._path}/{what}{self._query}",
-            headers={"Accept": _ACCEPT},
-            method=method,
-        )
-        return self._open(request, self._authorization)
+    def _authorize(self, error: urllib.error.HTTPError) -> bool:
+        """Answers a challenge, and returns whether there is something new to try.
 
-    def _answer(self, challenge: str) -> str:
-        """What the registry wants to see, or nothing if we do not have it."""
-        kind, _, rest = challenge.partition(" ")
-        basic = _basic(self._auth) if self._auth is not None else ""
-        if kind.lower() == "basic":
-            return basic
+        After a redirect, the challenge can be for another repository or from another server.
+        """
+        origin = origin_of(error.url)
+        kind, _, rest = error.headers.get("WWW-Authenticate", "").partition(" ")
         values = dict(_CHALLENGE.findall(rest))
-        realm = values.get("realm", "")
-        if kind.lower() != "bearer" or not self._may_ask(realm):
-            return ""
         scope = values.get("scope") or f"repository:{self._path}:pull"
-        query = urllib.parse.urlencode({"service": values.get("service", ""), "scope": scope})
-        address = f"{realm}{'&' if '?' in realm else '?'}{query}"
-        answer = json.loads(self._open(urllib.request.Request(address), basic)[0])
+        scopes = self._scopes.setdefault(origin, {})
+        if scope in scopes:
+            return False
+        scopes[scope] = None
+        is_own = origin in (origin_of(self._host.url), origin_of(self._https_url))
+        authorization = _basic(self._auth) if self._auth is not None and is_own else ""
+        if kind.lower() == "bearer":
+            authorization = self._token(values, list(scopes), authorization)
+        elif kind.lower() != "basic":
+            return False
+        self._authorizations[origin] = authorization
+        return bool(authorization)
+
+    def _token(self, challenge: Mapping[str, str], scopes: Sequence[str], basic: str) -> str:
+        """Returns the value of the Authorization header, or nothing if the realm is not safe."""
+        realm = challenge.get("realm", "")
+        if not self._may_ask(realm):
+            return ""
+        values = {"service": challenge.get("service", ""), "scope": scopes}
+        url = f"{realm}{'&' if '?' in realm else '?'}{urllib.parse.urlencode(values, doseq=True)}"
+        answer = json.loads(self._send(url, "GET", {origin_of(url): basic}, accept="*/*")[0])
         return f"Bearer {answer.get('token') or answer['access_token']}"
 
     def _may_ask(self, realm: str) -> bool:
@@ -174,12 +186,11 @@ class _Conversation:
             realm.startswith("http://") and self._host.url.startswith("http://")
         )
 
-    def _open(
-        self, request: urllib.request.Request, authorization: str
-    ) -> tuple[bytes, Mapping[str, str]]:
-        if authorization:  # and not to where it may lead
-            request.add_unredirected_header("Authorization", authorization)
-        with self._opener.open(request, timeout=_TIMEOUT) as answer:
+    def _send(
+        self, url: str, method: str, authorizations: Mapping[Origin, str], *, accept: str = _ACCEPT
+    ) -> tuple[bytes, http.client.HTTPMessage]:
+        request = urllib.request.Request(url, headers={"Accept": accept}, method=method)
+        with http_requests.send(request, authorizations, self._context, _TIMEOUT) as answer:
             data = answer.read(_BYTES_MAX + 1)
             if len(data) > _BYTES_MAX:
                 raise ValueError("the answer is too large")
@@ -195,7 +206,7 @@ def _trust(host: RegistryHost) -> ssl.SSLContext:
 
 @functools.lru_cache(maxsize=_TRUSTS_MAX)
 def _trusting(host: RegistryHost, _changed: tuple[int, ...]) -> ssl.SSLContext:
-    context = ssl.create_default_context()
+    context = tls.client_context(system_cas=True)
     for path in host.authorities:
         context.load_verify_locations(path)
     if host.skip_verify:
