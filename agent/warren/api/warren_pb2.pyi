@@ -2161,28 +2161,56 @@ class SkippedRuns(_message.Message):
 Global___SkippedRuns: _TypeAlias = SkippedRuns  # noqa: Y015
 
 @_typing.final
+class ElapsedPeriod(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    START_FIELD_NUMBER: _builtins.int
+    END_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def start(self) -> _timestamp_pb2.Timestamp: ...
+    @_builtins.property
+    def end(self) -> _timestamp_pb2.Timestamp: ...
+    def __init__(
+        self,
+        *,
+        start: _timestamp_pb2.Timestamp | None = ...,
+        end: _timestamp_pb2.Timestamp | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["end", b"end", "start", b"start"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["end", b"end", "start", b"start"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ElapsedPeriod: _TypeAlias = ElapsedPeriod  # noqa: Y015
+
+@_typing.final
 class Calendar(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
     SINCE_FIELD_NUMBER: _builtins.int
     NEXT_AT_FIELD_NUMBER: _builtins.int
     SKIPPED_FIELD_NUMBER: _builtins.int
+    ELAPSED_FIELD_NUMBER: _builtins.int
     @_builtins.property
     def since(self) -> _timestamp_pb2.Timestamp: ...
     @_builtins.property
     def next_at(self) -> _timestamp_pb2.Timestamp: ...
     @_builtins.property
     def skipped(self) -> Global___SkippedRuns: ...
+    @_builtins.property
+    def elapsed(self) -> _containers.RepeatedCompositeFieldContainer[Global___ElapsedPeriod]: ...
     def __init__(
         self,
         *,
         since: _timestamp_pb2.Timestamp | None = ...,
         next_at: _timestamp_pb2.Timestamp | None = ...,
         skipped: Global___SkippedRuns | None = ...,
+        elapsed: _abc.Iterable[Global___ElapsedPeriod] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_next_at", b"_next_at", "_skipped", b"_skipped", "next_at", b"next_at", "since", b"since", "skipped", b"skipped"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_next_at", b"_next_at", "_skipped", b"_skipped", "next_at", b"next_at", "since", b"since", "skipped", b"skipped"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_next_at", b"_next_at", "_skipped", b"_skipped", "elapsed", b"elapsed", "next_at", b"next_at", "since", b"since", "skipped", b"skipped"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__next_at: _TypeAlias = _typing.Literal["next_at"]  # noqa: Y015
     _WhichOneofArgType__next_at: _TypeAlias = _typing.Literal["_next_at", b"_next_at"]  # noqa: Y015
@@ -10233,6 +10261,31 @@ class ApplyNodeRequest(_message.Message):
 Global___ApplyNodeRequest: _TypeAlias = ApplyNodeRequest  # noqa: Y015
 
 @_typing.final
+class PinnedService(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SERVICE_FIELD_NUMBER: _builtins.int
+    TASKS_FIELD_NUMBER: _builtins.int
+    REASON_FIELD_NUMBER: _builtins.int
+    service: _builtins.str
+    tasks: _builtins.int
+    reason: _builtins.str
+    def __init__(
+        self,
+        *,
+        service: _builtins.str = ...,
+        tasks: _builtins.int = ...,
+        reason: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["reason", b"reason", "service", b"service", "tasks", b"tasks"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___PinnedService: _TypeAlias = PinnedService  # noqa: Y015
+
+@_typing.final
 class ApplyNodeResponse(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -10240,6 +10293,7 @@ class ApplyNodeResponse(_message.Message):
     BEFORE_FIELD_NUMBER: _builtins.int
     AFTER_FIELD_NUMBER: _builtins.int
     CHANGES_FIELD_NUMBER: _builtins.int
+    PINNED_FIELD_NUMBER: _builtins.int
     changed: _builtins.bool
     @_builtins.property
     def before(self) -> Global___NodeSpec: ...
@@ -10247,6 +10301,10 @@ class ApplyNodeResponse(_message.Message):
     def after(self) -> Global___NodeSpec: ...
     @_builtins.property
     def changes(self) -> _containers.RepeatedCompositeFieldContainer[Global___Change]: ...
+    @_builtins.property
+    def pinned(self) -> _containers.RepeatedCompositeFieldContainer[Global___PinnedService]:
+        """For a drained node: the services whose tasks stop because no other node can run them."""
+
     def __init__(
         self,
         *,
@@ -10254,10 +10312,11 @@ class ApplyNodeResponse(_message.Message):
         before: Global___NodeSpec | None = ...,
         after: Global___NodeSpec | None = ...,
         changes: _abc.Iterable[Global___Change] | None = ...,
+        pinned: _abc.Iterable[Global___PinnedService] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["after", b"after", "before", b"before"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["after", b"after", "before", b"before", "changed", b"changed", "changes", b"changes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["after", b"after", "before", b"before", "changed", b"changed", "changes", b"changes", "pinned", b"pinned"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

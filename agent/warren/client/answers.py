@@ -7,7 +7,7 @@ from datetime import datetime
 from warren.model.clusters import ClusterSpec
 from warren.model.declarations import PrunedObject
 from warren.model.leases import LeaseView
-from warren.model.nodes import NodeSpec
+from warren.model.nodes import NodeSpec, PinnedService
 from warren.model.provenance import ManifestKeys, Provenance
 from warren.model.route_views import RouteApplied
 from warren.model.views import Change, ConfigApplied, SecretApplied, ServiceApplied, VolumeApplied
@@ -29,6 +29,7 @@ class NodeApplied:
     before: NodeSpec
     after: NodeSpec
     changes: tuple[Change, ...]
+    pinned: tuple[PinnedService, ...] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -95,6 +95,15 @@ class SkippedRuns:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class ElapsedPeriod:
+    """A period that a schedule had already passed when the leader's clock was set back."""
+
+    start: datetime
+    end: datetime
+    """The first scheduled time that had not come yet."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Calendar:
     """When a job with a schedule runs next. Begun anew with each change of the schedule, its zone
     or its pause, and else written by the leader."""
@@ -104,6 +113,8 @@ class Calendar:
     next_at: datetime | None = None
     """None until the leader has worked it out: where it does not know the zone, another leader."""
     skipped: SkippedRuns | None = None
+    elapsed: tuple[ElapsedPeriod, ...] = ()
+    """Scheduled times in these periods do not start a run when the clock reaches them again."""
 
 
 class RunState(Enum):

@@ -181,3 +181,13 @@ class Node:
     conditions: tuple[NodeCondition, ...] = ()
     """One for each subsystem that the node has. Written by the dispatcher, for its worker. Workers
     of older releases report none."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PinnedService:
+    """A service whose tasks on a drained node stop because no other node can run them."""
+
+    service: str
+    tasks: int
+    reason: str
+    """Why they cannot move, such as `volume data is on w1`."""

@@ -445,6 +445,12 @@ class Service:
         return newest if newest is not None and newest.live else None
 
     @property
+    def last_finished_run(self) -> Run | None:
+        """The newest kept run that succeeded or failed. A cancelled run has no result."""
+        results = (RunState.SUCCEEDED, RunState.FAILED)
+        return next((run for run in reversed(self.runs) if run.state in results), None)
+
+    @property
     def live_runs(self) -> tuple[Run, ...]:
         """Those that go on, by number."""
         return tuple(run for run in self.runs if run.live)

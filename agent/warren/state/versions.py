@@ -226,6 +226,7 @@ FIELDS_SINCE: Mapping[tuple[type, str], int] = {
     (Security, "apparmor"): 6,
     (Allowances, "apparmor_profiles"): 6,
     (Node, "conditions"): 6,
+    (Calendar, "elapsed"): 6,
     (ClusterSpec, "ingress"): 6,
     **{(kind, name): 6 for kind in (Route, NamedRoute) for name in _ROUTE_FIELDS_OF_6},
     (Certificate, "directory"): 6,
