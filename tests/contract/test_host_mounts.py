@@ -1,6 +1,7 @@
 """The contract of `ports.HostMounts`, for the kernel's mounts and for the fake."""
 
 import asyncio
+import os
 from collections.abc import AsyncIterator
 from pathlib import Path
 
@@ -71,6 +72,29 @@ async def test_an_overlay_shows_the_first_layer_on_top(
 
     seen = {name: (target / name).read_text() for name in ("both", "upper", "lower")}
     assert seen == {"both": "upper", "upper": "upper", "lower": "lower"}
+
+
+async def test_an_overlay_has_as_many_layers_as_an_image_can(
+    mounts: HostMounts, target: Path, tmp_path: Path
+) -> None:
+    snapshots = tmp_path / "io.containerd.snapshotter.v1.overlayfs/snapshots"
+    layers = [snapshots / str(1_000_000 + number) / "fs" for number in range(128)]
+    for layer in layers:
+        layer.mkdir(parents=True)
+        (layer / layer.parent.name).touch()
+
+    await mounts.mount("overlay", "overlay", target, (f"lowerdir={':'.join(map(str, layers))}",))
+
+    assert len(await asyncio.to_thread(os.listdir, target)) == len(layers)
+
+
+async def test_options_that_the_kernel_would_truncate_are_refused(target: Path) -> None:
+    layers = ":".join(f"/snapshots/{number}/fs" for number in range(1000))
+
+    with pytest.raises(DriverError, match="the kernel takes at most 4095"):
+        await SystemMounts(systemd=False).mount(
+            "overlay", "overlay", target, (f"lowerdir={layers}",)
+        )
 
 
 async def test_a_mount_point_that_cannot_be_made_is_a_driver_error(

@@ -6,6 +6,7 @@ removed one by one and only when they are empty, never with what is in them: it 
 data.
 """
 
+import os
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -20,6 +21,9 @@ _BY_SYSTEMD = (
     *("systemd-run", "--quiet", "--wait", "--collect", "--pipe"),
     *("--property=RuntimeMaxSec=25", "--"),
 )
+_OPTIONS_BYTES_MAX = 4095
+"""mount(2) silently truncates longer options."""
+_LOWER = "lowerdir="
 _TABLE = Path("/proc/self/mounts")
 _ESCAPES = (("\\040", " "), ("\\011", "\t"), ("\\012", "\n"), ("\\134", "\\"))
 
@@ -34,11 +38,18 @@ class SystemMounts:
     async def mount(self, kind: str, source: str, target: Path, options: Sequence[str]) -> None:
         if is_mounted(target):
             return
+        prefix: tuple[str, ...] = ()
+        if kind == "overlay":
+            directory, options = _with_relative_layers(options)
+            # With the newer system call, all layers' names could have only 256 characters.
+            prefix = ("env", f"--chdir={directory}", "LIBMOUNT_FORCE_MOUNT2=always")
+        joined = ",".join(options)
+        if (size := len(os.fsencode(joined))) > _OPTIONS_BYTES_MAX:
+            limit = f"the kernel takes at most {_OPTIONS_BYTES_MAX}"
+            raise DriverError(f"cannot mount {source}: its options have {size} bytes, and {limit}")
         _make(target)
-        given = ("-o", ",".join(options)) if options else ()
-        command = ("mount", "-t", kind, *given, "--", source, str(target))
-        if kind == "overlay":  # with the newer call, the layers' names could be 256 characters long
-            command = ("env", "LIBMOUNT_FORCE_MOUNT2=always", *command)
+        given = ("-o", joined) if options else ()
+        command = (*prefix, "mount", "-t", kind, *given, "--", source, str(target))
         await self._do(command, f"mount {source}")
 
     async def unmount(self, target: Path) -> None:
@@ -53,6 +64,18 @@ class SystemMounts:
         code, _, complaint = await self._run(command)
         if code:
             raise DriverError(f"cannot {what}: {complaint}")
+
+
+def _with_relative_layers(options: Sequence[str]) -> tuple[str, Sequence[str]]:
+    """Returns the layers' common directory, and the options with paths relative to it.
+
+    With absolute paths, only about 50 of containerd's layers fit into the options.
+    """
+    lower = next(each for each in options if each.startswith(_LOWER))
+    layers = lower.removeprefix(_LOWER).split(":")
+    directory = os.path.commonpath(layers)
+    relative = _LOWER + ":".join(os.path.relpath(layer, directory) for layer in layers)
+    return directory, [relative if each == lower else each for each in options]
 
 
 def _make(target: Path) -> None:
