@@ -30,6 +30,7 @@ _COUNT_MIN = {"image_pulls_at_once": 1, "sandbox_reserve": 0}
 _COUNT_MAX = 100
 
 DEFAULT_PATH = Path("/etc/warren/warren.toml")
+REGISTRY_CONFIG_DIR = Path("/etc/containerd/certs.d")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -71,6 +72,9 @@ class Config:
     runtime_endpoint: str = "unix:///run/containerd/containerd.sock"
     cni_config_dir: Path = Path("/etc/cni/net.d")
     """Where the task network is described, when the runtime does not say where it reads."""
+    registry_config_dir: Path = REGISTRY_CONFIG_DIR
+    """The runtime's mirrors and CAs of registries, for a runtime that does not report where they
+    are. The default is what the role `containerd` of every release configures."""
     cgroup_parent: str = "/warren"
     dns: bool = True
     """The host has a name server for services, in the unit warren-dns.service."""

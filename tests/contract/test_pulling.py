@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from contextlib import ExitStack
 from pathlib import Path
 from typing import ClassVar
+from unittest.mock import AsyncMock
 
 import pytest
 from ansible_collections.warren.core.plugins.filter.registry_files import DIRECTORY, registry_files
@@ -330,6 +331,20 @@ async def test_a_mirror_of_docker_hub_is_asked_about_an_image(
     store = CriImages(containerd.endpoint)
 
     found = await store.examine("tool:1", None)
+    await store.close()
+
+    assert found.architectures == ("amd64",)
+
+
+async def test_a_mirror_is_asked_although_the_runtime_does_not_report_its_directory(
+    runtime: Containerd, containerd: PrivateContainerd, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The status of containerd 2 has no `registry`."""
+    configure(containerd, host=f"localhost:{_DOWN}", mirrors=[f"http://localhost:{_OPEN}"])
+    store = CriImages(containerd.endpoint, registry_config_dir=containerd.registries_dir)
+    monkeypatch.setattr(store, "_information", AsyncMock(return_value={"config": "{}"}))
+
+    found = await store.examine(f"localhost:{_DOWN}/busybox:1", None)
     await store.close()
 
     assert found.architectures == ("amd64",)

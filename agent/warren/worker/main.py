@@ -102,12 +102,13 @@ def _drivers(config: Config, member: Membership) -> Drivers:
         mounts=mounts,
         mounts_dir=config.mounts_dir,
         keeps_reserve=True,
+        registry_config_dir=config.registry_config_dir,
     )
     return Drivers(
         runtime=runtime,
         reserve=runtime.reserve,
         commands=ContainerdCommands(config.runtime_endpoint, config.run_dir / "commands"),
-        images=CriImages(config.runtime_endpoint),
+        images=CriImages(config.runtime_endpoint, registry_config_dir=config.registry_config_dir),
         prober=Probes(runtime),
         network=network.NetworkDrivers(
             mesh=WireGuard(

@@ -28,6 +28,7 @@ __agent_config:
   gateway_key: "{{ warren_gateway_key }}"
   # Where the role containerd has containerd read.
   cni_config_dir: /etc/cni/warren
+  registry_config_dir: /etc/containerd/certs.d
   image_prune_begin: "{{ warren_image_prune_begin | int }}"
   image_prune_end: "{{ warren_image_prune_end | int }}"
   image_pulls_at_once: "{{ warren_image_pulls_at_once | int }}"

@@ -22,6 +22,7 @@ from pathlib import Path
 
 import grpc
 
+from warren.config import REGISTRY_CONFIG_DIR
 from warren.drivers.host_mounts import SystemMounts
 from warren.drivers.ports import ExecOutput, HostMounts, Instance, InstanceState, StartOrder
 from warren.drivers.runtime import (
@@ -94,10 +95,12 @@ class Containerd:
         mounts: HostMounts | None = None,
         mounts_dir: Path = Path("/run/warren-mounts"),
         keeps_reserve: bool = False,
+        registry_config_dir: Path = REGISTRY_CONFIG_DIR,
     ) -> None:
         """`keeps_reserve`: somebody looks after `reserve`. Else its sandboxes are strays."""
         self._endpoint = endpoint
         self._cluster_id = cluster_id
+        self._registry_dir = registry_config_dir
         self._cgroups = cgroups.TaskCgroups(parent=cgroup_parent, root=cgroup_root)
         self._readings = usages.Readings(self._cgroups)
         self._seccomp = Path("/proc/sys/kernel/seccomp").exists()
@@ -168,8 +171,8 @@ class Containerd:
                 raise ImageUnavailable(image_platforms.no_build(image, platforms)) from error
             details = error.details() or ""
             if registry_hosts.is_ambiguous(details):
-                registry, information = registries.registry_of(image), await self._information()
-                details = registry_hosts.explained(details, registry, information)
+                root = registry_hosts.config_dir(await self._information(), self._registry_dir)
+                details = registry_hosts.explained(details, registries.registry_of(image), root)
             raise cri_errors.image_unavailable(image, details, anonymous=auth is None) from error
         return await self._image_digest(image) or pulled.image_ref
 

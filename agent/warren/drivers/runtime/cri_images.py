@@ -10,10 +10,12 @@ from collections import defaultdict
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
+from pathlib import Path
 from typing import Any
 
 import grpc
 
+from warren.config import REGISTRY_CONFIG_DIR
 from warren.drivers import disks
 from warren.drivers.ports import DiskSpace, HostImage
 from warren.drivers.runtime import (
@@ -41,8 +43,14 @@ _CHANNEL_OPTIONS = (("grpc.max_receive_message_length", 16 * 2**20),)
 class CriImages:
     """One per process; made outside or inside of the event loop."""
 
-    def __init__(self, endpoint: str = "unix:///run/containerd/containerd.sock") -> None:
+    def __init__(
+        self,
+        endpoint: str = "unix:///run/containerd/containerd.sock",
+        *,
+        registry_config_dir: Path = REGISTRY_CONFIG_DIR,
+    ) -> None:
         self._endpoint = endpoint
+        self._registry_dir = registry_config_dir
         self._channel: grpc.aio.Channel | None = None
         self._sources = Sources()
         self._registries = RegistryClient()
@@ -86,8 +94,8 @@ class CriImages:
         if imported is not None:
             return imported
         with cri_errors.translated("ask how registries are reached"):
-            answer = await self._runtime().Status(cri.StatusRequest(verbose=True), timeout=_CALL)
-        hosts = registry_hosts.hosts_of(image, answer.info)
+            root = registry_hosts.config_dir(await self._information(), self._registry_dir)
+        hosts = registry_hosts.hosts_of(image, root)
         look = partial(self._registries.examine, image, hosts, auth, image_platforms.here())
         return await asyncio.get_running_loop().run_in_executor(self._asking, look)
 
@@ -127,9 +135,13 @@ class CriImages:
 
     async def _sandbox_image(self) -> str:
         """Older runtimes list the image of sandboxes like any other, and no container has it."""
-        answer = await self._runtime().Status(cri.StatusRequest(verbose=True), timeout=_CALL)
-        name = json.loads(answer.info.get("config", "{}")).get("sandboxImage", "")
+        information = await self._information()
+        name = json.loads(information.get("config", "{}")).get("sandboxImage", "")
         return full_name(name) if name else ""
+
+    async def _information(self) -> Mapping[str, str]:
+        """Returns the runtime's verbose status."""
+        return (await self._runtime().Status(cri.StatusRequest(verbose=True), timeout=_CALL)).info
 
     def _runtime(self) -> "cri_pb2_grpc.RuntimeServiceAsyncStub":
         return cri_pb2_grpc.RuntimeServiceStub(self._open())

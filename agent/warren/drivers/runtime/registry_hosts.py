@@ -35,12 +35,26 @@ class RegistryHost:
     skip_verify: bool = False
 
 
-def hosts_of(image: str, information: Mapping[str, str]) -> tuple[RegistryHost, ...]:
-    """Who is asked for the image, in this order. `information`: what the runtime says of itself.
-    ImageUnavailable if the registry's file cannot be read."""
+def config_dir(information: Mapping[str, str], configured: Path) -> Path | None:
+    """Returns the directory in which the runtime looks for `hosts.toml` files, if it does.
+
+    `information` is the runtime's verbose status. containerd 2 does not report the directory there,
+    so the worker's configuration has it too.
+    """
+    reported = json.loads(information.get("config", "{}")).get("registry")
+    if reported is None:
+        return configured
+    return Path(reported["configPath"]) if reported.get("configPath") else None
+
+
+def hosts_of(image: str, root: Path | None) -> tuple[RegistryHost, ...]:
+    """Returns the hosts to ask for the image, in order. `root` is the result of `config_dir`.
+
+    Raises ImageUnavailable if the registry's file cannot be read.
+    """
     registry = registry_of(image)
     own = registries.server_address(image)
-    directory = _directory(registry, information)
+    directory = _directory(registry, root)
     if directory is None:
         is_here = urlsplit(own).hostname in _HERE
         return (RegistryHost(url=f"{own.replace('https', 'http', 1) if is_here else own}/v2"),)
@@ -75,15 +89,10 @@ def _host(url: str, said: Mapping[str, Any], directory: Path) -> RegistryHost:
     )
 
 
-def _directory(registry: str, information: Mapping[str, str]) -> Path | None:
+def _directory(registry: str, root: Path | None) -> Path | None:
     """Where the runtime reads of the registry, or of all that it has no word on."""
-    places = (Path(_config_path(information), name) for name in (registry, "_default"))
+    places = (root / name for name in (registry, "_default")) if root is not None else ()
     return next((place for place in places if (place / "hosts.toml").exists()), None)
-
-
-def _config_path(information: Mapping[str, str]) -> str:
-    configured = json.loads(information.get("config", "{}")).get("registry", {})
-    return configured.get("configPath") or "/nowhere"
 
 
 def is_ambiguous(details: str) -> bool:
@@ -91,10 +100,11 @@ def is_ambiguous(details: str) -> bool:
     return _NO_TLS in details or _TLS in details
 
 
-def explained(details: str, registry: str, information: Mapping[str, str]) -> str:
-    """The text as it would be, had the registry been asked by its own way alone. `information`:
-    what the runtime says of itself."""
-    place = Path(_config_path(information), registry, "hosts.toml")
+def explained(details: str, registry: str, root: Path | None) -> str:
+    """The text as it would be, had the registry been asked by its own way alone."""
+    if root is None:
+        return details
+    place = root / registry / "hosts.toml"
     if not place.exists() or f'[host."http://{registry}"]' not in place.read_text():
         return details
     if _NO_TLS in details:
