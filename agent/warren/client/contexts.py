@@ -136,10 +136,10 @@ def _pending_key(name: str) -> Path:
 def _parse(text: str, path: Path) -> Context:
     import yaml
 
-    try:
+    from warren.model import yaml_errors
+
+    with yaml_errors.explained(text, str(path)):
         data = yaml.load(text, Loader=getattr(yaml, "CSafeLoader", yaml.SafeLoader))
-    except yaml.YAMLError as error:
-        raise InvalidInput(f"is not YAML: {error}".splitlines()[0], path=str(path)) from None
     if not isinstance(data, dict):
         raise InvalidInput("is not a context file", path=str(path))
     return Context(

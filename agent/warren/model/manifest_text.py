@@ -12,7 +12,7 @@ from typing import Any
 
 import yaml
 
-from warren.model import manifest
+from warren.model import manifest, yaml_errors
 from warren.model.declarations import SECTIONS
 from warren.model.errors import InvalidInput
 from warren.model.typed import TypedFloat, TypedInt
@@ -42,9 +42,8 @@ def sections_in(data: bytes, path: str) -> dict[str, list[Any]]:
     service. What else a file has are variables of playbooks, which are for Ansible."""
     text = decode(data, path)
     try:
-        documents = list(yaml.load_all(text, _Loader))
-    except yaml.YAMLError as error:
-        raise InvalidInput(f"is not YAML: {' '.join(str(error).split())}", path=path) from None
+        with yaml_errors.explained(text, path):
+            documents = list(yaml.load_all(text, _Loader))
     except _Vaulted as error:
         message = (
             f"line {error.args[0]} is encrypted with ansible-vault: "

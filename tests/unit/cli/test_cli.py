@@ -384,7 +384,7 @@ def test_nothing_of_a_file_is_applied_if_one_service_is_wrong(
     [
         ("servce: {}", "servce: unknown key (did you mean service?)"),
         ("", "FILE: holds no manifest"),
-        ("a: [", "FILE: is not YAML: while parsing a flow node"),
+        ("a: [", "FILE:1: is not YAML: expected the node content"),
         ("{name: web, image: 'web:{{ version }}'}", "web.image: 'web:{{ version }}' is a template"),
     ],
 )

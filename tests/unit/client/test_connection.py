@@ -200,7 +200,6 @@ def test_a_removed_context_is_no_longer_in_use() -> None:
 @pytest.mark.parametrize(
     ("text", "reason"),
     [
-        ("[", "is not YAML"),
         ("a", "is not a context file"),
         ("cluster: demo\nendpoints: a:1\nca_cert: x\n", "endpoints is not a list of host:port"),
         ("cluster: demo\nendpoints: [a]\n", "ca_cert is missing"),

@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 import yaml
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
+from warren.config import Config
 
 ROLES = Path(__file__).resolve().parents[3] / "roles"
 NAMES = sorted(path.name for path in ROLES.iterdir() if path.is_dir())
@@ -75,6 +76,15 @@ def test_containerd_reads_where_the_agent_writes_and_where_nobody_else_does() ->
 
     assert (read, written) == ("/etc/cni/warren", "/etc/cni/warren")
     assert set(re.findall("conf_dir = .*", template)) == {'conf_dir = "{{ __containerd_cni_dir }}"'}
+
+
+def test_the_worker_reads_the_registry_directory_that_containerd_reads() -> None:
+    told = load(ROLES / "agent/vars/main.yml")["__agent_config"]["registry_config_dir"]
+    template = (ROLES / "containerd/templates/config.toml.j2").read_text()
+
+    paths = set(re.findall('config_path = "(.*)"', template))
+
+    assert paths == {told} == {str(Config().registry_config_dir)}
 
 
 def tidy(value: Any) -> Any:

@@ -1,15 +1,12 @@
 """Files that roles make of users' values, read as their programs read them."""
 
-import re
 import tomllib
 from pathlib import Path
 from typing import Any
 
 import pytest
-import yaml
 from ansible.parsing.dataloader import DataLoader
 from ansible.template import Templar, trust_as_template
-from warren.config import Config
 
 ROLES = Path(__file__).resolve().parents[3] / "roles"
 ODD = "/srv/k\"ö'l\\n 𝄞 $HOME %i #1 {x}"
@@ -20,15 +17,6 @@ def rendered(template: str, **variables: Any) -> dict[str, Any]:
     text = trust_as_template((ROLES / template).read_text())
     templar = Templar(DataLoader(), variables={**variables, "ansible_managed": "Ansible"})
     return tomllib.loads(templar.template(text, escape_backslashes=False))
-
-
-def test_the_worker_reads_the_registry_directory_that_containerd_reads() -> None:
-    told = yaml.safe_load((ROLES / "agent/vars/main.yml").read_text())["__agent_config"]
-    template = (ROLES / "containerd/templates/config.toml.j2").read_text()
-
-    paths = set(re.findall(r'config_path = "(.*)"', template))
-
-    assert paths == {told["registry_config_dir"]} == {str(Config().registry_config_dir)}
 
 
 def test_the_agents_configuration_takes_any_text() -> None:

@@ -5,7 +5,6 @@ Variables are filled in on the way, for a word may only be judged after that. Wh
 not grow beyond `VALUES_MAX` by its anchors.
 """
 
-import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, NoReturn
@@ -16,6 +15,7 @@ from warren.compose.project import Note, Place
 from warren.compose.reading.places import one_line
 from warren.compose.reading.scalars import value_of
 from warren.compose.reading.variables import Unfilled, filled
+from warren.model import yaml_errors
 from warren.model.errors import InvalidInput
 
 VALUES_MAX = 100_000
@@ -23,8 +23,6 @@ VALUES_MAX = 100_000
 DEPTH_MAX = 100
 
 _PLAIN = "plain"
-_FOREIGN_SPACE_HERE = "has a no-break space, as web pages have: type a space instead"
-_FOREIGN_SPACE = re.compile(r"^\s*\xa0|[:-]\xa0")
 _TAGS = {f"tag:yaml.org,2002:{kind}" for kind in ("int", "float", "bool", "null", "timestamp")}
 """Those that have a word in quotes read as if it had none."""
 
@@ -68,19 +66,10 @@ def nodes_of(text: str, file: str) -> tuple[yaml.Node, ...]:
     """The documents of a file. InvalidInput names the line that is not YAML."""
     text = text.removeprefix("\ufeff")
     nodes: list[yaml.Node] = []
-    try:
+    with yaml_errors.explained(text, file):
         loader = _Nodes(text)
         while loader.check_node():
             nodes.append(loader.get_node())
-    except yaml.MarkedYAMLError as error:
-        raise _not_yaml(error, text, file) from None
-    except yaml.reader.ReaderError:
-        found = yaml.reader.Reader.NON_PRINTABLE.search(text)
-        line = text.count("\n", 0, found.start() if found else 0) + 1
-        message = f"has a character that YAML does not allow: {found[0] if found else ''!a}"
-        raise InvalidInput(message, path=f"{file}:{line}") from None
-    except RecursionError:
-        raise InvalidInput("is nested too deeply", path=file) from None
     return tuple(nodes)
 
 
@@ -225,8 +214,6 @@ class _Building:
     def _key(self, node: yaml.Node, path: str) -> str:
         if not isinstance(node, yaml.ScalarNode):
             self._refuse(node, f"{path}: a key must be text, not a list or mapping")
-        if node.value.startswith("\xa0"):
-            self._refuse(node, _FOREIGN_SPACE_HERE)
         plain = node.tag == _PLAIN and not node.style
         if plain and not isinstance(value_of(node.value), str):
             here = _joined(path, node.value)
@@ -260,44 +247,3 @@ def _is_merge(key: yaml.Node) -> bool:
 
 def _joined(path: str, key: str) -> str:
     return f"{path}.{key}" if path else key
-
-
-def _not_yaml(error: yaml.MarkedYAMLError, text: str, file: str) -> InvalidInput:
-    """The parser's words are for who knows it: the frequent cases have plain ones."""
-    mark = error.problem_mark or error.context_mark
-    line, column = (mark.line, mark.column) if mark else (0, 0)
-    lines = text.splitlines()
-    written = lines[line] if line < len(lines) else ""
-    foreign = next((at for at, each in enumerate(lines) if _FOREIGN_SPACE.search(each)), None)
-    said = f"{error.problem}{error.context and ' '}{error.context or ''}"
-    begun = next((words for sign, words in _BEGUN.items() if sign in said), "")
-    if re.match(r" *\t", written):
-        message = "a tab indents this line: use spaces"
-    elif foreign is not None:
-        line, message = foreign, _FOREIGN_SPACE_HERE
-    elif written.startswith("```"):
-        message = "a fence of Markdown: leave this line out"
-    elif "cannot start any token" in said and written:
-        message = f"a value cannot begin with {written[column]}: write it in quotes"
-    elif begun and error.context_mark:
-        line, message = error.context_mark.line, begun
-    else:
-        message = next((words for sign, words in _PLAINLY.items() if sign in said), "")
-    return InvalidInput(message or f"is not YAML: {said}", path=f"{file}:{line + 1}")
-
-
-_BEGUN = {
-    "quoted scalar": "the quote that begins here is not closed",
-    "flow mapping": "the { that begins here lacks a comma or }",
-    "flow sequence": "the [ that begins here lacks a comma or ]",
-    "simple key": "a `:` is missing after this key",
-}
-"""What the parser says of something that it met where `context_mark` is."""
-_PLAINLY = {
-    "mapping values are not allowed": (
-        "a `:` too much: check the indentation, or write the value in quotes"
-    ),
-    "undefined alias": "no anchor above has this name: `&NAME` makes one",
-    "block mapping": "the indentation does not fit the lines above",
-    "block collection": "the indentation does not fit the lines above",
-}
