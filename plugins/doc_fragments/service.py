@@ -121,6 +121,12 @@ options:
         names, shop-db as db.'
     type: str
     version_added: 0.2.0
+  hostname_aliases:
+    description:
+      - Further names that each task resolves to its own address.
+    type: list
+    elements: str
+    version_added: 0.2.0
   resolve:
     description:
       - Asks the registry for the digest of the image's tag at each apply, and runs that.

@@ -33,6 +33,7 @@ SERVICE_ARGUMENTS: dict[str, dict[str, Any]] = {
     "security": {"type": "dict"},
     "architectures": {"type": "list", "elements": "str"},
     "stack": {"type": "str"},
+    "hostname_aliases": {"type": "list", "elements": "str"},
     "mode": {"type": "str", "choices": ["replicated", "global", "job"]},
     "replicas": {"type": "int"},
     "ports": {"type": "list", "elements": "dict"},

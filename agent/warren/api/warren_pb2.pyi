@@ -1671,6 +1671,7 @@ class TaskTemplate(_message.Message):
     EXTRA_HOSTS_FIELD_NUMBER: _builtins.int
     SECURITY_FIELD_NUMBER: _builtins.int
     ARCHITECTURES_FIELD_NUMBER: _builtins.int
+    HOSTNAME_ALIASES_FIELD_NUMBER: _builtins.int
     image: _builtins.str
     user: _builtins.str
     working_dir: _builtins.str
@@ -1714,6 +1715,8 @@ class TaskTemplate(_message.Message):
     def security(self) -> Global___Security: ...
     @_builtins.property
     def architectures(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def hostname_aliases(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -1744,10 +1747,11 @@ class TaskTemplate(_message.Message):
         extra_hosts: _abc.Mapping[_builtins.str, _builtins.str] | None = ...,
         security: Global___Security | None = ...,
         architectures: _abc.Iterable[_builtins.str] | None = ...,
+        hostname_aliases: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_health", b"_health", "_registry_auth", b"_registry_auth", "drain_delay", b"drain_delay", "health", b"health", "placement", b"placement", "registry_auth", b"registry_auth", "resources", b"resources", "restart", b"restart", "security", b"security", "stop_grace_period", b"stop_grace_period"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_health", b"_health", "_registry_auth", b"_registry_auth", "architectures", b"architectures", "args", b"args", "command", b"command", "configs", b"configs", "drain_delay", b"drain_delay", "env", b"env", "extra_hosts", b"extra_hosts", "health", b"health", "hostname", b"hostname", "image", b"image", "init", b"init", "mounts", b"mounts", "oom_score_adj", b"oom_score_adj", "placement", b"placement", "pull", b"pull", "registry_auth", b"registry_auth", "registry_secret", b"registry_secret", "resources", b"resources", "restart", b"restart", "secrets", b"secrets", "security", b"security", "shm_size", b"shm_size", "stack", b"stack", "stop_grace_period", b"stop_grace_period", "stop_signal", b"stop_signal", "user", b"user", "working_dir", b"working_dir"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_health", b"_health", "_registry_auth", b"_registry_auth", "architectures", b"architectures", "args", b"args", "command", b"command", "configs", b"configs", "drain_delay", b"drain_delay", "env", b"env", "extra_hosts", b"extra_hosts", "health", b"health", "hostname", b"hostname", "hostname_aliases", b"hostname_aliases", "image", b"image", "init", b"init", "mounts", b"mounts", "oom_score_adj", b"oom_score_adj", "placement", b"placement", "pull", b"pull", "registry_auth", b"registry_auth", "registry_secret", b"registry_secret", "resources", b"resources", "restart", b"restart", "secrets", b"secrets", "security", b"security", "shm_size", b"shm_size", "stack", b"stack", "stop_grace_period", b"stop_grace_period", "stop_signal", b"stop_signal", "user", b"user", "working_dir", b"working_dir"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__health: _TypeAlias = _typing.Literal["health"]  # noqa: Y015
     _WhichOneofArgType__health: _TypeAlias = _typing.Literal["_health", b"_health"]  # noqa: Y015
@@ -1876,6 +1880,7 @@ class ServiceSpec(_message.Message):
     EXTRA_HOSTS_FIELD_NUMBER: _builtins.int
     SECURITY_FIELD_NUMBER: _builtins.int
     ARCHITECTURES_FIELD_NUMBER: _builtins.int
+    HOSTNAME_ALIASES_FIELD_NUMBER: _builtins.int
     NAME_FIELD_NUMBER: _builtins.int
     REPLICAS_FIELD_NUMBER: _builtins.int
     PORTS_FIELD_NUMBER: _builtins.int
@@ -1943,6 +1948,8 @@ class ServiceSpec(_message.Message):
     @_builtins.property
     def architectures(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
+    def hostname_aliases(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
     def ports(self) -> _containers.RepeatedCompositeFieldContainer[Global___Port]: ...
     @_builtins.property
     def labels(self) -> _containers.ScalarMap[_builtins.str, _builtins.str]: ...
@@ -1986,6 +1993,7 @@ class ServiceSpec(_message.Message):
         extra_hosts: _abc.Mapping[_builtins.str, _builtins.str] | None = ...,
         security: Global___Security | None = ...,
         architectures: _abc.Iterable[_builtins.str] | None = ...,
+        hostname_aliases: _abc.Iterable[_builtins.str] | None = ...,
         name: _builtins.str = ...,
         replicas: _builtins.int = ...,
         ports: _abc.Iterable[Global___Port] | None = ...,
@@ -2004,7 +2012,7 @@ class ServiceSpec(_message.Message):
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_health", b"_health", "_job", b"_job", "_registry_auth", b"_registry_auth", "_update", b"_update", "drain_delay", b"drain_delay", "health", b"health", "job", b"job", "placement", b"placement", "registry_auth", b"registry_auth", "resources", b"resources", "restart", b"restart", "security", b"security", "stop_grace_period", b"stop_grace_period", "update", b"update"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_health", b"_health", "_job", b"_job", "_registry_auth", b"_registry_auth", "_update", b"_update", "affinity", b"affinity", "aliases", b"aliases", "allow_from", b"allow_from", "architectures", b"architectures", "args", b"args", "command", b"command", "configs", b"configs", "drain_delay", b"drain_delay", "env", b"env", "extra_hosts", b"extra_hosts", "health", b"health", "hostname", b"hostname", "image", b"image", "init", b"init", "job", b"job", "labels", b"labels", "mode", b"mode", "mounts", b"mounts", "name", b"name", "oom_score_adj", b"oom_score_adj", "open_ports", b"open_ports", "placement", b"placement", "ports", b"ports", "preempts", b"preempts", "priority", b"priority", "pull", b"pull", "registry_auth", b"registry_auth", "registry_secret", b"registry_secret", "replicas", b"replicas", "resolve", b"resolve", "resources", b"resources", "restart", b"restart", "routes", b"routes", "secrets", b"secrets", "security", b"security", "shm_size", b"shm_size", "stack", b"stack", "stop_grace_period", b"stop_grace_period", "stop_signal", b"stop_signal", "update", b"update", "user", b"user", "working_dir", b"working_dir"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_health", b"_health", "_job", b"_job", "_registry_auth", b"_registry_auth", "_update", b"_update", "affinity", b"affinity", "aliases", b"aliases", "allow_from", b"allow_from", "architectures", b"architectures", "args", b"args", "command", b"command", "configs", b"configs", "drain_delay", b"drain_delay", "env", b"env", "extra_hosts", b"extra_hosts", "health", b"health", "hostname", b"hostname", "hostname_aliases", b"hostname_aliases", "image", b"image", "init", b"init", "job", b"job", "labels", b"labels", "mode", b"mode", "mounts", b"mounts", "name", b"name", "oom_score_adj", b"oom_score_adj", "open_ports", b"open_ports", "placement", b"placement", "ports", b"ports", "preempts", b"preempts", "priority", b"priority", "pull", b"pull", "registry_auth", b"registry_auth", "registry_secret", b"registry_secret", "replicas", b"replicas", "resolve", b"resolve", "resources", b"resources", "restart", b"restart", "routes", b"routes", "secrets", b"secrets", "security", b"security", "shm_size", b"shm_size", "stack", b"stack", "stop_grace_period", b"stop_grace_period", "stop_signal", b"stop_signal", "update", b"update", "user", b"user", "working_dir", b"working_dir"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__health: _TypeAlias = _typing.Literal["health"]  # noqa: Y015
     _WhichOneofArgType__health: _TypeAlias = _typing.Literal["_health", b"_health"]  # noqa: Y015

@@ -65,8 +65,11 @@ class StartOrder:
     def hosts(self, address: str) -> str:
         """The task's `/etc/hosts`, once its address is known. What its host has in there is not
         for tasks. The whole name comes first, as that is what `hostname -f` answers."""
-        names = f"{self.dns_name} {self.task.host_name}".lstrip()
-        extra = sorted(self.task.template.extra_hosts.items())
+        template = self.task.template
+        taken = {"localhost", *template.extra_hosts}
+        aliases = (name for name in template.hostname_aliases if name not in taken)
+        names = " ".join(dict.fromkeys((self.dns_name, self.task.host_name, *aliases))).lstrip()
+        extra = sorted(template.extra_hosts.items())
         lines = (
             "127.0.0.1 localhost",
             "::1 localhost ip6-localhost ip6-loopback",

@@ -310,6 +310,12 @@ DNS_NAME = Pattern(
     "a DNS name (lower-case labels, divided by dots)",
 )
 
+HOST_NAME = Pattern(
+    rf"(?=.{{1,253}}$){_ALIAS}",
+    "a host name (lower-case letters, digits, and inner hyphens, underscores and dots, "
+    "at most 253)",
+)
+
 VARIABLE = Pattern(
     r"[^=\r\n]+", "the name of a variable: it is empty, or has = or a line break in it"
 )

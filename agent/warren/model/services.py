@@ -20,6 +20,7 @@ from warren.model.checks import TcpCheck as TcpCheck
 from warren.model.constraints import (
     DNS_LABEL,
     DNS_NAME,
+    HOST_NAME,
     ONE_LINE,
     STACK,
     VARIABLE,
@@ -261,6 +262,10 @@ class TaskTemplate:
             since="0.2.0",
         ),
     ] = ""
+    hostname_aliases: Annotated[
+        tuple[Annotated[str, HOST_NAME], ...],
+        Meaning("further names that each task resolves to its own address", since="0.2.0"),
+    ] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

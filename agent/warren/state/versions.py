@@ -223,6 +223,8 @@ FIELDS_SINCE: Mapping[tuple[type, str], int] = {
     (Access, "token_hash"): 5,
     (ClusterState, "edge_problems"): 5,
     (ClusterState, "audit"): 5,
+    (ServiceSpec, "hostname_aliases"): 6,
+    (TaskTemplate, "hostname_aliases"): 6,
     (Security, "apparmor"): 6,
     (Allowances, "apparmor_profiles"): 6,
     (Node, "conditions"): 6,
