@@ -71,6 +71,22 @@ async def test_what_happens_after_the_start_is_told(
     }
 
 
+@pytest.mark.parametrize(
+    ("text", "delivered"),
+    [
+        ("{{ 6 * 7 }}", "{ { 6 * 7 }}"),
+        ("{{{{%{#", "{ { { { %{ #"),
+        (r"\x7b\u007B {\x25 \N{NUMBER SIGN}", r"\ x7b\ u007B {\ x25 \ N{NUMBER SIGN}"),
+        ("$ANSIBLE_VAULT;1.1", "$ ANSIBLE_VAULT;1.1"),
+        (r'{"a": {"b": "C:\users $5 \x1b"}}', r'{"a": {"b": "C:\users $5 \x1b"}}'),
+    ],
+)
+def test_template_syntax_is_broken_up_in_every_string_and_key(text: str, delivered: str) -> None:
+    inert = runpy.run_path(str(SOURCE))["inert"]
+
+    assert inert({text: [text, {"count": 1}]}) == {delivered: [delivered, {"count": 1}]}
+
+
 async def test_a_rulebook_that_is_started_again_goes_on_where_it_was(
     manager: InMemoryManager, endpoint: str, tmp_path: Path
 ) -> None:

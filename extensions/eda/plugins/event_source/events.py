@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 import json
 import logging
+import re
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
@@ -30,6 +31,8 @@ short_description: Receive the events of a Warren cluster
 description:
   - Each event has C(kind), C(message) and C(at) and, where they apply, C(service), C(task) and C(node), as
     C(warren events -o json) prints them.
+  - Text that Ansible would evaluate gets a space after its first character, so a log line with C({{ a }}) arrives
+    as C({ { a }}).
   - It goes on with another manager when one is lost. An event may come twice then.
   - Where the cluster is and who asks is found as by the modules of this collection.
 options:
@@ -78,6 +81,15 @@ EXAMPLES = r"""
 CONNECTION = ("endpoints", "ca_cert", "client_cert", "client_key", "context", "timeout")
 PAUSE = 1.0
 """Seconds between two questions for news."""
+EVALUATED = re.compile(
+    r"""
+      \{ (?= [{%\#] )                                    # a Jinja expression, statement or comment
+    | \\ (?= (?:x|u00|U000000) (?:7[bB]|2[35]) | N\{ )   # an escape that key=value arguments decode
+    | \$ (?= ANSIBLE_VAULT )                             # ansible-rulebook would try to decrypt it
+    """,
+    re.VERBOSE,
+)
+"""The first character of each sequence that Ansible or ansible-rulebook would interpret."""
 
 logger = logging.getLogger(__name__)
 
@@ -87,9 +99,27 @@ async def main(queue: asyncio.Queue[dict[str, Any]], args: Mapping[str, Any]) ->
     reader = Reader(args)
     while True:
         for event in await asyncio.to_thread(reader.news):
-            await queue.put(reports.event(event))
+            await queue.put(inert(reports.event(event)))
             reader.go_behind(event)
         await asyncio.sleep(PAUSE)
+
+
+def inert(value: Any) -> Any:
+    """Return the value with template syntax broken up in every string and key.
+
+    Events quote what tasks log. ansible-rulebook writes them into playbooks and extra variables,
+    which Ansible trusts and evaluates. No `!unsafe` tag survives the rule engine, so the text
+    itself has to change.
+    """
+    match value:
+        case str():
+            return EVALUATED.sub(r"\g<0> ", value)
+        case Mapping():
+            return {inert(key): inert(item) for key, item in value.items()}
+        case list() | tuple():
+            return [inert(item) for item in value]
+        case _:
+            return value
 
 
 class Reader:
