@@ -11,13 +11,14 @@ from warren.core import hiding, names
 from warren.core.certificates import views as certificate_views
 from warren.core.jobs import views as job_views
 from warren.core.plans import services
-from warren.model import units
+from warren.model import redaction, units
 from warren.model.conditions import ConditionState, subsystems_in
 from warren.model.events import Event, EventKind
 from warren.model.nodes import Availability, Node, NodeState
 from warren.model.rollouts import Rollout
-from warren.model.services import Service
+from warren.model.services import HIDDEN, Service
 from warren.model.tasks import DesiredState, Health, Task, TaskState
+from warren.model.views import Change
 from warren.state import maps
 from warren.state.cluster import ClusterState
 
@@ -133,10 +134,16 @@ def _service(old: Service | None, new: Service | None) -> tuple[EventKind, str] 
     found = services.changes(hiding.hide(old.spec), hiding.hide(new.spec))
     if not found:
         return None
-    parts = [f"{c.path} {c.before or 'none'} -> {c.after or 'none'}" for c in found]
+    parts = [_change(each) for each in found]
     more = "" if len(parts) <= _CHANGES_SHOWN else f", and {len(parts) - _CHANGES_SHOWN} more"
     shown = ", ".join(parts[:_CHANGES_SHOWN])
     return EventKind.SERVICE_CHANGED, f"is changed: {shown}{more} (revision {new.revision})"
+
+
+def _change(change: Change) -> str:
+    if redaction.is_sensitive(change):
+        return f"{change.path} {HIDDEN}"
+    return f"{change.path} {change.before or 'none'} -> {change.after or 'none'}"
 
 
 def _of_nodes(before: ClusterState, after: ClusterState, now: datetime) -> Iterator[Event]:

@@ -6,9 +6,11 @@ from itertools import pairwise
 from typing import Any
 
 import pytest
+import yaml
 from hypothesis import given
 from hypothesis import strategies as st
 from warren.core import events
+from warren.model import manifest
 from warren.model.events import Event, EventKind
 from warren.model.nodes import Availability, ImagePruning, Node, NodeRole, NodeState
 from warren.model.rollouts import RolloutState
@@ -196,6 +198,38 @@ def test_who_makes_way_is_told_for_whom() -> None:
 
 def test_a_history_that_is_cut_off_is_no_news() -> None:
     assert of_tasks([a_task(1, "w1", state=TaskState.STOPPED)], []) == []
+
+
+@pytest.mark.parametrize(
+    ("fields", "path"),
+    [
+        ("env: {PASSWORD: %s}", "env.PASSWORD"),
+        ("env: {db.password: %s}", "env['db.password']"),
+        ("args: [--password, %s]", "args"),
+        ("command: [run, %s]", "command"),
+        ("labels: {users: %s}", "labels.users"),
+        ("health: {exec: {command: [ping, %s]}}", "health.exec.command"),
+        ("health: {http: {port: 80, headers: {Token: %s}}}", "health.http.headers.Token"),
+        ("health: {http: {port: 80, path: '/?token=%s'}}", "health.http.path"),
+        ("routes: [{host: a.example, request_headers: {A: %s}}]", "routes[0].request_headers.A"),
+    ],
+)
+def test_an_event_names_a_field_that_may_hold_a_password_without_its_values(
+    fields: str, path: str
+) -> None:
+    old, new = (
+        replace(
+            a_service(),
+            spec=manifest.parse_service(
+                {"name": "web", "image": "web:1", **yaml.safe_load(fields % password)}
+            )[0],
+        )
+        for password in ("hunter2", "hunter3")
+    )
+
+    assert of_services([old], [new]) == [
+        (EventKind.SERVICE_CHANGED, f"web is changed: {path} (hidden) (revision 1)")
+    ]
 
 
 def test_the_life_of_a_service() -> None:
