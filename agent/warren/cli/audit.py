@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 from datetime import timedelta
 from typing import Any
 
-from warren.cli import common
+from warren.cli import common, terminal
 from warren.cli.common import Nouns, Options
 from warren.model.errors import InvalidInput
 
@@ -44,7 +44,7 @@ def audit(options: Options) -> int:
             return _check(client.audit())
         for line in client.audit(since=options.since, object=options.object, by=options.by):
             if options.output == "table":
-                print(told(json.loads(line)), flush=True)
+                print(terminal.one_line(told(json.loads(line))), flush=True)
             else:
                 print(line, flush=True)
     return 0

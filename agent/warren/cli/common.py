@@ -11,18 +11,20 @@ from collections.abc import Callable, Sequence
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any
 
+from warren.cli import terminal
 from warren.cli.parser import Parser
 from warren.model.errors import InvalidInput
 from warren.model.units import parse_duration
 
 if TYPE_CHECKING:
+    import yaml
+
     from warren.client import Client
 
 Options = argparse.Namespace
 Command = Callable[[Options], int]
 Nouns = Any
 """What `add_subparsers` answers; argparse has no public name for it."""
-_BREAKS = str.maketrans({"\n": r"\n", "\r": r"\r", "\t": r"\t"})
 
 
 def add_noun(nouns: Nouns, name: str, summary: str) -> Nouns:
@@ -89,14 +91,25 @@ def show_data(options: Options, data: Any) -> int:
     else:
         import yaml
 
-        print(yaml.safe_dump(data, sort_keys=False, allow_unicode=True), end="")
+        print_yaml(data, yaml.SafeDumper)
     return 0
+
+
+def print_yaml(data: Any, dumper: "type[yaml.SafeDumper]") -> None:
+    """Print YAML that parses to the same data after control characters have been escaped."""
+    import yaml
+
+    text = yaml.dump(data, Dumper=dumper, sort_keys=False, allow_unicode=True)
+    if terminal.escaped(text) != text:
+        # Escapes only count in double quotes, which PyYAML uses when it has to write ASCII.
+        text = yaml.dump(data, Dumper=dumper, sort_keys=False, allow_unicode=False)
+    print(text, end="")
 
 
 def print_table(headers: Sequence[str], rows: Sequence[Sequence[str]]) -> None:
     """Columns as wide as their widest cell, two spaces apart. An empty cell is `-`, so that
-    programs find the next one in its place. Line breaks in a cell are text."""
-    lines = [headers, *([cell.translate(_BREAKS) or "-" for cell in row] for row in rows)]
+    programs find the next one in its place. Control characters in a cell are escaped."""
+    lines = [headers, *([terminal.one_line(cell) or "-" for cell in row] for row in rows)]
     widths = [max(len(line[column]) for line in lines) for column in range(len(headers))]
     for line in lines:
         cells = (cell.ljust(width) for cell, width in zip(line, widths, strict=True))

@@ -128,7 +128,7 @@ def _show(options: Options, data: Any) -> int:
     Dumper.add_multi_representer(str, text)
     Dumper.add_multi_representer(int, number)
     Dumper.add_multi_representer(float, number)
-    print(yaml.dump(data, Dumper=Dumper, sort_keys=False, allow_unicode=True), end="")
+    common.print_yaml(data, Dumper)
     return 0
 
 

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 
-from warren.cli import common, rollout_text
+from warren.cli import common, rollout_text, terminal
 from warren.cli.common import Options
 from warren.cli.progress import ProgressLine
 from warren.model import manifest
@@ -186,6 +186,7 @@ def _change_lines(changes: Sequence[Change]) -> list[str]:
 
 def change_text(change: Change) -> str:
     """What was there, and what comes."""
+    before, after = terminal.one_line(change.before), terminal.one_line(change.after)
     if change.before == change.after:
-        return f"{change.after} (changed)"
-    return f"{change.before} -> {change.after}" if change.before else change.after
+        return f"{after} (changed)"
+    return f"{before} -> {after}" if before else after

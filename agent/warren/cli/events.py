@@ -4,7 +4,7 @@ import argparse
 import json
 from datetime import timedelta
 
-from warren.cli import common, listing
+from warren.cli import common, listing, terminal
 from warren.cli.common import Nouns, Options
 
 FIELDS = ("at", "kind", "message", "service", "task", "node")
@@ -39,7 +39,7 @@ def events(options: Options) -> int:
             if not listing.fits(data, wanted):
                 continue
             if options.output == "table":
-                print(f"{data['at']}  {event.message}", flush=True)
+                print(f"{data['at']}  {terminal.one_line(event.message)}", flush=True)
             else:
                 print(json.dumps(data, ensure_ascii=False), flush=True)
     return 0

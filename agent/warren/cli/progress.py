@@ -47,7 +47,8 @@ class ProgressLine:
         if line == self._last:
             return
         self._last = line
-        self._stream.write(f"\r\x1b[K{terminal.as_text(line)}" if self._terminal else f"{line}\n")
+        shown = terminal.one_line(line)
+        self._stream.write(f"\r\x1b[K{shown}" if self._terminal else f"{shown}\n")
         self._stream.flush()
 
 
@@ -69,7 +70,7 @@ class Picture:
         """Show the lines; where there is no terminal, the one line that tells the same."""
         if not self._terminal:
             if line != self._last:
-                self._stream.write(f"{line}\n")
+                self._stream.write(f"{terminal.escaped(line)}\n")
             self._last = line
         else:
             above = f"\x1b[{self._height}F\x1b[J" if self._height else ""

@@ -1,68 +1,84 @@
-"""What a terminal is shown. It takes some characters for commands: to clear itself, to move, to
-write on what was there. Programs and users may have them in log lines, labels and reasons, so on a
-terminal they are shown as text, such as `\\x1b[2J`. Colours stay. Files and pipes get everything as
-it is, and so does the terminal of a command that runs in a task.
+"""Escapes control characters in what the command prints.
+
+Log lines, labels and messages may contain characters that clear a terminal, move its cursor or
+reverse the direction of text. They are printed as escape sequences such as `\\x1b[2J`, also into
+files and pipes, whose content usually ends up on a terminal. Colours are kept on a terminal only.
+Bytes written to a stream's `buffer` pass unchanged: that is how logs, configs and the output of
+`exec` reach a pipe.
 """
 
 import re
 import sys
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager, redirect_stderr, redirect_stdout
+from contextlib import contextmanager, redirect_stderr, redirect_stdout
 from typing import Any, TextIO, cast
 
+_CONTROL = r"[\x00-\x08\x0b-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]"
+"""C0 and C1 controls except tab and newline, Unicode line separators, and bidi controls."""
 _COLOUR = r"\x1b\[[0-9;:]{0,40}m"
-_COMMANDS = re.compile(
-    rf"(?P<colour>{_COLOUR})|(?P<end>\r(?=\n|\Z))|[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]"
-)
-"""The last ones change the direction of what follows."""
+_ON_TERMINAL = re.compile(rf"(?P<colour>{_COLOUR})|(?P<end>\r(?=\n|\Z))|{_CONTROL}")
+_IN_TEXT = re.compile(_CONTROL)
+_IN_LINE = re.compile(rf"[\t\n]|{_CONTROL}")
 _PLAIN = "\x1b[0m"
 
 
 def as_text(text: str) -> str:
-    """The text without commands to the terminal. What it colours ends with it."""
-    shown = _COMMANDS.sub(_shown, text)
+    """Escape control characters for a terminal. Colours are kept, and reset at the end."""
+    shown = _ON_TERMINAL.sub(_on_terminal, text)
     if "\x1b" not in shown:
         return shown
     body = shown.rstrip("\n")
     return body + _PLAIN + shown[len(body) :]
 
 
-class Terminal:
-    """A stream that is a terminal, and shows text as text."""
+def escaped(text: str) -> str:
+    """Escape all control characters, colours included, except tabs and newlines."""
+    return _IN_TEXT.sub(_escape, text)
+
+
+def one_line(text: str) -> str:
+    """Escape tabs and newlines as well, so that the text cannot start another row or column."""
+    return _IN_LINE.sub(_escape, text)
+
+
+class EscapingStream:
+    """Wraps a stream, and escapes the text that is written to it."""
 
     def __init__(self, stream: TextIO) -> None:
         self.stream = stream
+        self._escape = as_text if stream.isatty() else escaped
 
     def write(self, text: str) -> int:
-        """As text."""
-        return self.stream.write(as_text(text))
+        """Write the text with its control characters escaped."""
+        return self.stream.write(self._escape(text))
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self.stream, name)
 
 
 def plain(stream: TextIO) -> TextIO:
-    """The stream itself, for who draws on a terminal."""
-    return stream.stream if isinstance(stream, Terminal) else stream
+    """Return the unwrapped stream, for callers that move the cursor and escape text themselves."""
+    return stream.stream if isinstance(stream, EscapingStream) else stream
 
 
 @contextmanager
 def guarded() -> Iterator[None]:
-    """What is printed meanwhile goes to a terminal as text."""
-    with ExitStack() as stack:
-        if sys.stdout.isatty():
-            stack.enter_context(redirect_stdout(cast("TextIO", Terminal(sys.stdout))))
-        if sys.stderr.isatty():
-            stack.enter_context(redirect_stderr(cast("TextIO", Terminal(sys.stderr))))
+    """Escape all text that is written to standard output and standard error."""
+    with (
+        redirect_stdout(cast("TextIO", EscapingStream(sys.stdout))),
+        redirect_stderr(cast("TextIO", EscapingStream(sys.stderr))),
+    ):
         yield
 
 
-def _shown(found: re.Match[str]) -> str:
-    character = found[0]
+def _on_terminal(found: re.Match[str]) -> str:
     if found["colour"]:
-        return character
-    if found["end"]:
-        return ""
+        return found[0]
+    return "" if found["end"] else _escape(found)
+
+
+def _escape(found: re.Match[str]) -> str:
+    character = found[0]
     if character < "\x7f":
         return character.encode("unicode_escape").decode()
-    return f"\\u{ord(character):04x}"  # as JSON has it, which leaves these as they are
+    return f"\\u{ord(character):04x}"  # json.dumps leaves these raw, and this form is valid JSON

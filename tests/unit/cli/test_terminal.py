@@ -6,7 +6,7 @@ import sys
 
 import pytest
 from warren.cli import common, terminal
-from warren.cli.progress import ProgressLine
+from warren.cli.progress import Picture, ProgressLine
 
 
 class Screen(io.StringIO):
@@ -35,18 +35,18 @@ def test_commands_to_the_terminal_are_shown_as_text(text: str, shown: str) -> No
     assert terminal.as_text(text) == shown
 
 
-def test_only_terminals_are_guarded(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_terminals_keep_colours_and_files_do_not(monkeypatch: pytest.MonkeyPatch) -> None:
     screen, file = Screen(), io.StringIO()
     monkeypatch.setattr("sys.stdout", screen)
     monkeypatch.setattr("sys.stderr", file)
 
     with terminal.guarded():
-        print("\x1b[2Jone")
-        print("\x1b[2Jtwo", file=sys.stderr)
+        print("\x1b[2J\x1b[1mone")
+        print("\x1b[2J\x1b[1mtwo", file=sys.stderr)
     print("\x1b[2Jthree")
 
-    assert screen.getvalue() == "\\x1b[2Jone\n\x1b[2Jthree\n"
-    assert file.getvalue() == "\x1b[2Jtwo\n"
+    assert screen.getvalue() == "\\x1b[2J\x1b[1mone\x1b[0m\n\x1b[2Jthree\n"
+    assert file.getvalue() == "\\x1b[2J\\x1b[1mtwo\n"
 
 
 def test_json_is_json_on_a_terminal_too() -> None:
@@ -73,3 +73,18 @@ def test_who_draws_may_and_still_shows_text_as_text(monkeypatch: pytest.MonkeyPa
         progress._say("web: \x1b[2J")
 
     assert screen.getvalue() == "\r\x1b[Kweb: \\x1b[2J\r\x1b[K"
+
+
+def test_columns_are_as_wide_as_their_escaped_cells(capsys: pytest.CaptureFixture[str]) -> None:
+    common.print_table(("A", "B"), [("\x1b[8m", "x")])
+
+    assert capsys.readouterr().out.splitlines() == ["A        B", r"\x1b[8m  x"]
+
+
+def test_progress_in_a_file_is_escaped() -> None:
+    file = io.StringIO()
+
+    ProgressLine(file).report_step("web: \x1b[2J\nb")
+    Picture(file).draw([], "a\x1b[2J\nb")
+
+    assert file.getvalue().splitlines() == [r"web: \x1b[2J\nb", r"a\x1b[2J", "b"]
