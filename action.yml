@@ -36,4 +36,3 @@ runs:
         WAIT_TIMEOUT: ${{ inputs.wait-timeout }}
         PULL_REQUEST: ${{ github.event.pull_request.number }}
         GH_TOKEN: ${{ inputs.token }}
-        GH_REPO: ${{ github.repository }}

@@ -5,3 +5,10 @@ security_fixes:
   - Events name a changed C(env), C(command), C(args), label, header or check URL without its values.
   - warren - control characters in tables, events, errors and progress lines are escaped in files and pipes too. C(logs), C(exec)
     and C(config cat) still write to a pipe unchanged.
+  - The GitHub action's comment does not show the values of C(env) and similar fields. It uses the new
+    C(warren apply --dry-run --redact).
+bugfixes:
+  - The GitHub action updates its own comment, one for each cluster, file and owner, instead of the last comment of any
+    workflow. It does not need C(gh) on the runner.
+  - 'The GitHub workflow in docs/releases.md has a concurrency group for each ref. If you copied C(concurrency: deploy), change it,
+    because a push to a pull request could cancel a waiting deployment.'

@@ -1,13 +1,21 @@
 """The GitHub Action: a plan as a comment in pull requests, else the deployment."""
 
+import json
 import os
 import subprocess
 import sys
-from dataclasses import dataclass
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
+from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
+from threading import Thread
+from typing import Any
+from urllib.parse import parse_qsl
 
 import pytest
+import yaml
+from markdown_it import MarkdownIt
 from warren.api import certificates
 from warren.client import contexts
 from warren.model.services import ServiceSpec
@@ -19,33 +27,68 @@ __all__ = ["config_dir", "manager", "start_manager"]
 
 ROOT = Path(__file__).resolve().parents[2]
 WEB = "service: {name: web, image: 'web:1'}\n"
-GH = """#!/bin/sh
-case "$*" in *--edit-last*) exit 1;; esac  # there is no comment yet
-for last; do :; done
-cp "$last" "$COMMENT"
-"""
+BOT = {"login": "github-actions[bot]", "type": "Bot"}
+
+
+class GitHub(HTTPServer):
+    """The comments of pull request 7, as GitHub's REST API serves them to a workflow's token."""
+
+    def __init__(self) -> None:
+        super().__init__(("127.0.0.1", 0), GitHubHandler)
+        self.comments: list[dict[str, Any]] = []
+        self.writable = True
+
+    def add(self, body: str, user: dict[str, str] = BOT) -> None:
+        self.comments.append({"id": len(self.comments), "body": body, "user": user})
+
+    def answer(self, method: str, url: str, body: str) -> tuple[int, Any]:
+        path, _, query = url.removeprefix("/repos/acme/shop/issues/").partition("?")
+        match method, path.split("/"):
+            case "GET", ["7", "comments"]:
+                size, page = (int(dict(parse_qsl(query))[key]) for key in ("per_page", "page"))
+                return 200, self.comments[size * (page - 1) : size * page]
+            case "POST", ["7", "comments"] if self.writable:
+                self.add(body)
+                return 201, self.comments[-1]
+            case "PATCH", ["comments", number] if self.writable:
+                self.comments[int(number)]["body"] = body
+                return 200, self.comments[int(number)]
+        return 403, {"message": "Resource not accessible by integration"}
+
+
+class GitHubHandler(BaseHTTPRequestHandler):
+    server: GitHub
+
+    def answer(self) -> None:
+        data = json.loads(self.rfile.read(int(self.headers["Content-Length"] or 0)) or "{}")
+        status, content = self.server.answer(self.command, self.path, data.get("body"))
+        self.send_response(status if self.headers["Authorization"] == "Bearer token" else 401)
+        self.end_headers()
+        self.wfile.write(json.dumps(content).encode())
+
+    do_GET = do_POST = do_PATCH = answer  # noqa: N815 - names of http.server
 
 
 @dataclass
 class Action:
-    """One job on a runner, whose `gh` keeps the comment in a file."""
+    """One job on a runner."""
 
     directory: Path
-    context: str
+    context: contexts.Context
+    github: GitHub
+    file: str = "web.yml"
 
     def run(self, manifest: str, pull_request: str = "", owner: str = "") -> tuple[int, str, str]:
-        """Its exit code, what it printed, and the comment."""
-        programs, comment = self.directory / "bin", self.directory / "comment.md"
-        programs.mkdir(exist_ok=True)
-        (programs / "gh").write_text(GH)
-        (programs / "gh").chmod(0o755)
-        (self.directory / "web.yml").write_text(manifest)
+        """Return its exit code, what it printed, and the newest comment without its mark."""
+        (self.directory / self.file).write_text(manifest)
         environment = {
-            "PATH": f"{programs}:{Path(sys.executable).parent}:{os.environ['PATH']}",
-            "COMMENT": str(comment),
-            "FILE": "web.yml",
+            "PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}",
+            "GITHUB_API_URL": f"http://127.0.0.1:{self.github.server_port}",
+            "GITHUB_REPOSITORY": "acme/shop",
+            "GH_TOKEN": "token",
+            "FILE": self.file,
             "OWNER": owner,
-            "CONTEXT": self.context,
+            "CONTEXT": contexts.to_text(self.context),
             "WAIT_TIMEOUT": "30s",
             "PULL_REQUEST": pull_request,
         }
@@ -57,12 +100,12 @@ class Action:
             capture_output=True,
             text=True,
         )
-        said = comment.read_text() if comment.exists() else ""
-        return done.returncode, done.stdout, said
+        newest = self.github.comments[-1]["body"] if self.github.comments else ""
+        return done.returncode, done.stdout + done.stderr, newest.partition("-->\n")[2]
 
 
 @pytest.fixture
-def action(manager: InMemoryManager, tmp_path: Path) -> Action:
+def action(manager: InMemoryManager, tmp_path: Path) -> Iterator[Action]:
     key = certificates.new_key()
     request = certificates.signing_request(key, "ci")
     context = contexts.Context(
@@ -74,7 +117,10 @@ def action(manager: InMemoryManager, tmp_path: Path) -> Action:
         ),
         client_key=str(key),
     )
-    return Action(tmp_path, contexts.to_text(context))
+    with GitHub() as github:
+        Thread(target=github.serve_forever, args=(0.01,), daemon=True).start()
+        yield Action(tmp_path, context, github)
+        github.shutdown()
 
 
 def test_a_pull_request_gets_the_plan_and_changes_nothing(
@@ -83,7 +129,7 @@ def test_a_pull_request_gets_the_plan_and_changes_nothing(
     code, printed, comment = action.run(WEB, pull_request="7")
 
     plan = "".join(f"    {line}\n" for line in printed.splitlines())
-    assert (code, comment) == (0, f"**What Warren will do for `web.yml`**\n\n{plan}")
+    assert (code, comment) == (0, f"**What Warren will do for `web.yml` on `demo`**\n\n{plan}")
     assert "service web" in plan
     assert manager.state.services == {}
 
@@ -92,7 +138,7 @@ def test_a_manifest_that_is_refused_fails_the_check_and_says_why(action: Action)
     code, _, comment = action.run("service: {name: web, imaeg: 'web:1'}\n", pull_request="7")
 
     assert code == 1
-    assert comment.startswith("**Warren refuses `web.yml`**\n\n    warren: ")
+    assert comment.startswith("**Warren refuses `web.yml` on `demo`**\n\n    warren: ")
     assert "imaeg" in comment
 
 
@@ -117,3 +163,72 @@ def test_what_its_owner_declares_no_longer_is_shown_and_then_removed(
 
     assert "    service web: is removed\n" in comment
     assert (code, there, sorted(manager.state.services)) == (0, ["web"], ["api"])
+
+
+def test_each_cluster_updates_its_own_comment_and_no_other(action: Action) -> None:
+    github, staging = action.github, replace(action, context=replace(action.context, cluster="lab"))
+    for _ in range(100):
+        github.add("Coverage is 90 %.")
+    action.run(WEB, pull_request="7")
+    copy = github.comments.pop()["body"]
+    github.add(copy, {"login": "alice", "type": "User"})
+    github.add(copy)
+    staging.run(WEB, pull_request="7")
+    github.add("Coverage is 91 %.")
+    expected = [each["body"] for each in github.comments]
+    expected[101] = copy.replace("web:1", "web:2")
+
+    action.run(WEB.replace("web:1", "web:2"), pull_request="7")
+
+    assert [each["body"] for each in github.comments] == expected
+    assert len(expected) == 104
+
+
+def test_the_comment_shows_neither_the_stored_nor_the_new_value_of_a_variable(
+    action: Action, manager: InMemoryManager
+) -> None:
+    manager.put(ServiceSpec(name="web", image="web:1", env={"PASSWORD": "hunter2"}))
+
+    _, printed, comment = action.run(
+        "service: {name: web, image: 'web:2', env: {PASSWORD: hunter3}}", pull_request="7"
+    )
+
+    assert "image         web:1 -> web:2\n      env.PASSWORD  (hidden) (changed)\n" in comment
+    assert "hunter" not in printed + comment
+
+
+def test_no_text_of_a_long_plan_leaves_its_code_block(action: Action) -> None:
+    labels = {f"{number:04}{'ü' * 40}": "a" for number in range(800)}
+    service = {"name": "web", "image": "web:1", "labels": labels}
+    manifests = [{"service": service}, {"service": {**service, "a\r# b\n```\n<img src=c>": 1}}]
+
+    comments = [
+        replace(action, file="a`[b](c).yml").run(json.dumps(each), pull_request="7")[2]
+        for each in manifests
+    ]
+
+    paragraph = ["paragraph_open", "inline", "paragraph_close"]
+    long, refused = (MarkdownIt().parse(each) for each in comments)
+    assert [each.type for each in long] == [*paragraph, "code_block", *paragraph]
+    assert [each.type for each in refused] == [*paragraph, "code_block"]
+    assert "<code>a`[b](c).yml</code>" in MarkdownIt().render(comments[1])
+    assert len(comments[0].encode()) < 65_536
+
+
+def test_a_token_that_may_not_comment_fails_the_job_and_names_the_permission(
+    action: Action,
+) -> None:
+    action.github.writable = False
+
+    code, printed, _ = action.run(WEB, pull_request="7")
+
+    assert code == 1
+    assert printed.endswith("the job needs the permission pull-requests: write\n")
+
+
+def test_the_documented_workflow_queues_pull_requests_apart_from_deployments() -> None:
+    page = (ROOT / "docs/releases.md").read_text()
+
+    workflow = yaml.safe_load(page.partition("```yaml\n")[2].partition("```")[0])
+
+    assert workflow["concurrency"] == "${{ github.workflow }}-${{ github.ref }}"
