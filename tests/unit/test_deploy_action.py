@@ -101,7 +101,8 @@ class Action:
             text=True,
         )
         newest = self.github.comments[-1]["body"] if self.github.comments else ""
-        return done.returncode, done.stdout + done.stderr, newest.partition("-->\n")[2]
+        printed = done.stdout + (done.stderr if done.returncode else "")
+        return done.returncode, printed, newest.partition("-->\n")[2]
 
 
 @pytest.fixture

@@ -1,6 +1,7 @@
 """`warren apply -f FILE`: all that somebody declares, from files that deploy-service.yml takes."""
 
 import argparse
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from warren.cli import common, deploying
@@ -20,6 +21,8 @@ def register(nouns: Nouns, shared: argparse.ArgumentParser) -> None:
     more = "YAML, a directory of it, - for stdin; may stand several times"
     verb.add_argument("-f", "--file", required=True, action="append", metavar="FILE", help=more)
     verb.add_argument("--dry-run", action="store_true", help="show what would happen")
+    more = "with --dry-run: hide the values of env and other fields that may hold credentials"
+    verb.add_argument("--redact", action="store_true", help=more)
     verb.add_argument("--owner", default="", metavar="NAME", help="whose declaration this is")
     more = "remove what the owner has and declares no longer"
     verb.add_argument("--prune", action="store_true", help=more)
@@ -49,7 +52,7 @@ def apply(options: Options) -> int:
     with common.client(options) as client:
         applied = client.apply_declaration(declaration, ownership, dry_run=options.dry_run)
         if options.dry_run:
-            return show_plan(options, applied)
+            return show_plan(options, applied, redact=options.redact)
         return follow(options, client, applied)
 
 
@@ -76,11 +79,11 @@ def follow(options: Options, client: "Client", applied: "DeclarationApplied") ->
     return code
 
 
-def show_plan(options: Options, applied: "DeclarationApplied") -> int:
+def show_plan(options: Options, applied: "DeclarationApplied", *, redact: bool = False) -> int:
     """What a dry run has found."""
     from warren.client import declarations
 
-    found = list(declarations.outcomes(applied))
+    found = [_redacted(each) if redact else each for each in declarations.outcomes(applied)]
     if options.output != "table":
         data = [_data(each) for each in found]
         data += [
@@ -119,3 +122,10 @@ def _data(each: "Outcome") -> dict[str, Any]:
     if each.kind.value == "service":
         return deploying.plan_data(each.answer) | last
     return {each.kind.value: each.name, **deploying.change_data(each.answer), **last}
+
+
+def _redacted(outcome: "Outcome") -> "Outcome":
+    from warren.model import redaction
+
+    changes = tuple(map(redaction.redact, outcome.answer.changes))
+    return replace(outcome, answer=replace(outcome.answer, changes=changes))

@@ -18,6 +18,31 @@ volumes: {data: {}}
 """
 
 
+@pytest.mark.parametrize("output", ["table", "json"])
+def test_a_plan_shows_values_unless_it_is_redacted(
+    warren: Run, tmp_path: Path, output: str
+) -> None:
+    file = tmp_path / "shop.yml"
+    file.write_text(
+        """
+        services:
+          web: {image: "web:1", env: {A: hunter1}, args: [hunter2], ports: [{target: 80}]}
+        routes: {shop: {host: a.example, service: web, port: 80, request_headers: {A: hunter3}}}
+        secrets: {db: {value: a, labels: {a: hunter4}}}
+        configs: {proxy: {content: a}}
+        volumes: {data: {labels: {a: hunter5}}}
+        nodes: {m1: {labels: {a: hunter6}}}
+        cluster: {task_history: 3}
+        """
+    )
+    words = ("apply", "-f", str(file), "--dry-run", "-o", output)
+
+    plain, redacted = warren(*words), warren(*words, "--redact")
+
+    assert (plain.out.count("hunter"), redacted.out.count("hunter")) == (6, 0), plain
+    assert "web:1" in redacted.out
+
+
 def test_a_directory_is_applied_and_pruned(
     warren: Run, manager: InMemoryManager, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
