@@ -21,5 +21,6 @@ class ActionModule(ApiAction):
         """What is fetched is in the container."""
         source, fetch = self._task.args.get("src"), self._task.args.get("fetch", False)
         if source and not source.startswith("/") and not boolean(fetch, strict=False):
-            self._task.args["src"] = self._find_needle("files", source)
+            found = self._find_needle("files", source).rstrip("/")
+            self._task.args["src"] = f"{found}/" if source.endswith(("/", "/.")) else found
         return super().run(tmp, task_vars)

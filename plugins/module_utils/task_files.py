@@ -64,10 +64,15 @@ class Found:
 class TaskFiles:
     """Those of one task. Once one was looked at, all that follows meets the same container."""
 
-    def __init__(self, client: Client, task: str) -> None:
+    def __init__(self, client: Client, task: str, user: str = "") -> None:
         self.task = task
         """Its id, once it is known."""
         self._client = client
+        self._user = user
+
+    def is_directory(self, path: str) -> bool:
+        """Symbolic links are followed."""
+        return self._run(['[ -d "$0" ]', path]).exit_code == 0
 
     def look(self, path: str) -> Found | None:
         """None: there is none. FailedPrecondition: it is a directory."""
@@ -110,9 +115,15 @@ class TaskFiles:
         source: BinaryIO | None = None,
         target: BinaryIO | None = None,
     ) -> Executed:
-        running = self._client.run(self.task, ["sh", "-c", *script], has_input=source is not None)
+        options = {"has_input": source is not None, **user_option(self._user)}
+        running = self._client.run(self.task, ["sh", "-c", *script], **options)
         self.task = running.task_id
         return commands.finish(running, source=source, target=target)
+
+
+def user_option(user: str | None) -> dict[str, str]:
+    """Keywords for `Client.run`. In older releases of the package `warren`, it has no `user`."""
+    return {"user": user} if user else {}
 
 
 def _require_success(done: Executed, what: str) -> None:

@@ -7,13 +7,15 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: warren_copy
-short_description: Copy a file into a task of a Warren cluster, or out of it
+short_description: Copy files into or out of a task or a volume of a Warren cluster
 version_added: 0.2.0
 description:
-  - Writes a file in a running container, as M(ansible.builtin.copy) does on a host, or with
-    O(fetch=true) brings one to the control node.
-  - The container needs C(sh) with C(cat), C(stat) and C(sha256sum), as BusyBox has them, and no
-    Python.
+  - Copies a file or a directory into a running container or a volume, as M(ansible.builtin.copy)
+    does on a host. With O(fetch=true) it copies to the control node.
+  - The container needs no Python, no C(tar) and no shell. If it has C(sh), single files are
+    written by the user of the task, with C(cat), C(stat) and C(sha256sum). Everything else is
+    written by the node, as with C(warren cp).
+  - Files at the destination that the source lacks are kept.
   - What is copied into a container is gone when it is replaced, unless it is in a volume. Settings
     that shall last belong into a config, see M(warren.core.warren_config).
 author:
@@ -22,12 +24,29 @@ options:
   task:
     description:
       - The task, as C(web.3) or by its id. The name of a service stands for its first running task.
+      - Either this or O(volume) is required.
     type: str
-    required: true
+  volume:
+    description:
+      - The name of a volume. No task has to mount it. Paths in it start with C(/).
+    type: str
+  node:
+    description:
+      - The node for a O(volume) that is not on one yet. By default the cluster chooses.
+    type: str
+  user:
+    description:
+      - The user that reads or writes a single file in the O(task), as C(USER) or C(USER:GROUP), by
+        name or number. By default it is the user of the task.
+      - For a directory, this is the default of O(owner) and O(group).
+    type: str
   src:
     description:
-      - The file to copy. A relative path is looked for in C(files) of the role and of the play.
-      - With O(fetch=true) it is the absolute path in the container.
+      - The file or directory to copy. A relative path is looked for in C(files) of the role and of
+        the play.
+      - If it is a directory and ends with C(/), only its contents are copied. Symbolic links inside
+        it are copied as links.
+      - With O(fetch=true) it is the absolute path in the container or the volume.
       - Either this or O(content) is needed.
     type: str
   content:
@@ -40,6 +59,7 @@ options:
       - Where the file shall be. In the container this is an absolute path.
       - If it ends with C(/), or with O(fetch=true) is a directory, the file is in there, with the
         name that it has in O(src).
+      - If O(src) is a directory, this is a directory too. It is created if it is missing.
     type: str
     required: true
   fetch:
@@ -50,11 +70,13 @@ options:
     description:
       - Mode of the file at O(dest), such as V(0640). By default it stays as it is, and a new file
         has V(0644).
+      - For a directory, this is the mode of all files in it. By default they keep those of O(src).
     type: str
   owner:
     description:
       - Name or number of the user who owns the file at O(dest). By default it stays as it is, and a
-        new file belongs to the user who writes it.
+        new file belongs to the user of the task.
+      - In a volume, names work only while a running task mounts it. Numbers always work.
     type: str
   group:
     description: The same for the group.
@@ -73,7 +95,8 @@ attributes:
   idempotent:
     support: full
     details:
-      - Files are compared by their SHA-256.
+      - Files are compared by their content. Directories, and files in volumes, are transferred for
+        the comparison.
 seealso:
   - module: warren.core.warren_exec
   - module: warren.core.warren_config
@@ -98,6 +121,12 @@ EXAMPLES = r"""
     group: postgres
     mode: "0600"
 
+- name: The volume has the files of the site
+  warren.core.warren_copy:
+    volume: site
+    src: public/
+    dest: /
+
 - name: The report is here
   warren.core.warren_copy:
     task: report.1
@@ -112,28 +141,35 @@ dest:
   returned: success
   type: str
   sample: /srv/www/closed.txt
+files:
+  description:
+    - The paths that were changed, each with C(path) and C(change). The change is V(created),
+      V(replaced) or V(attributes).
+  returned: for a directory, a volume, or a container without a shell
+  type: list
+  elements: dict
 checksum:
   description: SHA-256 of its content.
-  returned: success
+  returned: unless RV(files) is returned
   type: str
 mode:
   description: Mode of the file.
-  returned: success
+  returned: unless RV(files) is returned
   type: str
   sample: "0644"
 owner:
   description: Who owns it.
-  returned: success
+  returned: unless RV(files) is returned
   type: str
   sample: root
 group:
   description: Its group.
-  returned: success
+  returned: unless RV(files) is returned
   type: str
   sample: root
 task_id:
   description: Id of the task.
-  returned: success
+  returned: with O(task)
   type: str
   sample: web-1-k3x7q
 duration:
@@ -163,12 +199,12 @@ from pathlib import Path
 from typing import Any, BinaryIO
 
 from ansible.module_utils.common.validation import check_type_path
-from ansible_collections.warren.core.plugins.module_utils import imports
+from ansible_collections.warren.core.plugins.module_utils import imports, tree_copies
 from ansible_collections.warren.core.plugins.module_utils.task_files import Found, TaskFiles
 from ansible_collections.warren.core.plugins.module_utils.warren import WarrenModule, run
 
 try:
-    from warren.model.errors import FailedPrecondition, InvalidInput, NotFound
+    from warren.model.errors import DriverError, FailedPrecondition, InvalidInput, NotFound
 except ImportError as error:
     imports.failed(error)
 
@@ -189,7 +225,10 @@ def main() -> None:
     """Entry point."""
     module = CopyModule(
         {
-            "task": {"type": "str", "required": True},
+            "task": {"type": "str"},
+            "volume": {"type": "str"},
+            "node": {"type": "str"},
+            "user": {"type": "str"},
             "src": {"type": "str"},
             "content": {"type": "raw"},
             "dest": {"type": "str", "required": True},
@@ -198,8 +237,13 @@ def main() -> None:
             "owner": {"type": "str"},
             "group": {"type": "str"},
         },
-        required_one_of=[("src", "content")],
-        mutually_exclusive=[("src", "content")],
+        required_one_of=[("src", "content"), ("task", "volume")],
+        mutually_exclusive=[
+            ("src", "content"),
+            ("task", "volume"),
+            ("task", "node"),
+            ("volume", "user"),
+        ],
     )
     run(module, lambda: copy(module))
 
@@ -213,9 +257,37 @@ def copy(module: WarrenModule) -> dict[str, Any]:
     if not (params[inside] or "").startswith("/"):
         raise InvalidInput("must be the absolute path of the file in the container", path=inside)
     with module.client() as client:
-        files = TaskFiles(client, params["task"])
-        result = bring(module, files) if params["fetch"] else put(module, files)
-    return {**result, "task_id": files.task}
+        files = TaskFiles(client, params["task"], params["user"] or "")
+        if uses_shell(params, files):
+            result = bring(module, files) if params["fetch"] else put(module, files)
+            return {**result, "task_id": files.task}
+        if params["fetch"]:
+            return tree_copies.fetch(module, client)
+        return tree_copies.put(module, client, local_source(module), params["dest"])
+
+
+def uses_shell(params: dict[str, Any], files: TaskFiles) -> bool:
+    """Whether a single file is copied by the container's shell, which works on nodes of any release
+    and with the permissions of the user."""
+    if params["volume"] or (params["src"] and not params["fetch"] and Path(params["src"]).is_dir()):
+        return False
+    try:
+        is_directory = files.is_directory(params["src"] if params["fetch"] else "/")
+    except DriverError:  # The image has no shell.
+        return False
+    return not (params["fetch"] and is_directory)
+
+
+def local_source(module: WarrenModule) -> str:
+    """Returns `src`, or a temporary file with the `content`. Fails if it cannot be read."""
+    params = module.params
+    if params["src"] is not None:
+        if not Path(params["src"]).is_dir():
+            opened(params).close()
+        return params["src"]
+    path = Path(module.tmpdir, Path(place(params["dest"], None)).name)
+    path.write_bytes(opened(params).read())
+    return str(path)
 
 
 # ---------------------------------------------------------------- into the container

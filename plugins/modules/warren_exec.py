@@ -40,6 +40,12 @@ options:
   chdir:
     description: Directory in the container in which the command runs.
     type: str
+  user:
+    description:
+      - The user that runs the command, as C(USER) or C(USER:GROUP), by name or number. By default
+        it is the user of the task.
+      - A node with an older release of Warren refuses this option.
+    type: str
   stdin:
     description: Input of the command.
     type: str
@@ -143,6 +149,7 @@ from datetime import timedelta
 from typing import Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports
+from ansible_collections.warren.core.plugins.module_utils.task_files import user_option
 from ansible_collections.warren.core.plugins.module_utils.warren import (
     WarrenModule,
     elapsed,
@@ -173,6 +180,7 @@ def main() -> None:
             "creates": {"type": "str"},
             "removes": {"type": "str"},
             "chdir": {"type": "str"},
+            "user": {"type": "str"},
             "stdin": {"type": "str"},
             "stdin_add_newline": {"type": "bool", "default": True},
             "strip_empty_ends": {"type": "bool", "default": True},
@@ -248,6 +256,7 @@ def execute(
         [*IN_DIRECTORY, directory, *words] if directory else words,
         has_input=stdin is not None,
         timeout=timedelta(seconds=module.params["command_timeout"]),
+        **user_option(module.params["user"]),
     )
     if stdin is None:
         return commands.finish(running)

@@ -1,16 +1,21 @@
 """The contract of `Commands`, kept by the fake and by the real driver alike."""
 
 import asyncio
+import io
 import secrets
 from collections.abc import AsyncIterator
+from dataclasses import replace
 from pathlib import Path
 from signal import SIGINT
 
 import pytest
-from warren.drivers.ports import CommandOrder, Commands, Instance, RunningCommand
+from warren.copying import packing, roots, unpacking
+from warren.drivers import volume_fills
+from warren.drivers.ports import CommandOrder, Commands, Instance, Mount, RunningCommand
 from warren.drivers.runtime.containerd import Containerd
 from warren.drivers.runtime.containerd_commands import ContainerdCommand, ContainerdCommands
-from warren.model.errors import DriverError
+from warren.model.copies import CopyOrder
+from warren.model.errors import DriverError, FailedPrecondition, InvalidInput
 from warren.model.services import ResourceLimits, Resources
 from warren.model.units import Bytes
 from warren.testing.fake_commands import FakeCommands
@@ -230,3 +235,72 @@ async def test_what_a_dead_worker_left_is_ended(
     await next_one.close()
     await context.__aexit__(None, None, None)
     await dead.close()
+
+
+async def output_of(commands: Commands, instance: Instance, script: str, user: str = "") -> str:
+    order = CommandOrder(command=("sh", "-c", script), user=user)
+    async with commands.run(instance, order) as command:
+        return (await read_all(command)).decode()
+
+
+async def test_a_command_runs_as_the_requested_user(commands: Commands, instance: Instance) -> None:
+    assert await output_of(commands, instance, "id -u; id -G", "4321:50") == "4321\n50\n"
+    with pytest.raises(InvalidInput, match="there is no user stranger in /etc/passwd"):
+        await output_of(commands, instance, "id", "stranger")
+
+
+@pytest.mark.parametrize("commands", ["real"], indirect=True)
+async def test_names_are_those_of_the_image_and_only_root_has_capabilities(
+    commands: Commands, real_runtime: Containerd, log_dir: Path
+) -> None:
+    script = "echo $(id -u) $(id -g) $HOME; : > /work/x && echo written"
+    of_root = await real_runtime.start(an_order(log_dir))
+    of_app = await real_runtime.start(an_order(log_dir, task="web-2-a", user="app"))
+
+    assert await output_of(commands, of_root, script, "app:staff") == "1234 50 /work\n"
+    assert await output_of(commands, of_app, script, "root") == "0 0 /\nwritten\n"
+
+
+@pytest.mark.parametrize("commands", ["real"], indirect=True)
+async def test_a_copy_sees_the_mounts_of_the_container_and_leaves_them_in_place(
+    commands: Commands, real_runtime: Containerd, log_dir: Path, tmp_path: Path
+) -> None:
+    for name in ("new", "locked", "open"):
+        (tmp_path / name).write_text(f"{name}\n")
+    mounts = (
+        Mount(source=tmp_path / "locked", target="/work/locked"),
+        Mount(source=tmp_path / "open", target="/work/open", read_only=False),
+    )
+    instance = await real_runtime.start(replace(an_order(log_dir), mounts=mounts))
+    with roots.open_root(tmp_path) as root:
+        archive = b"".join(packing.pack(root, CopyOrder(path="new", name="new")))
+
+    async with commands.files(instance) as files:
+
+        def copy(path: str) -> None:
+            order = CopyOrder(path=path, name="new")
+            unpacking.unpack(files.root, order, io.BytesIO(archive), unpacking.Owners())
+
+        copy("/work")
+        copy("/work/open")
+        with pytest.raises(FailedPrecondition, match="/work/locked: Read-only file system"):
+            copy("/work/locked")
+
+    assert await output_of(commands, instance, "cat /work/*") == "locked\nnew\nnew\n"
+    assert (tmp_path / "open").read_text() == "new\n"
+
+
+async def test_files_copied_into_an_unused_volume_go_to_its_first_user(
+    real_runtime: Containerd, log_dir: Path, tmp_path: Path
+) -> None:
+    volume = tmp_path / "data.1"
+    (volume / "inner").mkdir(parents=True)
+    (volume / "inner/file").touch()
+    volume_fills.mark_unowned(volume, volume)
+    mounts = (Mount(source=volume, target="/data", read_only=False),)
+
+    for slot, user in enumerate(("app", "7"), 1):
+        order = an_order(log_dir, task=f"web-{slot}-a", user=user)
+        await real_runtime.start(replace(order, mounts=mounts))
+
+    assert {path.stat().st_uid for path in (volume, *volume.rglob("*"))} == {1234}

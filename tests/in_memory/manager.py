@@ -20,7 +20,8 @@ from warren.bootstrap import node_files
 from warren.config import Config
 from warren.core import assignment, views
 from warren.core.rollouts import starts
-from warren.drivers.ports import ProbeResult
+from warren.drivers.ports import MountDrivers, ProbeResult
+from warren.drivers.volumes import LocalVolumes
 from warren.manager.authorization import ROOT
 from warren.manager.cluster import ManagerContext, cluster_of
 from warren.manager.credentials import CredentialFiles
@@ -30,6 +31,7 @@ from warren.manager.reconciler import Reconciler
 from warren.model.events import Event
 from warren.model.nodes import Node
 from warren.model.services import ServiceSpec
+from warren.model.volumes import LOCAL
 from warren.state.cluster import ClusterState
 from warren.store.audit_file import AuditFile
 from warren.store.locking import Keyring
@@ -37,6 +39,7 @@ from warren.store.log import LogMember
 from warren.store.store import Store
 from warren.testing.builders import a_node, a_state, counting_ids
 from warren.worker.command_streams import CommandStreams
+from warren.worker.volumes import Volumes
 
 from tests.in_memory.followers import LeaderLog, LocalForwarder
 from tests.in_memory.interceptor import Faults, Interceptor
@@ -86,6 +89,7 @@ class InMemoryManager:
             listen_address=an_address(),
             metrics_address="off",
         )
+        self._directory = directory
         self._loop = loop
         self._keyrings = {name: Keyring() for name in NODES}
         self._servers: list[grpc.aio.Server] = []
@@ -144,6 +148,16 @@ class InMemoryManager:
         for name in names:
             self._run(self._workers[name].announce_restart)
             self._run(self._tasks[name].cancel)
+
+    def volume_directory(self, name: str) -> Path:
+        """Return the directory of a local volume on its node. Only a copy creates it."""
+        volume = self.state.volumes[name]
+        return self._directory / volume.node_id / "volumes" / volume.directory
+
+    def downgrade_workers(self) -> None:
+        """Make the leader treat all workers as those of the last release."""
+        for name in NODES:
+            self._manager.dispatcher._sessions.get(name).copies_files = False
 
     def reason(self, name: str) -> str:
         """Return why the service has not converged."""
@@ -246,7 +260,11 @@ class InMemoryManager:
             tls = grpc.ssl_channel_credentials(*(pem.encode() for pem in pems))
             return channels.for_worker(self._node_endpoint, tls)
 
-        streams = CommandStreams(self.hosts.commands, lambda _: mock.sentinel.instance, connect)
+        local = {LOCAL: LocalVolumes(self._directory / node.id / "volumes")}
+        drivers = MountDrivers(volumes=local, mounts=mock.sentinel.mounts, mounts_dir=Path())
+        volumes = Volumes(drivers, node.spec.name, self._directory / node.id / "holds.json")
+        commands = self.hosts.commands
+        streams = CommandStreams(commands, lambda _: mock.sentinel.instance, connect, volumes)
         worker = SimulatedWorker(node, self.hosts, self._manager.dispatcher, streams.begin)
 
         async def run() -> None:

@@ -75,6 +75,7 @@ class SimulatedWorker:
                 description=convert.to_message(description),
                 serves_images=True,
                 takes_streams=True,
+                copies_files=True,
                 follows_ca=True,
                 guards=True,
                 examines_images=True,

@@ -4,6 +4,7 @@ import hashlib
 from pathlib import Path
 
 import pytest
+from warren.model.errors import DriverError
 from warren.testing.builders import a_spec
 
 from tests.in_memory.manager import InMemoryManager
@@ -105,3 +106,58 @@ def test_what_cannot_be_copied_is_told(
 
     assert (result["failed"], result["path"]) == (True, path)
     assert message in result["msg"]
+
+
+def test_a_directory_is_copied_once_and_fetched_once(play: Play, tmp_path: Path) -> None:
+    (tmp_path / "files/site/empty").mkdir(parents=True)
+    (tmp_path / "files/site/index").write_text("new\n")
+    there = tmp_path / "there/www"
+    into = {"task": "web", "src": "site/", "dest": str(there), "owner": "7"}
+    back = {"task": "web", "src": str(there), "dest": str(tmp_path / "back"), "fetch": True}
+
+    results = play(
+        task("warren_copy", into, check=True),
+        task("warren_copy", into),
+        task("warren_copy", into),
+        task("warren_copy", back, check=True),
+        task("warren_copy", back),
+        task("warren_copy", back),
+    ).results
+
+    assert [each["changed"] for each in results] == [True, True, False] * 2
+    headers = {"before_header": f"{there}/index", "after_header": f"{there}/index"}
+    assert results[0]["diff"][1:] == [
+        {"prepared": f"created: {there}/empty"},
+        {**headers, "before": "", "after": "new\n"},
+    ]
+    assert (there / "index").stat().st_uid == 7
+    assert sorted(each.name for each in (tmp_path / "back/www").iterdir()) == ["empty", "index"]
+
+
+def test_a_volume_needs_no_task(call: Call, manager: InMemoryManager) -> None:
+    options = {"volume": "data", "node": "m3", "content": "a\n", "dest": "/etc/motd"}
+
+    _, check = call(
+        task("warren_volume", {"name": "data"}), task("warren_copy", options, check=True)
+    ).results
+    unplaced = manager.state.volumes["data"].node_name
+    wrote, again = call(task("warren_copy", options), task("warren_copy", options)).results
+
+    assert [each["changed"] for each in (check, wrote, again)] == [True, True, False]
+    assert (unplaced, manager.state.volumes["data"].node_name) == ("", "m3")
+    assert wrote["files"] == [{"path": "/etc/motd", "change": "created"}]
+    assert (manager.volume_directory("data") / "etc/motd").read_text() == "a\n"
+
+
+def test_an_image_needs_no_shell(call: Call, manager: InMemoryManager, tmp_path: Path) -> None:
+    manager.hosts.commands.failure = DriverError("cannot run sh: executable file not found")
+
+    call(task("warren_copy", {"task": "web", "content": "a", "dest": f"{tmp_path}/a"}))
+
+    assert (tmp_path / "a").read_text() == "a"
+
+
+def test_a_file_is_written_with_the_permissions_of_the_user(call: Call, tmp_path: Path) -> None:
+    options = {"task": "web", "content": "a", "dest": f"{tmp_path}/a", "user": "4321"}
+
+    assert "Permission denied" in call(task("warren_copy", options)).result["msg"]

@@ -84,3 +84,9 @@ def test_what_fails_says_why(call: Call, options: dict[str, object], message: st
 
     assert result["failed"]
     assert message in result["msg"]
+
+
+def test_a_command_runs_as_the_user(call: Call) -> None:
+    options = {"task": "web", "cmd": "sh -c 'id -u; id -g'", "user": "4321:50"}
+
+    assert call(task("warren_exec", options)).result["stdout"] == "4321\n50"

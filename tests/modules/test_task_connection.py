@@ -99,3 +99,17 @@ def test_what_stands_in_the_way_is_told(play: Play, manager: InMemoryManager) ->
 
     assert result["unreachable"]
     assert "the manager is of an older release" in result["msg"]
+
+
+def test_remote_user_applies_but_the_ssh_account_does_not(
+    play: Play, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("ANSIBLE_REMOTE_USER", "admin")
+
+    results = play(
+        inside("raw", "id -u", remote_user="4321"),
+        inside("raw", "id -u", vars={"ansible_warren_user": "4322"}),
+        inside("raw", "id -u", vars={"ansible_user": "admin"}),
+    ).results
+
+    assert [each["stdout_lines"] for each in results] == [["4321"], ["4322"], ["0"]]

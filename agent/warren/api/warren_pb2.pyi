@@ -11676,8 +11676,11 @@ class ExecRequest(_message.Message):
     TASK_FIELD_NUMBER: _builtins.int
     COMMAND_FIELD_NUMBER: _builtins.int
     TIMEOUT_FIELD_NUMBER: _builtins.int
+    USER_FIELD_NUMBER: _builtins.int
     task: _builtins.str
     """task id, `web.3`, or a service name: its first running task"""
+    user: _builtins.str
+    """USER or USER:GROUP, by name or number; empty: the task's own"""
     @_builtins.property
     def command(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
@@ -11688,10 +11691,11 @@ class ExecRequest(_message.Message):
         task: _builtins.str = ...,
         command: _abc.Iterable[_builtins.str] | None = ...,
         timeout: _duration_pb2.Duration | None = ...,
+        user: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["timeout", b"timeout"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["command", b"command", "task", b"task", "timeout", b"timeout"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["command", b"command", "task", b"task", "timeout", b"timeout", "user", b"user"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -11760,10 +11764,14 @@ class ExecStart(_message.Message):
     TIMEOUT_FIELD_NUMBER: _builtins.int
     INPUT_FIELD_NUMBER: _builtins.int
     TERMINAL_FIELD_NUMBER: _builtins.int
+    USER_FIELD_NUMBER: _builtins.int
+    COPY_FIELD_NUMBER: _builtins.int
     task: _builtins.str
     """as in ExecRequest"""
     input: _builtins.bool
     """there will be some, be it none but its end"""
+    user: _builtins.str
+    """as in ExecRequest"""
     @_builtins.property
     def command(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
@@ -11774,6 +11782,10 @@ class ExecStart(_message.Message):
     def terminal(self) -> Global___TerminalSize:
         """it gets one"""
 
+    @_builtins.property
+    def copy(self) -> Global___CopyStart:
+        """instead of a command"""
+
     def __init__(
         self,
         *,
@@ -11782,16 +11794,122 @@ class ExecStart(_message.Message):
         timeout: _duration_pb2.Duration | None = ...,
         input: _builtins.bool = ...,
         terminal: Global___TerminalSize | None = ...,
+        user: _builtins.str = ...,
+        copy: Global___CopyStart | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_terminal", b"_terminal", "terminal", b"terminal", "timeout", b"timeout"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_copy", b"_copy", "_terminal", b"_terminal", "copy", b"copy", "terminal", b"terminal", "timeout", b"timeout"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_terminal", b"_terminal", "command", b"command", "input", b"input", "task", b"task", "terminal", b"terminal", "timeout", b"timeout"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_copy", b"_copy", "_terminal", b"_terminal", "command", b"command", "copy", b"copy", "input", b"input", "task", b"task", "terminal", b"terminal", "timeout", b"timeout", "user", b"user"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__copy: _TypeAlias = _typing.Literal["copy"]  # noqa: Y015
+    _WhichOneofArgType__copy: _TypeAlias = _typing.Literal["_copy", b"_copy"]  # noqa: Y015
     _WhichOneofReturnType__terminal: _TypeAlias = _typing.Literal["terminal"]  # noqa: Y015
     _WhichOneofArgType__terminal: _TypeAlias = _typing.Literal["_terminal", b"_terminal"]  # noqa: Y015
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__copy) -> _WhichOneofReturnType__copy | None: ...
+    @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__terminal) -> _WhichOneofReturnType__terminal | None: ...
 
 Global___ExecStart: _TypeAlias = ExecStart  # noqa: Y015
+
+@_typing.final
+class CopyOrder(_message.Message):
+    """The input or the output of a copy is a tar archive. The fields are explained in model/copies.py."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    PATH_FIELD_NUMBER: _builtins.int
+    NAME_FIELD_NUMBER: _builtins.int
+    UNPACK_FIELD_NUMBER: _builtins.int
+    FOLLOW_LINK_FIELD_NUMBER: _builtins.int
+    OWNER_FIELD_NUMBER: _builtins.int
+    KEEP_OWNERS_FIELD_NUMBER: _builtins.int
+    MODE_FIELD_NUMBER: _builtins.int
+    KEEP_MODES_FIELD_NUMBER: _builtins.int
+    PARENTS_FIELD_NUMBER: _builtins.int
+    FILL_FIELD_NUMBER: _builtins.int
+    DRY_RUN_FIELD_NUMBER: _builtins.int
+    REPORT_FIELD_NUMBER: _builtins.int
+    DIFF_FIELD_NUMBER: _builtins.int
+    path: _builtins.str
+    name: _builtins.str
+    unpack: _builtins.bool
+    follow_link: _builtins.bool
+    owner: _builtins.str
+    keep_owners: _builtins.bool
+    mode: _builtins.str
+    keep_modes: _builtins.bool
+    parents: _builtins.bool
+    fill: _builtins.bool
+    dry_run: _builtins.bool
+    report: _builtins.bool
+    diff: _builtins.bool
+    def __init__(
+        self,
+        *,
+        path: _builtins.str = ...,
+        name: _builtins.str = ...,
+        unpack: _builtins.bool = ...,
+        follow_link: _builtins.bool = ...,
+        owner: _builtins.str = ...,
+        keep_owners: _builtins.bool = ...,
+        mode: _builtins.str = ...,
+        keep_modes: _builtins.bool = ...,
+        parents: _builtins.bool = ...,
+        fill: _builtins.bool = ...,
+        dry_run: _builtins.bool = ...,
+        report: _builtins.bool = ...,
+        diff: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["diff", b"diff", "dry_run", b"dry_run", "fill", b"fill", "follow_link", b"follow_link", "keep_modes", b"keep_modes", "keep_owners", b"keep_owners", "mode", b"mode", "name", b"name", "owner", b"owner", "parents", b"parents", "path", b"path", "report", b"report", "unpack", b"unpack"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___CopyOrder: _TypeAlias = CopyOrder  # noqa: Y015
+
+@_typing.final
+class CopyStart(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ORDER_FIELD_NUMBER: _builtins.int
+    VOLUME_FIELD_NUMBER: _builtins.int
+    NODE_FIELD_NUMBER: _builtins.int
+    PLANNED_FIELD_NUMBER: _builtins.int
+    STORED_FIELD_NUMBER: _builtins.int
+    volume: _builtins.str
+    """instead of the task"""
+    node: _builtins.str
+    """for a volume that is not on a node yet"""
+    @_builtins.property
+    def order(self) -> Global___CopyOrder: ...
+    @_builtins.property
+    def planned(self) -> _containers.RepeatedCompositeFieldContainer[Global___ServiceSpec]:
+        """services that the leader's choice of a node must suit"""
+
+    @_builtins.property
+    def stored(self) -> Global___Volume:
+        """set by the leader, for the node"""
+
+    def __init__(
+        self,
+        *,
+        order: Global___CopyOrder | None = ...,
+        volume: _builtins.str = ...,
+        node: _builtins.str = ...,
+        planned: _abc.Iterable[Global___ServiceSpec] | None = ...,
+        stored: Global___Volume | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_stored", b"_stored", "order", b"order", "stored", b"stored"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_stored", b"_stored", "node", b"node", "order", b"order", "planned", b"planned", "stored", b"stored", "volume", b"volume"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__stored: _TypeAlias = _typing.Literal["stored"]  # noqa: Y015
+    _WhichOneofArgType__stored: _TypeAlias = _typing.Literal["_stored", b"_stored"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__stored) -> _WhichOneofReturnType__stored | None: ...
+
+Global___CopyStart: _TypeAlias = CopyStart  # noqa: Y015
 
 @_typing.final
 class ExecInput(_message.Message):
@@ -13299,6 +13417,7 @@ class Hello(_message.Message):
     FOLLOWS_CA_FIELD_NUMBER: _builtins.int
     GUARDS_FIELD_NUMBER: _builtins.int
     EXAMINES_IMAGES_FIELD_NUMBER: _builtins.int
+    COPIES_FILES_FIELD_NUMBER: _builtins.int
     MEASURES_USAGE_FIELD_NUMBER: _builtins.int
     CONDITIONS_FIELD_NUMBER: _builtins.int
     public_key: _builtins.str
@@ -13315,6 +13434,8 @@ class Hello(_message.Message):
     """its tasks answer only who may call them"""
     examines_images: _builtins.bool
     """it answers ExamineImageCommand and FetchImageCommand"""
+    copies_files: _builtins.bool
+    """it knows `user` and `copy` of ExecStart"""
     measures_usage: _builtins.bool
     """it answers UsageCommand"""
     @_builtins.property
@@ -13335,12 +13456,13 @@ class Hello(_message.Message):
         follows_ca: _builtins.bool = ...,
         guards: _builtins.bool = ...,
         examines_images: _builtins.bool = ...,
+        copies_files: _builtins.bool = ...,
         measures_usage: _builtins.bool = ...,
         conditions: _abc.Iterable[Global___NodeCondition] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["description", b"description"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["conditions", b"conditions", "description", b"description", "endpoint", b"endpoint", "examines_images", b"examines_images", "follows_ca", b"follows_ca", "guards", b"guards", "measures_usage", b"measures_usage", "next_public_key", b"next_public_key", "public_key", b"public_key", "serves_images", b"serves_images", "takes_streams", b"takes_streams"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["conditions", b"conditions", "copies_files", b"copies_files", "description", b"description", "endpoint", b"endpoint", "examines_images", b"examines_images", "follows_ca", b"follows_ca", "guards", b"guards", "measures_usage", b"measures_usage", "next_public_key", b"next_public_key", "public_key", b"public_key", "serves_images", b"serves_images", "takes_streams", b"takes_streams"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -399,6 +399,21 @@ class ControlStub:
                 request_serializer=warren_dot_api_dot_warren__pb2.ExecInput.SerializeToString,
                 response_deserializer=warren_dot_api_dot_warren__pb2.ExecOutput.FromString,
                 _registered_method=True)
+        self.ExecAsUser = channel.unary_unary(
+                '/warren.v1.Control/ExecAsUser',
+                request_serializer=warren_dot_api_dot_warren__pb2.ExecRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.ExecResponse.FromString,
+                _registered_method=True)
+        self.ExecStreamAsUser = channel.stream_stream(
+                '/warren.v1.Control/ExecStreamAsUser',
+                request_serializer=warren_dot_api_dot_warren__pb2.ExecInput.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.ExecOutput.FromString,
+                _registered_method=True)
+        self.Copy = channel.stream_stream(
+                '/warren.v1.Control/Copy',
+                request_serializer=warren_dot_api_dot_warren__pb2.ExecInput.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.ExecOutput.FromString,
+                _registered_method=True)
         self.StopTask = channel.unary_unary(
                 '/warren.v1.Control/StopTask',
                 request_serializer=warren_dot_api_dot_warren__pb2.StopTaskRequest.SerializeToString,
@@ -868,6 +883,26 @@ class ControlServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def ExecAsUser(self, request, context):
+        """Requests with `user` or `copy` use these methods. An older manager would ignore the fields, but
+        it rejects an unknown method.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ExecStreamAsUser(self, request_iterator, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def Copy(self, request_iterator, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def StopTask(self, request, context):
         """Missing associated documentation comment in .proto file."""
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
@@ -1260,6 +1295,21 @@ def add_ControlServicer_to_server(servicer, server):
             ),
             'ExecStream': grpc.stream_stream_rpc_method_handler(
                     servicer.ExecStream,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.ExecInput.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.ExecOutput.SerializeToString,
+            ),
+            'ExecAsUser': grpc.unary_unary_rpc_method_handler(
+                    servicer.ExecAsUser,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.ExecRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.ExecResponse.SerializeToString,
+            ),
+            'ExecStreamAsUser': grpc.stream_stream_rpc_method_handler(
+                    servicer.ExecStreamAsUser,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.ExecInput.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.ExecOutput.SerializeToString,
+            ),
+            'Copy': grpc.stream_stream_rpc_method_handler(
+                    servicer.Copy,
                     request_deserializer=warren_dot_api_dot_warren__pb2.ExecInput.FromString,
                     response_serializer=warren_dot_api_dot_warren__pb2.ExecOutput.SerializeToString,
             ),
@@ -3253,6 +3303,87 @@ class Control:
             request_iterator,
             target,
             '/warren.v1.Control/ExecStream',
+            warren_dot_api_dot_warren__pb2.ExecInput.SerializeToString,
+            warren_dot_api_dot_warren__pb2.ExecOutput.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ExecAsUser(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/ExecAsUser',
+            warren_dot_api_dot_warren__pb2.ExecRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.ExecResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ExecStreamAsUser(request_iterator,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.stream_stream(
+            request_iterator,
+            target,
+            '/warren.v1.Control/ExecStreamAsUser',
+            warren_dot_api_dot_warren__pb2.ExecInput.SerializeToString,
+            warren_dot_api_dot_warren__pb2.ExecOutput.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def Copy(request_iterator,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.stream_stream(
+            request_iterator,
+            target,
+            '/warren.v1.Control/Copy',
             warren_dot_api_dot_warren__pb2.ExecInput.SerializeToString,
             warren_dot_api_dot_warren__pb2.ExecOutput.FromString,
             options,

@@ -113,6 +113,12 @@ class ControlStub:
     Logs: _grpc.UnaryStreamMultiCallable[_warren_pb2.LogsRequest, _warren_pb2.LogLine]
     Exec: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ExecRequest, _warren_pb2.ExecResponse]
     ExecStream: _grpc.StreamStreamMultiCallable[_warren_pb2.ExecInput, _warren_pb2.ExecOutput]
+    ExecAsUser: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ExecRequest, _warren_pb2.ExecResponse]
+    """Requests with `user` or `copy` use these methods. An older manager would ignore the fields, but
+    it rejects an unknown method.
+    """
+    ExecStreamAsUser: _grpc.StreamStreamMultiCallable[_warren_pb2.ExecInput, _warren_pb2.ExecOutput]
+    Copy: _grpc.StreamStreamMultiCallable[_warren_pb2.ExecInput, _warren_pb2.ExecOutput]
     StopTask: _grpc.UnaryUnaryMultiCallable[_warren_pb2.StopTaskRequest, _warren_pb2.StopTaskResponse]
     Backup: _grpc.UnaryStreamMultiCallable[_warren_pb2.BackupRequest, _warren_pb2.BackupPart]
     """Everything that a new cluster of the same identity needs, its keys too: for operators alone."""
@@ -203,6 +209,12 @@ class ControlAsyncStub(ControlStub):
     Logs: _aio.UnaryStreamMultiCallable[_warren_pb2.LogsRequest, _warren_pb2.LogLine]  # type: ignore[assignment]
     Exec: _aio.UnaryUnaryMultiCallable[_warren_pb2.ExecRequest, _warren_pb2.ExecResponse]  # type: ignore[assignment]
     ExecStream: _aio.StreamStreamMultiCallable[_warren_pb2.ExecInput, _warren_pb2.ExecOutput]  # type: ignore[assignment]
+    ExecAsUser: _aio.UnaryUnaryMultiCallable[_warren_pb2.ExecRequest, _warren_pb2.ExecResponse]  # type: ignore[assignment]
+    """Requests with `user` or `copy` use these methods. An older manager would ignore the fields, but
+    it rejects an unknown method.
+    """
+    ExecStreamAsUser: _aio.StreamStreamMultiCallable[_warren_pb2.ExecInput, _warren_pb2.ExecOutput]  # type: ignore[assignment]
+    Copy: _aio.StreamStreamMultiCallable[_warren_pb2.ExecInput, _warren_pb2.ExecOutput]  # type: ignore[assignment]
     StopTask: _aio.UnaryUnaryMultiCallable[_warren_pb2.StopTaskRequest, _warren_pb2.StopTaskResponse]  # type: ignore[assignment]
     Backup: _aio.UnaryStreamMultiCallable[_warren_pb2.BackupRequest, _warren_pb2.BackupPart]  # type: ignore[assignment]
     """Everything that a new cluster of the same identity needs, its keys too: for operators alone."""
@@ -724,6 +736,30 @@ class ControlServicer(metaclass=_abc_1.ABCMeta):
 
     @_abc_1.abstractmethod
     def ExecStream(
+        self,
+        request_iterator: _MaybeAsyncIterator[_warren_pb2.ExecInput],
+        context: _ServicerContext,
+    ) -> _typing.Union[_abc.Iterator[_warren_pb2.ExecOutput], _abc.AsyncIterator[_warren_pb2.ExecOutput]]: ...
+
+    @_abc_1.abstractmethod
+    def ExecAsUser(
+        self,
+        request: _warren_pb2.ExecRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.ExecResponse, _abc.Awaitable[_warren_pb2.ExecResponse]]:
+        """Requests with `user` or `copy` use these methods. An older manager would ignore the fields, but
+        it rejects an unknown method.
+        """
+
+    @_abc_1.abstractmethod
+    def ExecStreamAsUser(
+        self,
+        request_iterator: _MaybeAsyncIterator[_warren_pb2.ExecInput],
+        context: _ServicerContext,
+    ) -> _typing.Union[_abc.Iterator[_warren_pb2.ExecOutput], _abc.AsyncIterator[_warren_pb2.ExecOutput]]: ...
+
+    @_abc_1.abstractmethod
+    def Copy(
         self,
         request_iterator: _MaybeAsyncIterator[_warren_pb2.ExecInput],
         context: _ServicerContext,

@@ -51,6 +51,13 @@ def register(verbs: Nouns, shared: argparse.ArgumentParser) -> None:
         help="give it a terminal (default: if input and output are one)",
     )
     verb.add_argument(
+        "-u",
+        "--user",
+        default="",
+        metavar="USER[:GROUP]",
+        help="run it as this user, by name or number (the task's own)",
+    )
+    verb.add_argument(
         "--exec-timeout",
         type=common.duration,
         metavar="DURATION",
@@ -71,9 +78,16 @@ def execute(options: Options) -> int:
     with common.client(options) as client:
         try:
             running = client.run(
-                options.service, command, has_input=has_input, terminal=terminal, timeout=timeout
+                options.service,
+                command,
+                has_input=has_input,
+                terminal=terminal,
+                timeout=timeout,
+                user=options.user,
             )
         except Unsupported as error:
+            if options.user:  # The fallback below would run the command as the task's user.
+                raise
             if has_input and _is_waiting():
                 message = f"{error.message}: it gives commands no input; upgrade it, or use -n"
                 raise Unsupported(message) from None

@@ -330,14 +330,20 @@ class Client(
         has_input: bool = False,
         terminal: tuple[int, int] | None = None,
         timeout: timedelta = timedelta(),
+        user: str = "",
     ) -> RunningCommand:
         """Run a command in a running task, with input and output as they come. `terminal`: columns
-        and rows of one that it gets; `timeout` 0: as long as it takes. Never repeated."""
-        start = warren_pb2.ExecStart(task=task, command=command, input=has_input)
+        and rows of one that it gets; `timeout` 0: as long as it takes; `user`: `USER` or
+        `USER:GROUP`, instead of the task's own. Never repeated."""
+        start = warren_pb2.ExecStart(task=task, command=command, input=has_input, user=user)
         start.timeout.FromTimedelta(timeout)
         if terminal is not None:
             start.terminal.columns, start.terminal.rows = terminal
-        attempts = Attempts("ExecStream", self._timeout, self._origin)
+        return self.open_stream("ExecStreamAsUser" if user else "ExecStream", start)
+
+    def open_stream(self, method: str, start: warren_pb2.ExecStart) -> RunningCommand:
+        """Starts a command or a copy. Used by `run` and by `client.copies`."""
+        attempts = Attempts(method, self._timeout, self._origin)
 
         def explain(error: grpc.RpcError) -> WarrenError:
             attempts.note(error)

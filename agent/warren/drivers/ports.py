@@ -11,6 +11,7 @@ from datetime import datetime, timedelta
 from pathlib import Path
 from typing import Protocol
 
+from warren.copying.roots import ContainerFiles
 from warren.model.assignments import Peer, ServiceTraffic
 from warren.model.callers import Callers, Ipv6Port
 from warren.model.certificates import RenewalWindow
@@ -151,6 +152,8 @@ class CommandOrder:
     """It can be given some. False: it finds nothing to read."""
     terminal: tuple[int, int] | None = None
     """Columns and rows of the terminal that it gets; its output is one stream then."""
+    user: str = ""
+    """`USER` or `USER:GROUP`, by name or number. Empty means the container's own."""
 
 
 class RunningCommand(Protocol):
@@ -184,6 +187,9 @@ class Commands(Protocol):
     ) -> AbstractAsyncContextManager[RunningCommand]:
         """Begin it. If it still runs at the end of the context, it ends with all that it started,
         and never sees the end of an input that was broken off."""
+
+    def files(self, instance: Instance) -> AbstractAsyncContextManager[ContainerFiles]:
+        """Opens the container's file system, with its mounts."""
 
     async def remove_leftovers(self) -> None:
         """End what a worker that died has left running."""

@@ -16,6 +16,7 @@ from collections.abc import Callable, Iterator, Mapping
 from importlib.metadata import entry_points
 from pathlib import Path
 
+from warren.drivers import volume_fills
 from warren.drivers.host_errors import translated
 from warren.drivers.ports import HostMounts, VolumeDriver
 from warren.model import nfs
@@ -66,6 +67,8 @@ class LocalVolumes:
                 await asyncio.to_thread(shutil.rmtree, leaving)
             if path.exists():
                 await asyncio.to_thread(shutil.rmtree, path)
+            await asyncio.to_thread(volume_fills.discard, path)
+            volume_fills.unmark(path)
         except OSError as error:
             raise _refused("delete", volume, path, error) from error
 

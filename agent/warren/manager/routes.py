@@ -66,6 +66,7 @@ def all_routes(
     nodes = NodesApi(context, sessions)
     cluster, tokens = ClusterApi(context, ask_member, sessions.ca_followed), TokensApi(context)
     tasks = TasksApi(context, sessions)
+    streams = streams or CommandStreams(context, sessions)
     certificates, membership = CertificatesApi(context), MembershipApi(context)
     accesses, leases = AccessesApi(context), LeasesApi(context)
     rollouts, jobs = RolloutsApi(context, prefetcher), JobsApi(context)
@@ -164,7 +165,10 @@ def all_routes(
                 "Rebalance": RebalancingApi(context).rebalance,
                 "Logs": tasks.logs,
                 "Exec": tasks.exec,
-                "ExecStream": (streams or CommandStreams(context, sessions)).exec_stream,
+                "ExecStream": streams.exec_stream,
+                "ExecAsUser": streams.exec_as_user,
+                "ExecStreamAsUser": streams.exec_stream,
+                "Copy": streams.exec_stream,
                 "StopTask": tasks.stop_task,
                 "Events": events.events,
                 "ReadAudit": AuditApi(context).read_audit,

@@ -10,8 +10,12 @@ import struct
 import termios
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
+from dataclasses import replace
+from pathlib import Path
 from subprocess import DEVNULL
 
+from warren.copying import accounts, roots
+from warren.copying.roots import ContainerFiles
 from warren.drivers.ports import CommandOrder, Instance
 from warren.drivers.runtime import fifos, processes
 from warren.model.errors import DriverError, WarrenError
@@ -24,12 +28,16 @@ class FakeCommands:
         self.failure: WarrenError | None = None
         """What the next command is refused with."""
         self.running: list[FakeCommand] = []
+        self.root = Path("/")
+        """The root directory of every container, for copies and for the names of users."""
+        self.user = (os.getuid(), os.getgid())
+        """The user and group that own files which are copied into a container."""
 
     @asynccontextmanager
     async def run(self, instance: Instance, order: CommandOrder) -> AsyncIterator["FakeCommand"]:
         if self.failure is not None:
             raise self.failure
-        command = FakeCommand(order)
+        command = FakeCommand(self._as_user(order) if order.user else order)
         try:
             await command.start()
         except OSError as error:
@@ -43,11 +51,24 @@ class FakeCommands:
             self.running.remove(command)
             await command.end()
 
+    @asynccontextmanager
+    async def files(self, instance: Instance) -> AsyncIterator[ContainerFiles]:
+        with roots.open_root(self.root) as root:
+            yield ContainerFiles(root=root, uid=self.user[0], gid=self.user[1])
+
     async def remove_leftovers(self) -> None:
         """There are none."""
 
     async def close(self) -> None:
         """Nothing runs beyond its context."""
+
+    def _as_user(self, order: CommandOrder) -> CommandOrder:
+        """The option `user` of subprocess would fork, which crashes a process that uses gRPC."""
+        with roots.open_root(self.root) as root:
+            user = accounts.user(root, order.user)
+        groups = ",".join(map(str, (user.gid, *user.groups)))
+        identity = (f"--reuid={user.uid}", f"--regid={user.gid}", f"--groups={groups}")
+        return replace(order, command=("setpriv", *identity, *order.command))
 
 
 class FakeCommand:

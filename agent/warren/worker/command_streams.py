@@ -8,18 +8,21 @@ signal never waits behind what is not read. A command ends with its stream.
 import asyncio
 import logging
 from collections.abc import Callable
-from contextlib import suppress
+from contextlib import AbstractAsyncContextManager, suppress
 from signal import SIGKILL
 from typing import Any
 
 import grpc
 
-from warren.api import status, warren_pb2, warren_pb2_grpc
+from warren.api import convert, status, warren_pb2, warren_pb2_grpc
 from warren.drivers.ports import CommandOrder, Commands, Instance, RunningCommand
 from warren.model import signals
+from warren.model.copies import CopyOrder
 from warren.model.errors import DeadlineExceeded, FailedPrecondition, InvalidInput
 from warren.model.units import format_duration
+from warren.model.volumes import Volume
 from warren.worker import failures
+from warren.worker.copies import Copies, VolumeAccess
 
 log = logging.getLogger(__name__)
 
@@ -30,6 +33,8 @@ _LATE_SECONDS = 3.0
 _LATE_BYTES = 2**20
 """What is read after a command's end: its pipes. What it left running may write for ever."""
 
+_Begin = Callable[[warren_pb2.ExecStart], AbstractAsyncContextManager[RunningCommand]]
+
 
 class CommandStreams:
     """Serves those of one worker."""
@@ -39,11 +44,13 @@ class CommandStreams:
         commands: Commands,
         find: Callable[[str], Instance],
         connect: Callable[[], grpc.aio.Channel],
+        volumes: VolumeAccess,
     ) -> None:
         """`find` answers the running instance of a task; `connect` a channel to the leader."""
         self._commands = commands
         self._find = find
         self._connect = connect
+        self._copies = Copies(commands, find, volumes)
         self._streams: set[asyncio.Task[None]] = set()
 
     def begin(self, name: str) -> None:
@@ -68,17 +75,29 @@ class CommandStreams:
         try:
             async with self._connect() as channel:
                 stub: Any = warren_pb2_grpc.DispatcherStub(channel)
-                await _Stream(stub.ExecStream(metadata=metadata), self._commands).serve(self._admit)
+                await _Stream(stub.ExecStream(metadata=metadata)).serve(self._start)
         except _BROKEN:
             log.debug("a command's stream broke")
         except Exception:
             # A bug in one must not end the others.
             log.exception("a command's stream failed")
 
-    def _admit(self, task_id: str) -> Instance:
+    def _start(self, start: warren_pb2.ExecStart) -> AbstractAsyncContextManager[RunningCommand]:
         if len(self._streams) > STREAMS_AT_ONCE:
             raise FailedPrecondition(f"the node already runs {STREAMS_AT_ONCE} commands")
-        return self._find(task_id)
+        if start.HasField("copy"):
+            copy = convert.from_message(start.copy.order, CopyOrder)
+            if start.copy.volume:
+                return self._copies.in_volume(convert.from_message(start.copy.stored, Volume), copy)
+            return self._copies.in_task(start.task, copy)
+        size = start.terminal
+        order = CommandOrder(
+            command=tuple(start.command),
+            input=start.input,
+            terminal=(size.columns, size.rows) if start.HasField("terminal") else None,
+            user=start.user,
+        )
+        return self._commands.run(self._find(start.task), order)
 
 
 class _Gone(Exception):
@@ -92,27 +111,26 @@ _BROKEN = (_Gone, grpc.aio.AioRpcError, grpc.aio.InternalError, asyncio.InvalidS
 class _Stream:
     """One command and its stream."""
 
-    def __init__(self, call: Any, commands: Commands) -> None:
+    def __init__(self, call: Any) -> None:
         self._call = call
         self._messages: asyncio.Queue[warren_pb2.ExecInput | None] = asyncio.Queue()
         """From the user; None: there are no more."""
-        self._commands = commands
         self._turn = asyncio.Lock()
         self._input: asyncio.Queue[bytes | None] = asyncio.Queue()
         self._room = 0
         self._interrupted = False
 
-    async def serve(self, find: Callable[[str], Instance]) -> None:
+    async def serve(self, begin: _Begin) -> None:
         """From the first message to the last."""
         reading = asyncio.create_task(self._read())
         try:
-            await self._answer(find)
+            await self._answer(begin)
         finally:
             reading.cancel()  # not earlier: that ends the whole call
 
-    async def _answer(self, find: Callable[[str], Instance]) -> None:
+    async def _answer(self, begin: _Begin) -> None:
         try:
-            code = await self._run((await self._next()).start, find)
+            code = await self._run((await self._next()).start, begin)
             last = warren_pb2.ExecOutput(exit_code=code)
         except _BROKEN:
             raise
@@ -125,25 +143,20 @@ class _Stream:
         await self._call.done_writing()
         await self._call.code()
 
-    async def _run(self, start: warren_pb2.ExecStart, find: Callable[[str], Instance]) -> int:
-        size = start.terminal
-        order = CommandOrder(
-            command=tuple(start.command),
-            input=start.input,
-            terminal=(size.columns, size.rows) if start.HasField("terminal") else None,
-        )
+    async def _run(self, start: warren_pb2.ExecStart, begin: _Begin) -> int:
         timeout = start.timeout.ToTimedelta()
         try:
             async with (
                 asyncio.timeout(timeout.total_seconds() or None),
-                self._commands.run(find(start.task), order) as command,
+                begin(start) as command,
             ):
                 await self._send(warren_pb2.ExecOutput(started=start.task))
                 if start.input:
                     await self._want(WINDOW)
                 return await self._converse(command)
         except TimeoutError:
-            message = f"{order.command[0]} did not end within {format_duration(timeout)}"
+            program = start.command[0] if start.command else "the copy"
+            message = f"{program} did not end within {format_duration(timeout)}"
             raise DeadlineExceeded(message) from None
 
     async def _converse(self, command: RunningCommand) -> int:

@@ -11,7 +11,9 @@ import json
 import logging
 import os
 import time
-from collections.abc import Awaitable, Callable, Iterable, Sequence
+from collections import Counter
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequence
+from contextlib import asynccontextmanager
 from datetime import timedelta
 from functools import partial
 from pathlib import Path
@@ -49,6 +51,8 @@ class Volumes:
         self._node_name = node_name
         self._known: dict[str, Volume] = {}
         self._holds = _Holds(holds)
+        self._copies = Counter[str]()
+        """The number of copies in progress, by the volume's directory."""
         self._news = News()
         self._calls = VolumeCalls()
         self._usages: dict[str, VolumeUsage] = {}
@@ -140,7 +144,7 @@ class Volumes:
 
     async def _unmount(self, volume: Volume) -> None:
         """Holders are checked here, because a task may take the volume while this is queued."""
-        if self._holds.holders(volume.directory):
+        if self._holds.holders(volume.directory) or self._copies[volume.directory]:
             return
         try:
             await self._call_driver(volume, lambda driver: driver.unmount(volume))
@@ -165,12 +169,7 @@ class Volumes:
                 if volume is None:
                     message = f"volume {mount.source} is not on {self._node_name}"
                     raise FailedPrecondition(message)
-                return await self._calls.run(
-                    volume.directory,
-                    f"the mount of volume {volume.spec.name}",
-                    lambda: self._call_driver(volume, lambda driver: driver.mount(volume)),
-                    say,
-                )
+                return await self._mount(volume, say)
             case MountKind.BIND:
                 path = mount.source
                 if not volume_filters.is_below(path, self.bind_paths):
@@ -186,6 +185,14 @@ class Volumes:
                 call = partial(self._drivers.mounts.mount, "tmpfs", "tmpfs", target, options)
                 await self._calls.run(task.id, f"the mount of {target}", call, say)
                 return target
+
+    async def _mount(self, volume: Volume, say: Callable[[str], None] = lambda _: None) -> Path:
+        return await self._calls.run(
+            volume.directory,
+            f"the mount of volume {volume.spec.name}",
+            lambda: self._call_driver(volume, lambda driver: driver.mount(volume)),
+            say,
+        )
 
     def _is_local(self, mount: MountSpec) -> bool:
         volume = self._known.get(mount.source)
@@ -239,11 +246,27 @@ class Volumes:
 
     # ---- of volumes
 
+    def holders(self, volume: Volume) -> tuple[str, ...]:
+        """The ids of the tasks on this node that have the volume."""
+        return tuple(self._holds.holders(volume.directory))
+
+    @asynccontextmanager
+    async def mounted(self, volume: Volume) -> AsyncIterator[Path]:
+        """Keeps the volume mounted for a copy, and yields its directory."""
+        self._copies[volume.directory] += 1
+        try:
+            yield await self._mount(volume)
+        finally:
+            self._copies[volume.directory] -= 1
+            self._calls.submit(volume.directory, "the unmount", partial(self._unmount, volume))
+
     async def delete(self, volume: Volume) -> None:
         """Delete its data. FailedPrecondition if a task here still has it."""
         holders = self._holds.holders(volume.directory)
         if holders:
             raise FailedPrecondition(f"{', '.join(holders)} still has it")
+        if self._copies[volume.directory]:
+            raise FailedPrecondition("a copy is still in progress")
         await self._calls.run(
             volume.directory,
             f"the deletion of volume {volume.spec.name}",

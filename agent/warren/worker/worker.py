@@ -187,6 +187,7 @@ class Worker:
             drivers.commands,
             self._executor.instance_of,
             lambda: self._connect(self._session.target),
+            self._volumes,
         )
         self._session = session.ManagerSession(
             session.SessionContext(
@@ -377,6 +378,7 @@ class Worker:
             serves_images=self._pruner is not None,
             examines_images=drivers.images is not None,
             takes_streams=True,
+            copies_files=True,
             follows_ca=True,
             guards=drivers.traffic.guard is not None,
             measures_usage=True,

@@ -543,6 +543,7 @@ def test_an_issued_context_is_added_and_removed(warren: Run, tmp_path: Path) -> 
                 "top",
                 "logs",
                 "exec",
+                "cp",
                 "apply",
                 "compose",
                 "swarm",

@@ -9,7 +9,10 @@ import termios
 from pathlib import Path
 from typing import Any
 
+import grpc
 import pytest
+from warren.api import warren_pb2
+from warren.client.stub import ControlStub
 from warren.drivers.ports import ExecOutput
 from warren.testing.builders import a_spec
 
@@ -161,3 +164,25 @@ def test_exec_is_a_command_of_its_own_and_takes_flags_as_people_type_them(
     )
     os.close(ours)
     os.close(theirs)
+
+
+def test_the_user_applies_and_is_in_the_journal(
+    manager: InMemoryManager, caplog: pytest.LogCaptureFixture
+) -> None:
+    manager.hosts.commands.run_locally = True
+    caplog.set_level("INFO")
+
+    ran = run("-n", "--user", "4321:50", "db", "--", "id", "-u")
+
+    assert (ran.returncode, ran.stdout) == (0, b"4321\n")
+    assert "root runs id in db.1 as user '4321:50'" in caplog.messages
+
+
+def test_a_synchronous_command_has_a_user_too(manager: InMemoryManager, endpoint: str) -> None:
+    manager.hosts.commands.run_locally = True
+    request = warren_pb2.ExecRequest(task="db", command=["sh", "-c", "id -u; exit 3"], user="4321")
+
+    with grpc.insecure_channel(endpoint) as channel:
+        done = ControlStub(channel).ExecAsUser(request)
+
+    assert done == warren_pb2.ExecResponse(stdout=b"4321\n", exit_code=3, task_id="db-1-00001")

@@ -40,6 +40,7 @@ from warren.drivers.runtime import (
     stopping,
     unrecorded_exits,
     usages,
+    volume_owners,
 )
 from warren.drivers.runtime import cri_pb2 as cri
 from warren.files import write_whole
@@ -380,6 +381,7 @@ class Containerd:
         if sandbox.of_reserve:
             await reserve.name_host(self._open(), container_id, task.host_name)
         await self._image_files.fill(self._open(), container_id, order.mounts)
+        await volume_owners.claim(self._open(), container_id, order.mounts)
         await runtime.StartContainer(
             cri.StartContainerRequest(container_id=container_id), timeout=_CHANGE
         )

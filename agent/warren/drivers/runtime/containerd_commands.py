@@ -13,19 +13,22 @@ import secrets
 import shutil
 import signal as signals
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager, suppress
+from contextlib import AbstractAsyncContextManager, ExitStack, asynccontextmanager, suppress
 from pathlib import Path
-from typing import TypeVar
+from typing import Any, TypeVar
 
 import grpc
 from google.protobuf.any_pb2 import Any as AnyMessage
 from google.protobuf.message import Message
 
+from warren.copying import accounts, roots
+from warren.copying.roots import ContainerFiles
+from warren.drivers.host_errors import translated
 from warren.drivers.ports import CommandOrder, Instance
 from warren.drivers.runtime import containerd_pb2 as own
 from warren.drivers.runtime import cri_errors, fifos, processes
 from warren.drivers.runtime.containerd_calls import ask
-from warren.model.errors import DriverError, Unsupported
+from warren.model.errors import DriverError, FailedPrecondition, Unsupported
 from warren.retrying import Retrying
 
 log = logging.getLogger(__name__)
@@ -38,6 +41,8 @@ _DELETE = 30.0
 _GRACE = 5.0
 """Seconds between asking a command to end and ending it."""
 _PROCESS = "types.containerd.io/opencontainers/runtime-spec/1/Process"
+_RUNNING = 2
+"""A status of containerd's processes."""
 _CONTAINER = "container"
 """File beside the pipes: in which container the command is."""
 
@@ -66,6 +71,9 @@ class ContainerdCommands:
             end = asyncio.create_task(command.end(self._closing))
             self._ends.add(end)
             end.add_done_callback(self._ends.discard)
+
+    def files(self, instance: Instance) -> AbstractAsyncContextManager[ContainerFiles]:
+        return self._tasks.files(instance.container_id)
 
     async def remove_leftovers(self) -> None:
         for place in self._directory.glob("*"):
@@ -200,9 +208,11 @@ class ContainerdCommand:
 
     async def _process(self) -> AnyMessage:
         """As the container's own, but for what is run."""
-        request = own.GetContainerRequest(id=self._container_id)
-        found = await self._tasks.container(request)
-        process = json.loads(found.container.spec.value)["process"]
+        process = await self._tasks.process(self._container_id)
+        if self._order.user:
+            async with self._tasks.files(self._container_id) as files:
+                user = await asyncio.to_thread(accounts.user, files.root, self._order.user)
+            process = _as_user(process, user)
         process["args"] = list(self._order.command)
         process["terminal"] = self._order.terminal is not None
         if self._order.terminal is not None:  # what is told later, its first look may miss
@@ -237,6 +247,16 @@ class ContainerdCommand:
         await asyncio.gather(exit_, return_exceptions=True)
 
 
+def _as_user(process: dict[str, Any], user: accounts.User) -> dict[str, Any]:
+    """The capabilities stay those of the task. The kernel drops them for a user other than root."""
+    identity = {"uid": user.uid, "gid": user.gid, "additionalGids": [user.gid, *user.groups]}
+    changed = {**process, "user": {**process["user"], **identity}}
+    if user.uid != process["user"]["uid"]:
+        kept = [each for each in process.get("env", ()) if not each.startswith("HOME=")]
+        changed["env"] = [*kept, f"HOME={user.home}"]
+    return changed
+
+
 class _Tasks:
     """containerd's API, as far as it is needed here."""
 
@@ -244,9 +264,33 @@ class _Tasks:
         self._endpoint = endpoint
         self._channel: grpc.aio.Channel | None = None
 
-    async def container(self, request: own.GetContainerRequest) -> own.GetContainerResponse:
+    async def process(self, container_id: str) -> dict[str, Any]:
+        """Returns the process of the container's OCI spec."""
+        request = own.GetContainerRequest(id=container_id)
         method = "containers.v1.Containers/Get"
-        return await self._call(method, request, own.GetContainerResponse, _CALL)
+        found = await self._call(method, request, own.GetContainerResponse, _CALL)
+        process: dict[str, Any] = json.loads(found.container.spec.value)["process"]
+        return process
+
+    @asynccontextmanager
+    async def files(self, container_id: str) -> AsyncIterator[ContainerFiles]:
+        """Opens the root directory of the container's first process."""
+        with ExitStack() as stack:
+            with cri_errors.translated("open the container's file system"):
+                user = (await self.process(container_id))["user"]
+                pid = await self._running_pid(container_id)
+                with translated("open the container's file system"):
+                    root = stack.enter_context(roots.open_root(f"/proc/{pid}/root"))
+                # If the container has ended, a process of the host may have had its id by then.
+                await self._running_pid(container_id)
+            yield ContainerFiles(root=root, uid=user["uid"], gid=user["gid"])
+
+    async def _running_pid(self, container_id: str) -> int:
+        request = own.ProcessRequest(container_id=container_id)
+        process = (await self.call("Get", request, own.GetResponse)).process
+        if process.status != _RUNNING:
+            raise FailedPrecondition("the task's container is not running")
+        return process.pid
 
     async def call(
         self, method: str, request: Message, answer: type[T], timeout: float | None = _CALL

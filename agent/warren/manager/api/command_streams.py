@@ -8,13 +8,16 @@ import asyncio
 import logging
 import secrets
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable
+from contextlib import aclosing
 from datetime import timedelta
 from typing import Any
 
 import grpc
 
-from warren.api import status, warren_pb2
-from warren.manager.api.tasks import running_task
+from warren.api import convert, status, warren_pb2
+from warren.core.placement import volume_nodes
+from warren.manager.api import changing
+from warren.manager.api.tasks import exec_timeout, running_task
 from warren.manager.authorization import Caller
 from warren.manager.cluster import ManagerContext
 from warren.manager.workers.sessions import Session, Sessions
@@ -26,9 +29,13 @@ from warren.model.errors import (
     Unavailable,
     Unsupported,
 )
+from warren.model.services import ServiceSpec
+from warren.state.commands import ReleaseVolume
 
 PATIENCE = timedelta(seconds=10)
 """With either end, until it has said the first word."""
+OUTPUT_BYTES_MAX = 2**20
+"""The limit for each output of a command that is not streamed to the user."""
 
 logger = logging.getLogger(__name__)
 
@@ -48,15 +55,10 @@ class CommandStreams:
     ) -> AsyncGenerator[bytes, None]:
         """The user's end."""
         start = await _start_of(requests)
-        task = running_task(await self._context.store.barrier(), start.task)
-        session = self._sessions.get(task.node_id)
-        if session is None:
-            raise Unavailable(f"the worker of {task.name} is not connected")
-        if not session.takes_streams:
-            raise Unsupported(f"node {session.node_name} is of an older release of Warren")
-        start.task = task.id
-        # Not its arguments: there may be a password in them.
-        logger.info("%s runs %s in %s", caller.name, start.command[0], task.name)
+        if start.copy.volume:
+            session = await self._prepare_volume(start, caller)
+        else:
+            session = await self._prepare_task(start, caller)
         relay, name = _Relay(session), secrets.token_hex(16)
         self._relays[name] = relay
         order = warren_pb2.ExecStreamCommand(stream=name)
@@ -74,6 +76,82 @@ class CommandStreams:
         finally:
             del self._relays[name]
             relay.over.set()
+
+    async def exec_as_user(
+        self, request: warren_pb2.ExecRequest, caller: Caller
+    ) -> warren_pb2.ExecResponse:
+        """Runs the command over a stream, because the runtime's synchronous call has no user."""
+        start = warren_pb2.ExecStart(task=request.task, command=request.command, user=request.user)
+        start.timeout.FromTimedelta(exec_timeout(request))
+
+        async def requests() -> AsyncIterator[bytes]:
+            yield warren_pb2.ExecInput(start=start).SerializeToString()
+
+        response, stdout, stderr = warren_pb2.ExecResponse(), bytearray(), bytearray()
+        async with aclosing(self.exec_stream(requests(), caller)) as answers:
+            async for data in answers:
+                answer = warren_pb2.ExecOutput.FromString(data)
+                if answer.HasField("failure"):
+                    raise status.error_named(answer.failure.error, answer.failure.message)
+                stdout += answer.stdout[: OUTPUT_BYTES_MAX - len(stdout)]
+                stderr += answer.stderr[: OUTPUT_BYTES_MAX - len(stderr)]
+                response.task_id = response.task_id or answer.started
+                response.exit_code = answer.exit_code
+        response.stdout, response.stderr = bytes(stdout), bytes(stderr)
+        return response
+
+    async def _prepare_task(self, start: warren_pb2.ExecStart, caller: Caller) -> Session:
+        task = running_task(await self._context.store.barrier(), start.task)
+        session = self._session(task.node_id, task.name, start)
+        start.task = task.id
+        if start.HasField("copy"):
+            _log_copy(caller, start.copy.order, task.name)
+        else:
+            # Not its arguments: there may be a password in them.
+            user = f" as user {start.user!r}" if start.user else ""
+            logger.info("%s runs %s in %s%s", caller.name, start.command[0], task.name, user)
+        return session
+
+    async def _prepare_volume(self, start: warren_pb2.ExecStart, caller: Caller) -> Session:
+        """Only a copy that writes pins a volume to a node."""
+        copy, name = start.copy, start.copy.volume
+        planned = [convert.from_message(each, ServiceSpec) for each in copy.planned]
+        state = await self._context.store.barrier()
+        node, unplaced = volume_nodes.choose(state, name, node=copy.node, planned=planned)
+        if unplaced and (copy.order.dry_run or not copy.order.unpack):
+            raise NotFound(f"volume {name} is empty: it has not been used yet")
+        session = self._session(node.id, f"volume {name}", start)
+        if unplaced:
+            now = self._context.now()
+            pins = tuple(
+                ReleaseVolume(
+                    name=each.spec.name,
+                    id=each.id,
+                    node=node.spec.name,
+                    expected_version=each.version,
+                    now=now,
+                )
+                for each in unplaced
+            )
+            pinning = changing.transaction(self._context, caller, pins)
+            await changing.commit(self._context, caller, pinning)
+        copy.ClearField("planned")
+        copy.stored.CopyFrom(convert.to_message(state.volumes[name]))
+        _log_copy(caller, copy.order, f"volume {name}")
+        return session
+
+    def _session(self, node_id: str, what: str, start: warren_pb2.ExecStart) -> Session:
+        session = self._sessions.get(node_id)
+        if session is None:
+            raise Unavailable(f"the worker of {what} is not connected")
+        old = f"node {session.node_name} is of an older release of Warren"
+        if start.HasField("copy") and not session.copies_files:
+            raise Unsupported(f"{old}, which cannot copy files: upgrade it")
+        if start.user and not session.copies_files:
+            raise Unsupported(f"{old}, which cannot run a command as another user: upgrade it")
+        if not session.takes_streams:
+            raise Unsupported(old)
+        return session
 
     async def serve(self, requests: AsyncIterator[bytes], caller: Caller, call: Any) -> None:
         """The node's end."""
@@ -146,9 +224,15 @@ async def _start_of(requests: AsyncIterator[bytes]) -> warren_pb2.ExecStart:
         raise InvalidInput("a command's stream begins with its start") from None
     if first.WhichOneof("input") != "start":
         raise InvalidInput("a command's stream begins with its start")
-    if not first.start.command:
+    if not first.start.command and not first.start.HasField("copy"):
         raise InvalidInput("must not be empty", path="command")
     return first.start
+
+
+def _log_copy(caller: Caller, order: warren_pb2.CopyOrder, place: str) -> None:
+    if not order.dry_run:
+        direction = "to" if order.unpack else "from"
+        logger.info("%s copies %s %r in %s", caller.name, direction, order.path, place)
 
 
 async def _pass_on(requests: AsyncIterator[bytes], write: Write) -> None:

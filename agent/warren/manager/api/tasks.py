@@ -64,11 +64,9 @@ class TasksApi:
     async def exec(
         self, request: warren_pb2.ExecRequest, caller: Caller
     ) -> warren_pb2.ExecResponse:
-        if not request.command:
-            raise InvalidInput("must not be empty", path="command")
-        timeout = request.timeout.ToTimedelta() or EXEC_TIMEOUT
-        if not timedelta() < timeout <= EXEC_TIMEOUT_MAX:
-            raise InvalidInput("must be at most an hour", path="timeout")
+        if request.user:
+            raise InvalidInput("requires the method ExecAsUser", path="user")
+        timeout = exec_timeout(request)
         task = running_task(await self._context.store.barrier(), request.task)
         session = self._sessions.get(task.node_id)
         if session is None:
@@ -133,6 +131,16 @@ def _tasks_of_request(state: ClusterState, request: warren_pb2.LogsRequest) -> l
     run = request.run or max((task.run for task in placed), default=0)
     newest = {task.slot: task for task in sorted(placed, key=_age) if task.run == run}
     return [newest[slot] for slot in sorted(newest)]
+
+
+def exec_timeout(request: warren_pb2.ExecRequest) -> timedelta:
+    """Validates the request, and returns the time that its command may take."""
+    if not request.command:
+        raise InvalidInput("must not be empty", path="command")
+    timeout = request.timeout.ToTimedelta() or EXEC_TIMEOUT
+    if not timedelta() < timeout <= EXEC_TIMEOUT_MAX:
+        raise InvalidInput("must be at most an hour", path="timeout")
+    return timeout
 
 
 def running_task(state: ClusterState, name: str) -> Task:

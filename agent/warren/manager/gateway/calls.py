@@ -65,7 +65,7 @@ class Calls:
         if not schema.server_streaming:
             timeout = LONG_TIMEOUT if endpoint.method == "Exec" else TIMEOUT
             data = message.SerializeToString()
-            found = await self.router.answer(endpoint.row, data, caller, timeout)
+            found = await self.router.answer(_method(endpoint, message), data, caller, timeout)
             shown = await self._convert(found, lambda: answers.plain(answer.FromString(found)))
             if endpoint.is_list:
                 (items,) = shown.values()
@@ -151,3 +151,10 @@ def _flag(request: Request, name: str) -> bool:
     if value not in ("true", "false"):
         raise InvalidInput("must be true or false", path=name)
     return value == "true"
+
+
+def _method(endpoint: Endpoint, message: Any) -> methods.Method:
+    """An older leader would ignore the user of an Exec, and run the command as the task's own."""
+    if endpoint.method == "Exec" and message.user:
+        return methods.control("ExecAsUser")
+    return endpoint.row

@@ -155,6 +155,9 @@ LEFT_OUT: Mapping[str, str] = {
     "RenewLease": "a lease is held by a process that renews it",
     "ReleaseLease": "a lease is held by a process that renews it",
     "ExecStream": "it talks both ways",
+    "ExecAsUser": "/tasks/{task}/exec calls it if the request has a user",
+    "ExecStreamAsUser": "it streams in both directions",
+    "Copy": "it streams in both directions",
     "ReadAudit": "each manager has it as a file, for what collects logs; `warren audit` reads it",
     "Backup": "it holds every secret in the clear: `warren backup` encrypts it",
 }

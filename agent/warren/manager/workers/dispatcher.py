@@ -106,6 +106,7 @@ class Dispatcher:
         session.serves_images, session.follows_ca = hello.serves_images, hello.follows_ca
         session.examines_images = hello.examines_images
         session.measures_usage = hello.measures_usage
+        session.copies_files = hello.copies_files
         session.conditions = conditions.read(hello.conditions)
         # Conditions are stored before the node counts as ready, or it could get tasks too early.
         await conditions.save(self._context.store, session)

@@ -60,6 +60,8 @@ class Session:
         """The worker is new enough to say what its tasks use."""
         self.takes_streams = takes_streams
         """Of commands. Workers of older releases do not."""
+        self.copies_files = False
+        """The worker copies files, and runs commands as other users. Older releases do not."""
         self.is_away = False
         """The agent has announced that it stops and will be started again."""
         self.follows_ca = False

@@ -1,0 +1,146 @@
+"""`warren cp`: copies files and directories into and out of tasks and volumes.
+
+The arguments and the rules for the destination are those of `docker cp`. A volume is written as
+`volume:NAME/PATH`, and `-` is a tar archive on standard input or output.
+"""
+
+import argparse
+import re
+import sys
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import TYPE_CHECKING
+
+from warren.cli import common
+from warren.cli.common import Nouns, Options
+from warren.cli.progress import ProgressLine
+from warren.model.copies import CONTENTS, CopyOrder
+from warren.model.errors import InvalidInput
+from warren.model.units import format_bytes_short
+
+if TYPE_CHECKING:
+    from warren.client import Client
+    from warren.client.copies import Progress, Remote
+
+ARCHIVE = "-"
+_VOLUME = re.compile(r"volume:([^/:]+):?(.*)", re.DOTALL)
+_TASK = re.compile(r"([^/:.][^/:]*):(.*)", re.DOTALL)
+_REDRAW_SECONDS = 0.2
+_FORMS = "TASK:PATH or volume:NAME/PATH"
+
+
+def register(nouns: Nouns, shared: argparse.ArgumentParser) -> None:
+    """Add the command."""
+    summary = "copy files into or out of a task or a volume"
+    verb = common.add_verb(nouns, shared, "cp", summary, copy)
+    more = f"a local path, {_FORMS}, or - for a tar archive; DIRECTORY/. means its contents"
+    verb.add_argument("source", metavar="SOURCE", help=more)
+    verb.add_argument("destination", metavar="DESTINATION", help="the same forms")
+    more = "keep the numeric owners of the source"
+    verb.add_argument("-a", "--archive", action="store_true", help=more)
+    more = "owner of the copies, by name or number (the task's user)"
+    verb.add_argument("--chown", default="", metavar="USER[:GROUP]", help=more)
+    more = "if SOURCE is a symbolic link, copy its target"
+    verb.add_argument("-L", "--follow-link", action="store_true", help=more)
+    more = "create missing parent directories of DESTINATION"
+    verb.add_argument("--parents", action="store_true", help=more)
+    more = "node for a volume that is not on one yet"
+    verb.add_argument("--node", default="", metavar="NODE", help=more)
+    verb.add_argument("--dry-run", action="store_true", help="list what would change")
+    verb.add_argument("-q", "--quiet", action="store_true", help="show no progress")
+
+
+def copy(options: Options) -> int:
+    """Exactly one of the two arguments is in the cluster."""
+    from warren.client import copies
+    from warren.copying import packing
+
+    origin, source = _parse(options.source, options.node)
+    target, destination = _parse(options.destination, options.node)
+    remote = _only_remote(origin, target)
+    order = CopyOrder(
+        path=destination,
+        name=packing.name_of(source) if options.source != ARCHIVE else CONTENTS,
+        follow_link=options.follow_link,
+        owner=options.chown,
+        keep_owners=options.archive,
+        parents=options.parents,
+        dry_run=options.dry_run,
+        report=options.dry_run,
+    )
+    with common.client(options) as client, _progress(options) as progress:
+        if options.destination == ARCHIVE:
+            return _print_archive(client, remote, source, order)
+        if origin is not None:
+            copied = copies.download(client, remote, source, order, progress=progress)
+        elif options.source == ARCHIVE:
+            _require_no_terminal(sys.stdin.isatty(), "input")
+            pieces = iter(lambda: sys.stdin.buffer.read(packing.PIECE), b"")
+            copied = copies.send(client, pieces, remote, order, progress=progress)
+        else:
+            copied = copies.upload(client, source, remote, order, progress=progress)
+    if not options.dry_run:
+        return 0
+    data = [{"path": each.path, "change": each.kind.value} for each in copied.changes]
+    rows = [(each["change"], each["path"]) for each in data]
+    return common.show(options, data, ("CHANGE", "PATH"), rows)
+
+
+def _parse(argument: str, node: str) -> tuple["Remote | None", str]:
+    """A colon is part of a local name if a slash precedes it, or if the name begins with a dot."""
+    from warren.client.copies import Remote
+
+    if not argument:
+        raise InvalidInput("a path must not be empty")
+    if found := _VOLUME.fullmatch(argument):
+        return Remote(volume=found[1], node=node), "/" + found[2].lstrip("/")
+    if found := _TASK.fullmatch(argument):
+        return Remote(task=found[1]), "/" + found[2].lstrip("/")
+    return None, argument
+
+
+def _only_remote(origin: "Remote | None", target: "Remote | None") -> "Remote":
+    remote = origin or target
+    if remote is None:
+        raise InvalidInput(f"the source or the destination must be {_FORMS}")
+    if origin is not None and target is not None:
+        raise InvalidInput(
+            "the source or the destination must be local. Write ./NAME for a local name with a "
+            "colon; to copy within the cluster, use warren cp SOURCE - | warren cp - DESTINATION"
+        )
+    return remote
+
+
+def _print_archive(client: "Client", remote: "Remote", source: str, order: CopyOrder) -> int:
+    from warren.client import copies
+
+    _require_no_terminal(sys.stdout.isatty(), "output")
+    theirs = CopyOrder(path=source, name=order.name, follow_link=order.follow_link)
+    sys.stdout.buffer.writelines(copies.receive(client, remote, theirs))
+    return 0
+
+
+def _require_no_terminal(is_terminal: bool, stream: str) -> None:
+    if is_terminal:
+        raise InvalidInput(f"- stands for a tar archive, but standard {stream} is a terminal")
+
+
+@contextmanager
+def _progress(options: Options) -> Iterator["Progress"]:
+    if options.quiet or options.dry_run or not sys.stderr.isatty():
+        yield lambda _: None
+        return
+    total, drawn = 0, 0.0
+
+    def report(size: int) -> None:
+        nonlocal total, drawn
+        total = size
+        if time.monotonic() - drawn >= _REDRAW_SECONDS:
+            drawn = time.monotonic()
+            line.report_step(f"copying: {format_bytes_short(size)}")
+
+    with ProgressLine() as line:
+        yield report
+    if total:
+        common.say(f"copied {format_bytes_short(total)} to {options.destination}")

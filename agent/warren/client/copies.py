@@ -1,0 +1,159 @@
+"""Copies files and directories between this machine and a task or a volume.
+
+The archive is streamed over the same kind of connection as a command's input and output. Used by
+`warren cp`, the module warren_copy, and `compose up`.
+"""
+
+import io
+import json
+import os
+import posixpath
+from collections.abc import Callable, Collection, Generator, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
+
+from warren.api import convert, warren_pb2
+from warren.client.commands import RunningCommand
+from warren.copying import accounts, archives, packing, roots, unpacking
+from warren.model.copies import NOT_EMPTY, ChangeKind, CopyOrder, FileChange
+from warren.model.errors import InvalidInput
+from warren.model.services import ServiceSpec
+
+if TYPE_CHECKING:
+    from warren.client import Client
+
+Progress = Callable[[int], None]
+"""Is called with the number of bytes that have been transferred so far."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Remote:
+    """A task or a volume."""
+
+    task: str = ""
+    volume: str = ""
+    node: str = ""
+    """The node for a volume that is not on one yet. By default the leader chooses."""
+    planned: tuple[ServiceSpec, ...] = ()
+    """Services that will be applied after the copy. The leader's choice suits them."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Copied:
+    """The result of a copy."""
+
+    task_id: str
+    """Empty for a volume."""
+    changes: tuple[FileChange, ...] = ()
+    """Empty unless the order asks for a report."""
+    skipped: bool = False
+    """A fill found the volume in use, and changed nothing."""
+
+
+def upload(
+    client: "Client",
+    source: str,
+    remote: Remote,
+    order: CopyOrder,
+    *,
+    exclude: Collection[str] = (),
+    progress: Progress = lambda _: None,
+) -> Copied:
+    """Copies a local path to `order.path`. `exclude` holds absolute paths that are left out."""
+    own = CopyOrder(path=_absolute(source), name=order.name, follow_link=order.follow_link)
+    with roots.open_root("/") as root:
+        pieces = packing.pack(root, own, exclude=exclude)
+        return send(client, pieces, remote, order, progress=progress)
+
+
+def send(
+    client: "Client",
+    archive: Iterator[bytes],
+    remote: Remote,
+    order: CopyOrder,
+    *,
+    progress: Progress = lambda _: None,
+) -> Copied:
+    """Unpacks a tar archive at `order.path`."""
+    first = next(archive, b"")  # A missing source is reported before a volume is pinned to a node.
+    running = _start(client, remote, replace(order, unpack=True))
+    with ThreadPoolExecutor(1, "copy") as thread, closing(running):
+        answer = thread.submit(lambda: b"".join(part.data for part in running))
+        for piece in _counted(first, archive, progress):
+            if not running.write(piece):
+                break
+        running.end_input()
+        lines = answer.result().splitlines()
+    found = map(json.loads, lines)
+    changes = (FileChange(**{**each, "kind": ChangeKind(each["kind"])}) for each in found)
+    skipped = running.exit_code == NOT_EMPTY
+    return Copied(task_id=running.task_id, changes=tuple(changes), skipped=skipped)
+
+
+def download(
+    client: "Client",
+    remote: Remote,
+    source: str,
+    order: CopyOrder,
+    *,
+    progress: Progress = lambda _: None,
+) -> Copied:
+    """Copies a remote path to `order.path` on this machine."""
+    theirs = CopyOrder(path=source, name=order.name, follow_link=order.follow_link)
+    changes: list[FileChange] = []
+    with roots.open_root("/") as root, closing(_start(client, remote, theirs)) as running:
+        owners = unpacking.Owners(requested=accounts.owner(root, order.owner))
+        parts = (part.data for part in running)
+        pieces = _counted(next(parts, b""), parts, progress)
+        archive = io.BufferedReader(archives.Pieces(pieces))
+        own = replace(order, path=_absolute(order.path))
+        report = changes.append if order.report else lambda _: None
+        unpacking.unpack(root, own, archive, owners, report)
+        archive.read()  # The stream ends with the node's verdict.
+    return Copied(task_id=running.task_id, changes=tuple(changes))
+
+
+def receive(client: "Client", remote: Remote, order: CopyOrder) -> Generator[bytes, None, None]:
+    """Yields `order.path` as a tar archive."""
+    with closing(_start(client, remote, order)) as running:
+        for part in running:
+            yield part.data
+
+
+def is_directory(client: "Client", remote: Remote, path: str) -> bool:
+    """Whether the remote path is a directory, or a symbolic link to one."""
+    order = CopyOrder(path=path, name="top", follow_link=True)
+    with closing(receive(client, remote, order)) as pieces:
+        member, _ = next(archives.members(io.BufferedReader(archives.Pieces(pieces))))
+        return member.isdir()
+
+
+def _start(client: "Client", remote: Remote, order: CopyOrder) -> RunningCommand:
+    for text in (order.path, order.name):
+        if roots.printable(text) != text:
+            message = f"{roots.printable(text)} is not UTF-8: copy the directory that contains it"
+            raise InvalidInput(message)
+    copy = warren_pb2.CopyStart(
+        order=convert.to_message(order),
+        volume=remote.volume,
+        node=remote.node,
+        planned=map(convert.to_message, remote.planned),
+    )
+    start = warren_pb2.ExecStart(task=remote.task, input=order.unpack, copy=copy)
+    return client.open_stream("Copy", start)
+
+
+def _absolute(path: str) -> str:
+    """Unlike `os.path.abspath`, this keeps `..` and a trailing `/` or `/.`, which have meanings."""
+    return path if path.startswith("/") else posixpath.join(os.getcwd(), path)  # noqa: PTH109
+
+
+def _counted(first: bytes, rest: Iterator[bytes], progress: Progress) -> Iterator[bytes]:
+    total, piece = 0, first
+    while piece:
+        yield piece
+        total += len(piece)
+        progress(total)
+        piece = next(rest, b"")

@@ -1,0 +1,52 @@
+"""Reads the members of a tar archive from a stream, and rejects an archive that is cut off."""
+
+import io
+import tarfile
+from collections.abc import Iterator
+from typing import IO, Self
+
+from warren.model.errors import FailedPrecondition
+
+
+class Pieces(io.RawIOBase):
+    """Presents an iterator of bytes as a readable file."""
+
+    def __init__(self, pieces: Iterator[bytes]) -> None:
+        self._pieces = filter(None, pieces)
+        self._rest = memoryview(b"")
+
+    def readable(self) -> bool:
+        """Always true."""
+        return True
+
+    def readinto(self, buffer: "bytearray | memoryview") -> int:  # type: ignore[override]
+        """Returns 0 at the end."""
+        self._rest = self._rest or memoryview(next(self._pieces, b""))
+        size = min(len(buffer), len(self._rest))
+        buffer[:size], self._rest = self._rest[:size], self._rest[size:]
+        return size
+
+
+class _Member(tarfile.TarInfo):
+    @classmethod
+    def frombuf(cls, buf: bytes | bytearray, encoding: str, errors: str) -> Self:
+        """tarfile takes a missing or damaged header for the end of the archive."""
+        try:
+            return super().frombuf(buf, encoding, errors)
+        except tarfile.HeaderError as error:
+            if buf != bytes(tarfile.BLOCKSIZE):
+                raise tarfile.ReadError(str(error)) from error
+            raise
+
+
+def members(source: IO[bytes]) -> Iterator[tuple[tarfile.TarInfo, IO[bytes] | None]]:
+    """Yields each member, with the content of a regular file. The archive may be compressed."""
+    with tarfile.open(fileobj=source, mode="r|*", tarinfo=_Member, bufsize=2**16) as archive:
+        while member := archive.next():
+            yield member, archive.extractfile(member) if member.isreg() else None
+            archive.members.clear()  # type: ignore[attr-defined]  # It would keep every header.
+
+
+def damaged(error: tarfile.TarError) -> FailedPrecondition:
+    """The error for the user."""
+    return FailedPrecondition(f"the input is not a complete tar archive: {error}")
