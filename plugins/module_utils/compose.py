@@ -9,7 +9,7 @@ imported when there are such files.
 from __future__ import annotations
 
 import os
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 
@@ -35,9 +35,10 @@ def projects_of(module: WarrenModule, files: Sequence[str], **more: Any) -> tupl
         return ()
     _require(module)
     from warren.compose import reading
-    from warren.compose.converting import convert
 
-    converted = convert(reading.load(files, environment=os.environ, **more))
+    project = reading.load(files, environment=os.environ, **more)
+    with module.client() as client:
+        converted = _convert_for(module)(client, project, module.params.get("owner") or "")
     if module.check_mode:
         for note in notes_of((converted,)):
             module.warn(note)
@@ -59,6 +60,14 @@ def _require(module: WarrenModule) -> None:
         import warren.compose.converting  # noqa: F401
     except ImportError as error:
         module.fail_json(msg=imports.advice(error))
+
+
+def _convert_for(module: WarrenModule) -> Callable[..., Converted]:
+    try:
+        from warren.compose.deploying import convert_for
+    except ImportError as error:  # An older release would put writable folders into memory.
+        module.fail_json(msg=imports.advice(error))
+    return convert_for
 
 
 def notes_of(projects: Sequence[Converted]) -> list[str]:

@@ -127,3 +127,22 @@ def test_the_playbook_tells_every_note_before_it_deploys(
     assert LOGGING in " ".join(planned.output.split())
     assert done.code == 0, done.output
     assert sorted(manager.state.services) == ["shop-db", "shop-web"]
+
+
+def test_a_folder_is_copied_into_its_volume_but_not_in_check_mode(
+    call: Call, manager: InMemoryManager, file: Path
+) -> None:
+    file.write_text("name: shop\nservices: {db: {image: 'db:1', volumes: ['./data:/data']}}")
+    file.with_name("data").mkdir()
+    (file.with_name("data") / "table").write_text("a")
+    options = {"src": [str(file)]}
+
+    planned = call(task("warren_compose", options, check=True)).result
+    before = dict(manager.state.volumes)
+    first, second = call(task("warren_compose", options), task("warren_compose", options)).results
+
+    assert (before, [each["changed"] for each in (planned, first, second)]) == (
+        {},
+        [True, True, False],
+    )
+    assert (manager.volume_directory("shop-data") / "table").read_text() == "a"

@@ -5,6 +5,7 @@ Options that say which application stand before the verb, as with `docker compos
 
 import argparse
 import os
+import shlex
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
@@ -73,7 +74,12 @@ def _add_project_options(noun: argparse.ArgumentParser) -> None:
 
 def convert(options: Options) -> int:
     """Print what the application comes to. No value of a secret is printed."""
-    converted = _converted(options)
+    from warren.compose import converting
+
+    converted = _told(converting.convert(_project(options)))
+    for volume, folder in converted.fills.items():
+        command = f"warren cp {shlex.quote(f'{folder}/.')} volume:{volume}"
+        common.say(f"{volume}: warren apply creates it empty; fill it with {command}")
     data: dict[str, Any] = {}
     for section, manifests in converted.sections.items():
         named = {each["name"]: _without(each, "name", "value") for each in manifests}
@@ -148,11 +154,8 @@ def _project(options: Options) -> "Project":
     )
 
 
-def _converted(options: Options) -> "Converted":
-    """With its notes told. InvalidInput has all refusals."""
-    from warren.compose.converting import convert
-
-    converted = convert(_project(options))
+def _told(converted: "Converted") -> "Converted":
+    """Prints the notes. InvalidInput has all refusals."""
     for line in converted.told:
         common.say(line)
     converted.require()
@@ -168,13 +171,14 @@ def up(options: Options) -> int:
     from warren.compose import deploying as compose_deploying
     from warren.model import declarations
 
-    converted = _converted(options)
-    declaration = declarations.parse(converted.whole, declaration_files.read)
-    ownership = declarations.Ownership(
-        owner=converted.name, prune=True, take_over=options.take_over
-    )
-    options.owner = converted.name
+    project = _project(options)
     with common.client(options) as client:
+        converted = _told(compose_deploying.convert_for(client, project))
+        declaration = declarations.parse(converted.whole, declaration_files.read)
+        ownership = declarations.Ownership(
+            owner=converted.name, prune=True, take_over=options.take_over
+        )
+        options.owner = converted.name
         planned = client.apply_declaration(declaration, ownership, dry_run=True)
         if options.dry_run:
             return apply.show_plan(options, planned)
@@ -189,6 +193,7 @@ def up(options: Options) -> int:
                 timeout=options.wait_timeout,
                 on_service=progress.report,
                 on_rollout=progress.report_rollout,
+                on_fill=lambda volume, size: progress.report_bytes(f"filling {volume}", size),
             )
         return apply.follow(options, client, applied)
 

@@ -7,7 +7,6 @@ The arguments and the rules for the destination are those of `docker cp`. A volu
 import argparse
 import re
 import sys
-import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
@@ -26,7 +25,6 @@ if TYPE_CHECKING:
 ARCHIVE = "-"
 _VOLUME = re.compile(r"volume:([^/:]+):?(.*)", re.DOTALL)
 _TASK = re.compile(r"([^/:.][^/:]*):(.*)", re.DOTALL)
-_REDRAW_SECONDS = 0.2
 _FORMS = "TASK:PATH or volume:NAME/PATH"
 
 
@@ -131,14 +129,12 @@ def _progress(options: Options) -> Iterator["Progress"]:
     if options.quiet or options.dry_run or not sys.stderr.isatty():
         yield lambda _: None
         return
-    total, drawn = 0, 0.0
+    total = 0
 
     def report(size: int) -> None:
-        nonlocal total, drawn
+        nonlocal total
         total = size
-        if time.monotonic() - drawn >= _REDRAW_SECONDS:
-            drawn = time.monotonic()
-            line.report_step(f"copying: {format_bytes_short(size)}")
+        line.report_bytes("copying", size)
 
     with ProgressLine() as line:
         yield report

@@ -2,10 +2,14 @@
 
 import shutil
 import sys
+import time
 from typing import TextIO
 
 from warren.cli import rollout_text, terminal
+from warren.model.units import format_bytes_short
 from warren.model.views import RolloutView, RunView, ServiceView
+
+_REDRAW_SECONDS = 0.2
 
 
 class ProgressLine:
@@ -15,6 +19,7 @@ class ProgressLine:
         self._stream = terminal.plain(stream or sys.stderr)
         self._terminal = self._stream.isatty()
         self._last = ""
+        self._drawn = 0.0
 
     def __enter__(self) -> "ProgressLine":
         return self
@@ -42,6 +47,14 @@ class ProgressLine:
     def report_step(self, text: str) -> None:
         """Say what is being done, if that is news."""
         self._say(text)
+
+    def report_bytes(self, action: str, size: int) -> None:
+        """Say how much was transferred, a few times a second. Without a terminal, say it once."""
+        if not self._terminal:
+            self._say(action)
+        elif time.monotonic() - self._drawn >= _REDRAW_SECONDS:
+            self._drawn = time.monotonic()
+            self._say(f"{action}: {format_bytes_short(size)}")
 
     def _say(self, line: str) -> None:
         if line == self._last:

@@ -1,8 +1,9 @@
 """Brings a converted project into the cluster, in the order that its `depends_on` asks for.
 
 What the whole comes to is asked of the cluster before, by a dry run, so that a refusal changes
-nothing. Then each wave of services is applied once those before it are as far as it needs. The
-first has all else, and removes what the project has no longer: it may hold a port that is wanted.
+nothing. Then new volumes are filled from their folders (filling.py), and each wave of services is
+applied once those before it are as far as it needs. The first has all else, and removes what the
+project has no longer: it may hold a port that is wanted.
 """
 
 from collections.abc import Sequence
@@ -12,14 +13,38 @@ from typing import Any
 
 from warren.client import Client, rollouts, waits, watching
 from warren.client.answers import DeclarationApplied
-from warren.compose.converting import Condition, Converted, waves
+from warren.compose import filling
+from warren.compose.converting import Condition, Converted, convert, folders, waves
+from warren.compose.converting.names import stack
+from warren.compose.project import Project
 from warren.model.declarations import Declaration, Declared, Ownership
 from warren.model.errors import WaitFailed
 from warren.model.records import replace
 from warren.model.services import ServiceSpec
 from warren.model.tasks import TaskState
 from warren.model.units import format_duration
-from warren.model.views import ServiceApplied, ServiceView
+from warren.model.views import ServiceApplied, ServiceView, VolumeApplied
+
+
+def convert_for(client: Client, project: Project, owner: str = "") -> Converted:
+    """Converts the project so that its folders keep the volumes that they have in the cluster.
+
+    `owner` is that of the declaration, if it is not the project.
+    """
+    if not any(folders.binds(project)):
+        return convert(project)
+    owners = ("", owner, stack(project))
+    specs = (view.service.spec for view in client.list_services())
+    volumes = (view.volume for view in client.list_volumes(usage=False))
+    deployed = folders.Deployed(
+        mounts={(spec.name, each.target): each for spec in specs for each in spec.mounts},
+        volumes=frozenset(
+            each.spec.name
+            for each in volumes
+            if not each.removing and (each.provenance is None or each.provenance.owner in owners)
+        ),
+    )
+    return convert(project, deployed=deployed)
 
 
 def apply(
@@ -32,17 +57,21 @@ def apply(
     timeout: timedelta,
     on_service: waits.Progress | None = None,
     on_rollout: rollouts.Progress | None = None,
+    on_fill: filling.Progress = lambda _volume, _size: None,
 ) -> DeclarationApplied:
     """The answers of all waves as one. `planned`: that of a dry run. The last wave is not waited
     for; WaitFailed says why one before did not come as far as it has to."""
     names = [each.spec.name for each in declaration.services]
     order = waves.waves(names, converted.dependencies)
-    if len(order) < 2 or not planned.changed:
+    if not planned.changed:
         return client.apply_declaration(declaration, ownership)
+    alone = replace(ownership, prune=False, prune_volumes=False, allow_empty=False)
+    created = _fill_volumes(client, converted, declaration, alone, planned, on_fill)
+    if len(order) < 2:
+        return _with_volumes(client.apply_declaration(declaration, ownership), created)
     awaited = waves.awaited(converted.dependencies)
     there = {each.after.name for each in planned.services if each.before is not None}
     applied = [client.apply_declaration(_first(declaration, order[0], there), ownership)]
-    alone = replace(ownership, prune=False, prune_volumes=False, allow_empty=False)
     for before, wave in pairwise(order):
         for each in applied[-1].services:
             if each.after.name in before and each.after.name in awaited:
@@ -50,7 +79,36 @@ def apply(
                 _wait(client, each, condition, timeout, on_service, on_rollout)
         later = tuple(each for each in declaration.services if each.spec.name in wave)
         applied.append(client.apply_declaration(Declaration(services=later), alone))
-    return _together(applied, names)
+    return _with_volumes(_together(applied, names), created)
+
+
+def _fill_volumes(
+    client: Client,
+    converted: Converted,
+    declaration: Declaration,
+    ownership: Ownership,
+    planned: DeclarationApplied,
+    progress: filling.Progress,
+) -> Sequence[VolumeApplied]:
+    """Returns the volumes that were created for that. All new ones are, because the volumes of one
+    service are placed on a node together."""
+    if not converted.fills:
+        return ()
+    missing = {each.after.name for each in planned.volumes if each.before is None}
+    new = tuple(each for each in declaration.volumes if each.spec.name in missing)
+    created = client.apply_declaration(Declaration(volumes=new), ownership).volumes if new else ()
+    services = [each.after for each in planned.services]
+    for volume, folder in converted.fills.items():
+        filling.fill(client, volume, folder, services, progress)
+    return created
+
+
+def _with_volumes(
+    applied: DeclarationApplied, created: Sequence[VolumeApplied]
+) -> DeclarationApplied:
+    by_name = {each.after.name: each for each in created}
+    volumes = tuple(by_name.get(each.after.name, each) for each in applied.volumes)
+    return replace(applied, changed=applied.changed or bool(created), volumes=volumes)
 
 
 def _first(declaration: Declaration, wave: Sequence[str], there: set[str]) -> Declaration:

@@ -48,3 +48,5 @@ class Project:
     notes: tuple[Note, ...] = ()
     places: Mapping[str, Place] = field(default_factory=dict)
     """By path, down to keys of services."""
+    written: Mapping[str, str] = field(default_factory=dict, compare=False)
+    """Paths that the files write as relative or with `~`, by the absolute path."""

@@ -35,7 +35,8 @@ class CopyOrder:
     parents: bool = False
     """Missing parent directories of the destination are created."""
     fill: bool = False
-    """Only an empty local volume that no task mounts is written: completely, or not at all."""
+    """Only an empty local volume that no task mounts is written: completely, or not at all.
+    A dry run reads no archive, and only tells whether the volume would be written."""
     dry_run: bool = False
     report: bool = False
     """Every change is reported."""

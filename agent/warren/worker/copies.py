@@ -104,8 +104,10 @@ class Copies:
     async def _fill(
         self, volume: Volume, directory: Path, order: CopyOrder
     ) -> AsyncIterator["Copy"]:
+        is_unused = volume.is_local and self._is_unused(volume, directory)
+
         async def skip() -> int:
-            return NOT_EMPTY
+            return 0 if is_unused else NOT_EMPTY
 
         async def publish() -> int:
             await volume_fills.flush(directory)
@@ -118,7 +120,7 @@ class Copies:
                 volume_fills.publish(directory)
             return 0
 
-        if not volume.is_local or not self._is_unused(volume, directory):
+        if order.dry_run or not is_unused:
             async with _running(lambda _source, _target: None, skip) as copy:
                 yield copy
             return

@@ -34,7 +34,7 @@ services:
     secrets: [db_password]
     volumes:
       - data:/var/lib/postgresql/data
-      - ./schema:/docker-entrypoint-initdb.d
+      - ./schema:/docker-entrypoint-initdb.d:ro
     networks: [back]
     shm_size: 128mb
     healthcheck:

@@ -5,7 +5,7 @@ services:
     extends: {file: common.yaml, service: python}
     build: ./vote
     command: [python3, app.py]
-    volumes: ["./vote:/app"]
+    volumes: ["./vote:/app:ro"]
     ports: ["18083:80"]
     networks: [front-tier, back-tier]
     depends_on: [redis]
@@ -15,7 +15,7 @@ services:
   result:
     extends: {file: common.yaml, service: python}
     command: [python3, app.py]
-    volumes: ["./result:/app"]
+    volumes: ["./result:/app:ro"]
     ports:
       - target: 80
         published: 18084
@@ -27,7 +27,7 @@ services:
   worker:
     extends: {file: common.yaml, service: python}
     command: [python3, worker.py]
-    volumes: ["./worker:/app"]
+    volumes: ["./worker:/app:ro"]
     networks: [back-tier]
     healthcheck: {disable: true}
     depends_on:

@@ -159,7 +159,7 @@ def test_all_refusals_are_told_and_nothing_is_deployed(
         f"compose.yaml:6: services.b.volumes[0]: {socket}: there is no Docker on the nodes. Take "
         "the service out, or have it do without\n",
     )
-    assert manager.calls == []
+    assert manager.calls == ["ListServices", "ListVolumes"]
 
 
 def test_an_application_is_removed_and_its_data_only_if_that_is_said(

@@ -19,7 +19,7 @@ BYTES_MAX = 2 * 2**20
 _KEY = b"PRIVATE KEY-----"
 _NAME = re.compile(r"(^|/)\.env|\.key$|passw|secret|credential|token", re.IGNORECASE)
 """Of files that hold something to be kept."""
-_PLACEHOLDERS = (".gitkeep", ".gitignore", ".keep")
+PLACEHOLDERS = (".gitkeep", ".gitignore", ".keep")
 """They keep an empty directory in a repository."""
 
 
@@ -64,14 +64,15 @@ Look = Callable[[str], Found | None]
 def look(path: str) -> Found | None:
     """Read what is there, unless it is too much."""
     root = Path(path)
-    if not root.exists():
-        return None
     try:
+        if not root.exists():
+            return None
         if not root.is_dir():
             return _file(root)
         return _directory(root)
     except OSError as error:
-        return Found(is_directory=root.is_dir(), refusal=f"cannot be read: {error.strerror}")
+        is_directory = os.path.isdir(path)  # noqa: PTH112 - `Path.is_dir` would raise again
+        return Found(is_directory=is_directory, refusal=f"cannot be read: {error.strerror}")
 
 
 def _file(path: Path) -> Found:
@@ -103,7 +104,7 @@ def _files_below(root: Path) -> Iterator[Path]:
         inner[:] = sorted(set(inner) - {".git"})
         for name in sorted(names):
             path = Path(directory, name)
-            if name not in _PLACEHOLDERS and path.is_file():
+            if name not in PLACEHOLDERS and path.is_file():
                 yield path
 
 

@@ -145,7 +145,7 @@ SERVICE: Mapping[str, Key] = {
     "user": _taken("user"),
     "userns_mode": _ignored("tasks have the users of their node"),
     "uts": _refused("tasks have a host name of their own: take it out"),
-    "volumes": _rule("`mounts`; files beside the Compose file become configs"),
+    "volumes": _rule("`mounts`; a writable folder becomes a volume, and files become configs"),
     "volumes_from": _refused("write the volumes here, as the other service has them"),
     "working_dir": _taken("working_dir"),
 }

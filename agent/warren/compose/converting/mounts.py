@@ -1,7 +1,7 @@
 """Rules for what is mounted: volumes, memory, paths of nodes, and files beside the Compose file.
 
-Compose mounts what the one host has. Here tasks run on any node, so a few small files become
-configs, a directory that is made at run time becomes a volume, and other paths have to be there.
+Compose mounts what the one host has. Here tasks run on any node, so a writable folder becomes a
+volume, single files and small read-only folders become configs, and other paths have to be there.
 """
 
 import posixpath
@@ -10,6 +10,7 @@ from typing import Any
 
 from warren.compose.converting import names, quantities
 from warren.compose.converting.files import Found, FoundFile, is_private
+from warren.compose.converting.folders import Folder
 from warren.compose.converting.references import content_of
 from warren.compose.converting.scopes import Manifest, Rule, Subject, merged
 from warren.model.secrets import SECRETS_ROOT
@@ -144,12 +145,44 @@ def _bind(mount: Mapping[str, Any], path: str, subject: Subject) -> Manifest:
         return {}
     if _is_within(target, _KERNEL):
         return _of_kernel(source, target, path, subject)
-    if subject.scope.is_near(source):
-        found = subject.scope.look(source)
-        is_inside = _is_within(source, (subject.scope.project.directory,))
-        if is_inside or (found is not None and not found.refusal):
-            return _beside(source, found, mount, path, subject)
+    return _of_host(source, mount, path, subject)
+
+
+def _of_host(source: str, mount: Mapping[str, Any], path: str, subject: Subject) -> Manifest:
+    """A path is on the user's machine, unless it is absolute and the nodes can mount it."""
+    scope, folder = subject.scope, subject.scope.folders[source]
+    if folder.node_path:
+        if folder.node_path != folder.written:
+            text = f"{folder.written} stays the path {folder.node_path} of the nodes, as deployed"
+            subject.remarks.rule(path, f"{text}: write that path in the file")
+        return _of_nodes(folder.node_path, mount, path, subject)
+    is_local = not folder.written.startswith("/") or folder.is_mounted
+    is_hidden = _is_within(source, _HIDDEN)
+    if not (is_local or is_hidden or scope.is_near(source)):
+        return _of_nodes(source, mount, path, subject)
+    found = scope.look(source)
+    if (is_local or is_hidden or found is not None) and _is_volume(source, found, mount, subject):
+        return _as_volume(source, found, mount, path, subject)
+    is_usable = found is not None and not found.refusal
+    if folder.written.startswith(("./", "~")) or (scope.is_near(source) and is_usable):
+        return _beside(source, found, mount, path, subject)
+    if is_hidden and (found is None or found == Found(is_directory=True)):
+        return _as_volume(source, found, mount, path, subject)
     return _of_nodes(source, mount, path, subject)
+
+
+def _is_volume(
+    source: str, found: Found | None, mount: Mapping[str, Any], subject: Subject
+) -> bool:
+    """What a writable folder holds does not matter, and a volume that is deployed stays one."""
+    folder = subject.scope.folders[source]
+    if _is_within(mount["target"], (SECRETS_ROOT,)) or (found and not found.is_directory):
+        return False
+    if folder.is_mounted or (found is None and folder.exists):
+        return True
+    if found is None and (_is_file(source) or _is_file(mount["target"])):
+        return False
+    return folder.is_writable and folder.written not in _HIDDEN
 
 
 def _is_within(path: str, roots: tuple[str, ...]) -> bool:
@@ -168,10 +201,6 @@ def _of_kernel(source: str, target: str, path: str, subject: Subject) -> Manifes
 
 def _of_nodes(source: str, mount: Mapping[str, Any], path: str, subject: Subject) -> Manifest:
     if _is_within(source, _HIDDEN):
-        found = subject.scope.look(source)
-        if found is None or found == Found(is_directory=True):
-            why = "cannot be mounted from nodes"
-            return _made_at_run_time(source, mount, path, subject, why)
         text = f"nodes mount nothing below {', '.join(_HIDDEN)}: write a named volume"
         subject.remarks.refused(path, f"{source}: {text}, or a directory such as /srv/NAME")
         return {}
@@ -189,13 +218,13 @@ def _beside(
     shown = subject.scope.shown(source)
     if found is not None and found.refusal:
         text = "put it into the image; or write a named volume, and copy the files there"
-        subject.remarks.refused(path, f"{shown} {found.refusal}: {text} with warren_copy")
+        subject.remarks.refused(path, f"{shown} {found.refusal}: {text} with warren cp")
         return {}
     if found is None and (_is_file(source) or _is_file(mount["target"])):
         subject.remarks.refused(path, f"there is no file {shown}")
         return {}
     if found is None or not found.files:
-        return _made_at_run_time(shown, mount, path, subject)
+        return _as_volume(source, found, mount, path, subject)
     return _as_files(source, found, mount, path, subject)
 
 
@@ -205,16 +234,60 @@ def _is_file(path: str) -> bool:
     return bool(posixpath.splitext(name)[1]) or name.endswith("file")
 
 
-def _made_at_run_time(
-    shown: str, mount: Mapping[str, Any], path: str, subject: Subject, why: str = "holds no file"
+def _as_volume(
+    source: str, found: Found | None, mount: Mapping[str, Any], path: str, subject: Subject
 ) -> Manifest:
+    scope, folder = subject.scope, subject.scope.folders[source]
+    has_files = found is not None and bool(found.files or found.refusal)
     if _is_within(mount["target"], (SECRETS_ROOT,)):
-        subject.remarks.ignored(path, f"{shown} {why}")
+        subject.remarks.ignored(path, f"{folder.written} holds no file")
         return {}
-    name = names.within(subject.scope.project, shown)
-    subject.scope.volumes.setdefault(name, {"name": name})
-    subject.remarks.rule(path, f"{shown} {why}, and becomes the volume {name}, which begins empty")
-    return _volume_mount(name, mount)
+    if refusal := _volume_refusal(folder, subject, has_files=has_files):
+        subject.remarks.refused(path, refusal)
+        return {}
+    scope.volumes.setdefault(folder.volume, {"name": folder.volume})
+    if found is not None:
+        scope.fills[folder.volume] = source
+    text = _volume_note(folder, has_files=has_files)
+    deploy = subject.compose.get("deploy") or {}
+    if int(deploy.get("replicas") or subject.compose.get("scale") or 1) > 1:
+        text += ". All replicas share it, and run on its node"
+    subject.remarks.rule(path, text)
+    return _volume_mount(folder.volume, mount)
+
+
+def _volume_refusal(folder: Folder, subject: Subject, *, has_files: bool) -> str:
+    if folder.rivals:
+        rivals = ", ".join(folder.rivals)
+        return (
+            f"the data of {folder.written} may be in any of the volumes {rivals}: "
+            "mount the right one by its name, with external: true, or remove the others"
+        )
+    is_global = (subject.compose.get("deploy") or {}).get("mode") == "global"
+    if is_global and has_files and not folder.is_mounted:
+        return (
+            f"{folder.written} is writable, so it becomes a volume on one node, but the service "
+            "has a task on each: add :ro, or write a path of the nodes, such as /srv/NAME"
+        )
+    return ""
+
+
+def _volume_note(folder: Folder, *, has_files: bool) -> str:
+    written, volume = folder.written, folder.volume
+    if not has_files and folder.exists:
+        return f"{written} is the volume {volume}, which keeps its data"
+    if not has_files:
+        return f"{written} holds no file, and becomes the volume {volume}, which begins empty"
+    if not folder.is_writable:
+        return (
+            f"{written} stays the volume {volume}, as deployed. To mount the folder's files "
+            "instead, run warren compose down first"
+        )
+    state = "is" if folder.exists else "becomes"
+    return (
+        f"{written} {state} the volume {volume}, which is filled from the folder only once. Copy "
+        "later changes with warren cp, or add :ro to deploy the files as configs"
+    )
 
 
 def _as_files(
@@ -239,7 +312,8 @@ def _as_files(
     if not found.is_directory:
         ((section, (reference,)),) = made.items()
         text = f"{shown} becomes the {section[:-1]} {reference['name']}, which tasks can only read"
-        subject.remarks.rule(path, text)
+        advice = "" if mount.get("read_only") else ": if they write to it, mount its folder instead"
+        subject.remarks.rule(path, text + advice)
         return made
     subject.remarks.rule(path, _counted(shown, made))
     hidden = [] if is_of_secrets else [{"type": "tmpfs", "target": mount["target"]}]

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field, fields
 
 from warren.compose.converting import (
     files,
+    folders,
     names,
     neighbours,
     networks,
@@ -41,6 +42,8 @@ class Converted:
     """Those of reading, then `Remark`s."""
     dependencies: Mapping[str, Conditions] = field(default_factory=dict)
     """Of services that wait for others; all by their names in the cluster."""
+    fills: Mapping[str, str] = field(default_factory=dict)
+    """The local folders that new volumes are filled from, by the name of the volume."""
 
     @property
     def refusals(self) -> tuple[Remark, ...]:
@@ -75,8 +78,13 @@ class Converted:
         return {**self.sections, "services": [{**empty, **s} for s in self.sections["services"]]}
 
 
-def convert(project: Project, look: files.Look = files.look) -> Converted:
-    """Everything of the project that is to be in the cluster, and all refusals at once."""
+def convert(
+    project: Project, look: files.Look = files.look, deployed: folders.Deployed | None = None
+) -> Converted:
+    """Everything of the project that is to be in the cluster, and all refusals at once.
+
+    With `deployed`, each folder keeps the volume that it has in the cluster.
+    """
     remarks = Remarks(project.places)
     depends = {key: _conditions(project, key) for key in project.services}
     awaited = {
@@ -85,7 +93,13 @@ def convert(project: Project, look: files.Look = files.look) -> Converted:
         for name, condition in conditions.items()
         if condition is Condition.COMPLETED
     }
-    scope = Scope(project=project, look=look, remarks=remarks, awaited=frozenset(awaited))
+    scope = Scope(
+        project=project,
+        look=look,
+        remarks=remarks,
+        folders=folders.of(project, deployed or folders.Deployed()),
+        awaited=frozenset(awaited),
+    )
     scope.configs.update((each["name"], each) for each in references.configs(scope))
     scope.secrets.update((each["name"], each) for each in references.secrets(scope))
     aliases = networks.aliases(project, remarks)
@@ -112,6 +126,7 @@ def convert(project: Project, look: files.Look = files.look) -> Converted:
         },
         notes=(*project.notes, *remarks),
         dependencies=dependencies,
+        fills=scope.fills,
     )
 
 

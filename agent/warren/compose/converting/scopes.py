@@ -6,14 +6,12 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from warren.compose.converting.files import Look
+from warren.compose.converting.folders import Folder, is_near
 from warren.compose.converting.remarks import Remarks
 from warren.compose.project import Project
 
 Manifest = dict[str, Any]
 """Of a service, config, secret or volume, as `warren apply` takes it."""
-
-_COMMON_MIN = 2
-"""Directories that a path outside of the project's has to have in common with it."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -23,6 +21,8 @@ class Scope:
     project: Project
     look: Look
     remarks: Remarks
+    folders: Mapping[str, Folder]
+    """The host paths that services mount, by normalized absolute path."""
     awaited: frozenset[str] = frozenset()
     """Services that others wait for to end."""
     configs: dict[str, Manifest] = field(default_factory=dict)
@@ -31,14 +31,13 @@ class Scope:
     """The same of secrets."""
     volumes: dict[str, Manifest] = field(default_factory=dict)
     """Of services that mount a directory without a name, by name in the cluster."""
+    fills: dict[str, str] = field(default_factory=dict)
+    """See `Converted.fills`."""
 
     def is_near(self, path: str) -> bool:
         """It is in the project's directory or beside it, as `../config` is, so it is one of its
         files; others are of the host."""
-        if not path.startswith("/"):
-            return False
-        common = posixpath.commonpath((path, self.project.directory))
-        return common == self.project.directory or len(common.split("/")) > _COMMON_MIN
+        return is_near(self.project, path)
 
     def shown(self, path: str) -> str:
         """As a person would write it in the file."""

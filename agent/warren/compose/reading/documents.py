@@ -5,6 +5,7 @@ Variables are filled in on the way, for a word may only be judged after that. Wh
 not grow beyond `VALUES_MAX` by its anchors.
 """
 
+import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, NoReturn
@@ -23,6 +24,7 @@ VALUES_MAX = 100_000
 DEPTH_MAX = 100
 
 _PLAIN = "plain"
+_MOUNT_SOURCE = re.compile(r"services\..+\.volumes\[\d+\](\.source)?")
 _TAGS = {f"tag:yaml.org,2002:{kind}" for kind in ("int", "float", "bool", "null", "timestamp")}
 """Those that have a word in quotes read as if it had none."""
 
@@ -232,13 +234,23 @@ class _Building:
             self._notes.setdefault((name, path), Note(path=path, text=message, place=place))
 
         try:
-            return filled(value, self._variables, unset)
+            text = filled(value, self._variables, unset)
         except Unfilled as error:
             self._refuse(node, f"{path}: {error}")
+        home = self._variables.get("HOME", "")
+        return _with_tilde(value, text, home) if _MOUNT_SOURCE.fullmatch(path) else text
 
     def _refuse(self, node: yaml.Node, message: str) -> NoReturn:
         path = f"{self._file}:{node.start_mark.line + 1}"
         raise InvalidInput(one_line(message), path=path)
+
+
+def _with_tilde(written: str, text: str, home: str) -> str:
+    """Treats `$HOME/data` and `/home/$USER/data` as `~/data`, which is the same for every user."""
+    home = home.rstrip("/")
+    if not home or written.startswith(home) or "PWD" in written:
+        return text
+    return re.sub(f"^{re.escape(home)}(?=[/:]|$)", "~", text)
 
 
 def _is_merge(key: yaml.Node) -> bool:

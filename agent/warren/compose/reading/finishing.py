@@ -37,6 +37,7 @@ def project(name: str, model: Model, setting: Setting, profiles: frozenset[str])
     return Project(
         name=name,
         directory=str(setting.directory),
+        written=setting.written,
         notes=(*_unset(setting), *finishing.notes),
         places=model.places.down_to_keys(sections),
         **sections,

@@ -25,10 +25,15 @@ class Setting:
     """By variable that is not set, and path of the value that wants it."""
     parsed: dict[Path, tuple[yaml.Node, ...]] = field(default_factory=dict)
     """By file: its name is looked for before the variables are known."""
+    written: dict[str, str] = field(default_factory=dict)
+    """See `Project.written`."""
 
     def whole(self, path: str, directory: Path | None = None) -> str:
         """The path, from the directory on."""
-        return finding.whole(path, directory or self.directory, self.variables)
+        found = finding.whole(path, directory or self.directory, self.variables)
+        if found != path:
+            self.written[found] = min(path, self.written.get(found, path))
+        return found
 
     def file(self, path: str) -> Path:
         """The file, however its path is written."""

@@ -51,12 +51,14 @@ def test_a_file_beside_the_compose_file_becomes_a_config() -> None:
         f"{AT}: ./conf/nginx.conf becomes the config shop-conf-nginx-conf, which tasks can only "
         "read",
         "compose.yaml:4: services.web.volumes[1]: ./start.sh becomes the config shop-start-sh, "
-        "which tasks can only read",
+        "which tasks can only read: if they write to it, mount its folder instead",
     ]
 
 
 def test_one_file_of_a_directory_becomes_one_config() -> None:
-    _, notes = convert_web({"conf.d": a_directory(a_conf="a")}, volumes=[bind("conf.d", "/conf")])
+    _, notes = convert_web(
+        {"conf.d": a_directory(a_conf="a")}, volumes=[bind("conf.d", "/conf", read_only=True)]
+    )
 
     assert notes == [
         f"{AT}: the file of ./conf.d becomes 1 config, which tasks can only read; what they write "
@@ -66,7 +68,8 @@ def test_one_file_of_a_directory_becomes_one_config() -> None:
 
 def test_the_files_of_a_directory_cover_what_the_image_has_there() -> None:
     manifest, notes = convert_web(
-        {"conf.d": a_directory(a_conf="a", b_conf="b")}, volumes=[bind("conf.d", "/etc/conf.d/")]
+        {"conf.d": a_directory(a_conf="a", b_conf="b")},
+        volumes=[bind("conf.d", "/etc/conf.d/", read_only=True)],
     )
 
     assert manifest == {
@@ -84,7 +87,10 @@ def test_the_files_of_a_directory_cover_what_the_image_has_there() -> None:
 
 def test_files_of_the_directory_beside_are_of_the_project_too() -> None:
     files = {"../conf/a.ini": a_file(), "../../other/a.ini": a_file()}
-    mounts = [bind("/work/me/conf/a.ini", "/a.ini"), bind("/work/other/a.ini", "/b.ini")]
+    mounts = [
+        bind("/work/me/conf/a.ini", "/a.ini", read_only=True),
+        bind("/work/other/a.ini", "/b.ini"),
+    ]
 
     manifest, notes = convert_web(files, volumes=mounts)
 
@@ -102,7 +108,10 @@ def test_files_of_the_directory_beside_are_of_the_project_too() -> None:
 def test_a_private_file_becomes_a_secret_with_the_owner_and_mode_that_it_has() -> None:
     key = "-----BEGIN PRIVATE KEY-----"
     files = {"tls.key": a_file(key, uid=1000), "password": a_file("x", mode=0o600, gid=7)}
-    mounts = [bind("tls.key", "/etc/tls.key"), bind("password", "/password")]
+    mounts = [
+        bind("tls.key", "/etc/tls.key", read_only=True),
+        bind("password", "/password", read_only=True),
+    ]
 
     converted = convert_services({"web": {"image": "web:1", "volumes": mounts}}, files)
 
@@ -150,7 +159,7 @@ def test_a_directory_of_a_user_that_is_not_there_becomes_a_volume() -> None:
 
     assert manifest == {"mounts": [{"source": "shop-home-me-media", "target": "/media"}]}
     assert notes == [
-        f"{AT}: /home/me/media cannot be mounted from nodes, and becomes the volume "
+        f"{AT}: /home/me/media holds no file, and becomes the volume "
         "shop-home-me-media, which begins empty"
     ]
 
@@ -177,10 +186,10 @@ def test_a_directory_that_is_made_at_run_time_becomes_a_volume(found: Found | No
         (bind("a.conf", "/a"), None, "there is no file ./a.conf"),
         (bind("caddy", "/etc/Caddyfile", read_only=True), None, "there is no file ./caddy"),
         (
-            bind("site", "/a"),
+            bind("site", "/a", read_only=True),
             Found(is_directory=True, refusal="has more than 50 files"),
             "./site has more than 50 files: put it into the image; or write a named volume, and "
-            "copy the files there with warren_copy",
+            "copy the files there with warren cp",
         ),
         (
             bind("/var/run/docker.sock", "/var/run/docker.sock"),
@@ -189,7 +198,7 @@ def test_a_directory_that_is_made_at_run_time_becomes_a_volume(found: Found | No
             "it do without",
         ),
         (
-            bind("/home/me/media", "/media"),
+            bind("/home/me/media", "/media", read_only=True),
             Found(is_directory=True, refusal="has more than 50 files"),
             "/home/me/media: nodes mount nothing below /home, /root, /tmp, /run/user: write a "
             "named volume, or a directory such as /srv/NAME",

@@ -1,0 +1,209 @@
+"""Names the volumes that stand for the host folders of a project. Pure.
+
+A name comes from the path as the file writes it, so it is the same whoever deploys. Earlier
+releases derived it from the expanded path, so a volume that has such a name in the cluster is kept.
+"""
+
+import posixpath
+import re
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+from warren.compose.converting import names
+from warren.compose.project import Project
+from warren.model.volumes import MountKind, MountSpec
+
+_COMMON_MIN = 2
+"""A path outside the project is near it if they have this many directories in common."""
+_HOMES = r"home-.+|root|tmp-.+|run-user-.+"
+"""Matches the directories in which an earlier release turned a folder into a volume."""
+_HASHED = re.compile(r".{55,56}-[0-9a-f]{6}")
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Deployed:
+    """What the cluster has of a project."""
+
+    mounts: Mapping[tuple[str, str], MountSpec] = field(default_factory=dict)
+    """By the name of the service and the target."""
+    volumes: frozenset[str] = frozenset()
+    """The volumes that do not belong to another owner."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Folder:
+    """A host path that services mount. It may also be a file."""
+
+    written: str
+    """Begins with `./`, `../`, `~` or `/`."""
+    is_writable: bool
+    """At least one service mounts it without `:ro`."""
+    volume: str
+    exists: bool = False
+    """The cluster has the volume."""
+    is_mounted: bool = False
+    """A deployed service has the volume in the folder's place."""
+    rivals: tuple[str, ...] = ()
+    """If several volumes may hold the folder's data, and no service tells which."""
+    node_path: str = ""
+    """The path of the nodes that a deployed service has in the folder's place."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class _Use:
+    written: str
+    is_writable: bool
+    deployed: MountSpec | None
+
+
+def of(project: Project, deployed: Deployed) -> Mapping[str, Folder]:
+    """By normalized absolute path."""
+    uses: defaultdict[str, list[_Use]] = defaultdict(list)
+    for key, source, mount in binds(project):
+        target = posixpath.normpath(str(mount.get("target") or ""))
+        use = _Use(
+            written=_written(project, source),
+            is_writable=not mount.get("read_only"),
+            deployed=deployed.mounts.get((names.within(project, key), target)),
+        )
+        uses[posixpath.normpath(source)].append(use)
+    written = {source: min((u.written for u in uses[source]), key=_rank) for source in uses}
+    own = _names(project, written)
+    declared = {names.declared(project, key, each) for key, each in project.volumes.items()}
+    unclaimed = deployed.volumes - declared - set(own.values())
+    return {
+        source: _folder(project, source, uses[source], own[source], deployed.volumes, unclaimed)
+        for source in uses
+    }
+
+
+def binds(project: Project) -> Iterator[tuple[str, str, Mapping[str, Any]]]:
+    """Yields the service, the host path and the mount, also for volumes with `o: bind`."""
+    for key, service in project.services.items():
+        for mount in service.get("volumes") or ():
+            source = str(mount.get("source") or "")
+            options = (project.volumes.get(source) or {}).get("driver_opts") or {}
+            if mount.get("type") == "bind":
+                yield key, source, mount
+            elif "bind" in str(options.get("o") or "").split(","):
+                yield key, str(options.get("device") or ""), mount
+
+
+def is_near(project: Project, path: str) -> bool:
+    """Whether the path is in the project's directory, or beside it as `../config` is."""
+    if not path.startswith("/"):
+        return False
+    common = posixpath.commonpath((path, project.directory))
+    return common == project.directory or len(common.split("/")) > _COMMON_MIN
+
+
+def _written(project: Project, source: str) -> str:
+    """A path that begins with the project's directory was written as `${PWD}/…`."""
+    written = project.written.get(source, source)
+    if written.startswith("~"):
+        return posixpath.normpath(f"~/{written[1:]}")
+    if source in project.written or f"{source}/".startswith(f"{project.directory.rstrip('/')}/"):
+        relative = posixpath.relpath(source, project.directory)
+        return relative if f"{relative}/".startswith("../") else f"./{relative}"
+    return posixpath.normpath(source)
+
+
+def _rank(written: str) -> tuple[bool, str]:
+    return not written.startswith("./"), written
+
+
+def _names(project: Project, written: Mapping[str, str]) -> dict[str, str]:
+    """`./data`, `../data` and a volume `data` are different, although their labels are equal."""
+    taken = {
+        names.declared(project, key, definition)
+        for key, definition in project.volumes.items()
+        if "device" not in (definition.get("driver_opts") or {})
+    }
+    found = {}
+    for source in sorted(written, key=lambda source: _rank(written[source])):
+        name = _plain_name(project, written[source])
+        found[source] = names.unlike(name, written[source]) if name in taken else name
+        taken.add(name)
+    return found
+
+
+def _plain_name(project: Project, written: str) -> str:
+    return names.within(project, re.sub("^~", "home", written))
+
+
+def _folder(
+    project: Project,
+    source: str,
+    uses: Collection[_Use],
+    name: str,
+    volumes: Collection[str],
+    unclaimed: Collection[str],
+) -> Folder:
+    written = min((use.written for use in uses), key=_rank)
+    mounts = [use.deployed for use in uses if use.deployed is not None]
+
+    def is_former(volume: str) -> bool:
+        return _is_former_name(project, source, written, volume)
+
+    mounted = sorted(
+        each.source
+        for each in mounts
+        if each.type is MountKind.VOLUME and (each.source == name or is_former(each.source))
+    )
+    stored = [name] if name in volumes else sorted(filter(is_former, unclaimed))
+    paths = (each.source for each in mounts if each.type is MountKind.BIND)
+    same = (path for path in paths if _is_expansion(written, path))
+    return Folder(
+        written=written,
+        is_writable=any(use.is_writable for use in uses),
+        volume=next(iter(mounted or stored), name),
+        exists=bool(mounted or stored),
+        is_mounted=bool(mounted),
+        rivals=tuple(stored) if len(stored) > 1 and not mounted else (),
+        node_path=next(same, ""),
+    )
+
+
+def _is_expansion(written: str, path: str) -> bool:
+    """Whether the written path may have stood for this path of the nodes, for any user."""
+    if written.startswith(("~", "../")):
+        return path.endswith(f"/{_tail(written)}")
+    return path == written
+
+
+def _is_former_name(project: Project, source: str, written: str, volume: str) -> bool:
+    """Whether an earlier release may have given the folder this name, for any user."""
+    if volume == _plain_name(project, written):
+        return True
+    if written.startswith("./"):
+        return False
+    # The name was relative for a user whose project was near the folder, and else absolute.
+    paths = [source]
+    if is_near(project, source):
+        paths.append(posixpath.relpath(source, project.directory))
+    if not written.startswith("/") or written.startswith(("/home/", "/root/")):
+        parts = _tail(written).split("/")
+        paths += ("/".join(parts[start:]) for start in range(len(parts)))
+    if volume in (names.within(project, path) for path in paths):
+        return True
+    return not written.startswith("/") and _is_in_a_home(project, written, volume)
+
+
+def _is_in_a_home(project: Project, written: str, volume: str) -> bool:
+    stack, tail = names.stack(project), names.label(_tail(written), longest=1000)
+    if not _HASHED.fullmatch(volume):
+        return bool(re.fullmatch(f"{stack}-(?:{_HOMES})-{tail}", volume))
+    # A long name was cut, so only the beginning of the path can be compared.
+    cut = volume[:-7]
+    homes = (cut[:end] for end, each in enumerate(cut) if each == "-")
+    return any(
+        re.fullmatch(f"{stack}-(?:{_HOMES})", home) and f"{home}-{tail}".startswith(cut)
+        for home in homes
+    )
+
+
+def _tail(written: str) -> str:
+    """The path without the part that depends on who deploys."""
+    return re.sub(r"^(~/?|\.\./|\./|/)+", "", written)
