@@ -113,6 +113,20 @@ async def test_the_own_name_resolves(real_runtime: Containerd, log_dir: Path) ->
     assert seen.split() == ["web.1", "1.tasks.web.warren.internal", started.address]
 
 
+async def test_hostname_aliases_resolve_to_the_task_unless_extra_hosts_has_them(
+    real_runtime: Containerd, log_dir: Path
+) -> None:
+    names = ("web", "node_1.example", "nas", "localhost")
+    order = an_order(log_dir, hostname_aliases=names, extra_hosts={"nas": "192.0.2.9"})
+
+    started = await real_runtime.start(order)
+
+    assert (await output_of(real_runtime, started, "cat /etc/hosts")).splitlines()[2:] == [
+        f"{started.address} web.1 web node_1.example",
+        "192.0.2.9 nas",
+    ]
+
+
 async def test_a_service_may_bring_its_own_hosts(
     real_runtime: Containerd, log_dir: Path, tmp_path: Path
 ) -> None:

@@ -38,7 +38,8 @@ def register(nouns: Nouns, shared: argparse.ArgumentParser) -> None:
     verb.add_argument("--dry-run", action="store_true", help="show what would happen")
     more = "also have what belongs to another owner, from now on"
     verb.add_argument("--take-over", action="store_true", help=more)
-    deploying.add_wait_options(verb)
+    deploying.add_wait_options(verb, "5m more than the slowest health check allows")
+    verb.set_defaults(wait_timeout=None)
 
     verb = common.add_verb(verbs, shared, "down", "remove the application", down)
     more = "also its volumes, with their data"
@@ -179,6 +180,8 @@ def up(options: Options) -> int:
             owner=converted.name, prune=True, take_over=options.take_over
         )
         options.owner = converted.name
+        if options.wait_timeout is None:
+            options.wait_timeout = converted.wait_timeout
         planned = client.apply_declaration(declaration, ownership, dry_run=True)
         if options.dry_run:
             return apply.show_plan(options, planned)

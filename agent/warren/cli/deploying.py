@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 Specs = Sequence[tuple[ServiceSpec, tuple[str, ...]]]
 
 
-def add_wait_options(parser: argparse.ArgumentParser) -> None:
+def add_wait_options(parser: argparse.ArgumentParser, default: str = "5m") -> None:
     """How long to wait, or not at all."""
     parser.add_argument("-d", "--detach", action="store_true", help="do not wait")
     parser.add_argument(
@@ -27,7 +27,7 @@ def add_wait_options(parser: argparse.ArgumentParser) -> None:
         type=common.duration,
         default=timedelta(minutes=5),
         metavar="DURATION",
-        help="most that is waited (5m)",
+        help=f"most that is waited ({default})",
     )
 
 

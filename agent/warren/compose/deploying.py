@@ -11,7 +11,7 @@ from datetime import timedelta
 from itertools import pairwise
 from typing import Any
 
-from warren.client import Client, rollouts, waits, watching
+from warren.client import Client, rollouts, runs, waits, watching
 from warren.client.answers import DeclarationApplied
 from warren.compose import filling
 from warren.compose.converting import Condition, Converted, convert, folders, waves
@@ -147,6 +147,10 @@ def _wait(
     on_service: waits.Progress | None,
     on_rollout: rollouts.Progress | None,
 ) -> None:
+    if applied.after.is_job:
+        if condition is Condition.COMPLETED:
+            _run_job(client, applied.after.name, timeout)
+        return
     if condition is Condition.HEALTHY:
         try:
             rollouts.wait_applied(
@@ -179,6 +183,14 @@ def _wait(
             return
         if waits.is_hopeless(view):
             raise waits.ServiceWaitFailed(f"{name}: {view.status.reason}", view)
+
+
+def _run_job(client: Client, name: str, timeout: timedelta) -> None:
+    """Declaring a job runs nothing, so the run that other services wait for starts here."""
+    number = client.run_job(name).view.run.number
+    view = runs.wait_run(client, name, number, timeout=timeout)
+    if failure := runs.failure(view):
+        raise runs.RunWaitFailed(failure, view)
 
 
 def _has_started(view: ServiceView) -> bool:

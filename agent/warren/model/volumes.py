@@ -18,6 +18,7 @@ LOCAL = "local"
 """The driver of directories on the disk of one node. What any other gives, all nodes that have the
 driver can reach."""
 NFS = "nfs"
+SHARED_MEMORY = "/dev/shm"
 _ID_MAX = 2**31 - 1
 _MODE = r"[01]?[0-7]{3}"
 

@@ -41,7 +41,7 @@ class Manifests:
 
 def made_of(stack: Stack, places: Mapping[str, str]) -> Manifests:
     """`places`: the node on which a volume shall be, by its name in Warren."""
-    converted = convert(stack.project, _beside(stack))
+    converted = convert(stack.project, _beside(stack), from_swarm=True)
     unclear = _unclear(stack, converted)
     volumes = [_placed(each, places) for each in converted.sections["volumes"]]
     ready, waiting = _parted(map(_in_order, converted.sections["services"]), unclear)

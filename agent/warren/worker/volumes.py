@@ -25,7 +25,7 @@ from warren.files import write_whole
 from warren.model.errors import DriverError, FailedPrecondition, WarrenError
 from warren.model.services import TaskTemplate
 from warren.model.tasks import Task
-from warren.model.volumes import MountKind, MountSpec, Volume, VolumeUsage
+from warren.model.volumes import SHARED_MEMORY, MountKind, MountSpec, Volume, VolumeUsage
 from warren.state import mounts
 from warren.worker.news import News
 from warren.worker.volume_calls import DEADLINE, VolumeCalls
@@ -36,7 +36,6 @@ MEASURE_PATIENCE = timedelta(seconds=2)
 MEASURE_INTERVAL = timedelta(minutes=5)
 _UNMOUNT_WAIT = timedelta(seconds=5)
 """How long the removal of a task waits for its unmounts, which then continue without it."""
-_SHARED_MEMORY = "/dev/shm"
 _MEASURE_SHARE = 20
 """A measurement is followed by so many times its own length without one."""
 
@@ -180,7 +179,7 @@ class Volumes:
                 target = self._memory(task.id) / place
                 size = (f"size={mount.size}",) if mount.size else ()
                 options = (*size, f"mode={mount.mode or '1777'}", "nosuid", "nodev")
-                if mount.target == _SHARED_MEMORY:
+                if mount.target == SHARED_MEMORY:
                     options = (*options, "noexec")  # as runtimes mount it
                 call = partial(self._drivers.mounts.mount, "tmpfs", "tmpfs", target, options)
                 await self._calls.run(task.id, f"the mount of {target}", call, say)
@@ -319,8 +318,10 @@ def _mounts(template: TaskTemplate) -> tuple[MountSpec, ...]:
     """What was asked for, and `/dev/shm` if it shall not be as large as runtimes make it."""
     if not template.shm_size:
         return template.mounts
+    others = [each for each in template.mounts if each.target != SHARED_MEMORY]
+    mode = next((each.mode for each in template.mounts if each.target == SHARED_MEMORY), "")
     size = template.shm_size
-    return (*template.mounts, MountSpec(type=MountKind.TMPFS, target=_SHARED_MEMORY, size=size))
+    return (*others, MountSpec(type=MountKind.TMPFS, target=SHARED_MEMORY, size=size, mode=mode))
 
 
 class _Holds:

@@ -1,18 +1,12 @@
-"""Rules for what a service's container is: its process, its user, its check, its rights."""
+"""Rules for what a service's container is: its process, its user, its rights."""
 
 from collections.abc import Mapping
 from typing import Any
 
-from warren.compose.converting import names, quantities
+from warren.compose.converting import names
 from warren.compose.converting.scopes import Manifest, Rule, Subject
 from warren.model import capabilities, sysctls
 
-_LONGEST = 3600.0
-_INTERVAL_MIN = 1.0
-"""Of a command that is run in a container."""
-_INTERVAL = _TIMEOUT = 30.0
-_RETRIES = 3
-_RETRIES_MAX = 100
 _PULLED = {"missing": "missing", "if_not_present": "missing", "always": "always", "never": "never"}
 _HOST = ("host-gateway",)
 
@@ -74,33 +68,6 @@ def _build(_value: Any, path: str, subject: Subject) -> Manifest:
         text = "Warren builds no images: build it, push it to a registry, and name it with image"
         subject.remarks.refused(path, text)
     return {}
-
-
-# ------------------------------------------------------------------ its check
-
-
-def _health(value: Any, path: str, subject: Subject) -> Manifest:
-    kind, *words = value.get("test") or [""]
-    if value.get("disable") or kind == "NONE":
-        return {}
-    if not kind:
-        subject.remarks.ignored(path, "Warren does not read the image's own check: write test")
-        return {}
-    interval = quantities.seconds(value.get("interval") or 0) or _INTERVAL
-    kept = min(max(interval, _INTERVAL_MIN), _LONGEST)
-    if kept != interval:
-        text = f"{value['interval']} becomes {quantities.duration(kept)}"
-        subject.remarks.rule(f"{path}.interval", f"{text}: a command is run every 1s to 1h")
-    timeout = quantities.seconds(value.get("timeout") or 0) or _TIMEOUT
-    return {
-        "health": {
-            "exec": {"command": words if kind == "CMD" else ["/bin/sh", "-c", *words]},
-            "interval": quantities.duration(kept),
-            "timeout": quantities.duration(min(timeout, _LONGEST)),
-            "retries": min(int(value.get("retries") or _RETRIES), _RETRIES_MAX),
-            "start_period": quantities.duration(value.get("start_period") or 0),
-        }
-    }
 
 
 # ------------------------------------------------------------------ its rights
@@ -205,7 +172,6 @@ RULES: Mapping[str, Rule] = {
     "entrypoint": _entrypoint,
     "environment": _environment,
     "extra_hosts": _extra_hosts,
-    "healthcheck": _health,
     "hostname": _hostname,
     "labels": labels,
     "platform": _platform,

@@ -61,7 +61,7 @@ def _possible(made: Manifest, path: str, subject: Subject) -> Manifest:
             text = f"{target} is no path: Compose takes a single letter for a drive of Windows"
             subject.remarks.refused(path, f"{text}. Give the volume a longer name")
             return {}
-        if closed:
+        if closed and (mount.get("type"), target) != ("tmpfs", _SHARED_MEMORY):
             text = f"nothing can be mounted inside {closed[0]}: write another path than {target}"
             subject.remarks.refused(path, text)
             return {}
@@ -80,7 +80,8 @@ def _volume(mount: Mapping[str, Any], path: str, subject: Subject) -> Manifest:
     definition = scope.project.volumes.get(str(source)) or {}
     options = definition.get("driver_opts") or {}
     if options.get("type") == "tmpfs":
-        return _tmpfs(mount["target"], None, None)
+        size = _tmpfs_options(str(options.get("o") or "")).get("size", "")
+        return _tmpfs(mount["target"], None if size.endswith("%") else size, None)
     if "bind" in str(options.get("o") or "").split(","):
         return _bind({**mount, "source": options.get("device")}, path, subject)
     if (subject.compose.get("deploy") or {}).get("mode") == "global" and "type" not in options:
@@ -106,8 +107,8 @@ def _mounted(made: Manifest, mount: Mapping[str, Any]) -> Manifest:
 
 
 def _tmpfs(target: str, size: Any, mode: Any) -> Manifest:
-    if target == _SHARED_MEMORY:
-        return {"shm_size": quantities.size(size)} if size else {}
+    if target == _SHARED_MEMORY and size:
+        return {"shm_size": quantities.size(size)} | (_tmpfs(target, None, mode) if mode else {})
     made: Manifest = {"type": "tmpfs", "target": target}
     if size:
         made["size"] = quantities.size(size)
@@ -116,12 +117,16 @@ def _tmpfs(target: str, size: Any, mode: Any) -> Manifest:
     return {"mounts": [made]}
 
 
+def _tmpfs_options(text: str) -> dict[str, str]:
+    return dict(option.partition("=")[::2] for option in text.split(",") if option)
+
+
 def _tmpfs_lines(value: Any, path: str, subject: Subject) -> Manifest:
     """Such as `/run:size=64m,mode=755`."""
     found: Manifest = {}
     for place, line in enumerate([value] if isinstance(value, str) else value):
         target, _, text = str(line).partition(":")
-        options = dict(option.partition("=")[::2] for option in text.split(",") if option)
+        options = _tmpfs_options(text)
         if options.keys() & {"uid", "gid"}:
             options.pop("mode", None)
             text = "uid and gid become the mode 1777: it belongs to root, and all may write to it"

@@ -7,7 +7,7 @@ from warren.compose.converting import names
 from warren.compose.converting.remarks import Remarks
 from warren.compose.converting.scopes import Manifest, Rule, Subject
 from warren.compose.project import Project
-from warren.model.constraints import Alias
+from warren.model.constraints import HOST_NAME, Alias
 
 _ANYWHERE = ("", "0.0.0.0", "::")
 _ANYBODY = "0.0.0.0/0"
@@ -70,7 +70,8 @@ def _expose(value: Any, _path: str, subject: Subject) -> Manifest:
 def aliases(project: Project, remarks: Remarks) -> Mapping[str, Sequence[str]]:
     """Further names of each service: all that others may call it by on a network of Docker."""
     found: dict[str, list[str]] = {key: [] for key in project.services}
-    taken = {names.label(key): key for key in project.services}
+    prefix = f"{names.stack(project)}-"
+    taken = {names.within(project, key).removeprefix(prefix): key for key in project.services}
     for key, name, path in _called(project):
         name = name.lower()
         if name not in taken and Alias().check(name) is None:
@@ -89,15 +90,37 @@ def _called(project: Project) -> Iterator[tuple[str, str, str]]:
     for key in project.services:
         yield key, key, f"services.{key}"
     for key, service in project.services.items():
-        if service.get("container_name"):
-            yield key, str(service["container_name"]), f"services.{key}.container_name"
-        for network, options in (service.get("networks") or {}).items():
-            for name in (options or {}).get("aliases") or ():
-                yield key, str(name), f"services.{key}.networks.{network}.aliases"
+        for name, field in _declared_names(service):
+            yield key, name, f"services.{key}.{field}"
         for link in service.get("links") or ():
             target, _, name = str(link).partition(":")
             if name and target in project.services:
                 yield target, name, f"services.{key}.links"
+
+
+def _declared_names(service: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
+    """Yields each further name that a service gives itself, and the key that has it."""
+    if service.get("container_name"):
+        yield str(service["container_name"]), "container_name"
+    for network, options in (service.get("networks") or {}).items():
+        for name in (options or {}).get("aliases") or ():
+            yield str(name), f"networks.{network}.aliases"
+
+
+def own_names(subject: Subject) -> Manifest:
+    """Returns `hostname_aliases`: the names that lead to the container's own address in Docker.
+
+    They are sorted, so that another order in the file does not replace the tasks.
+    """
+    compose = subject.compose
+    hostname = str(compose.get("hostname") or "").rstrip(".")
+    found = [] if hostname == names.label(hostname) else [hostname]
+    if compose.get("domainname"):
+        found.append(f"{hostname}.{compose['domainname']}".rstrip("."))
+    if not subject.scope.from_swarm:
+        found += [subject.key, *(name for name, _ in _declared_names(compose))]
+    valid = {name for name in map(str.lower, found) if HOST_NAME.check(name) is None}
+    return {"hostname_aliases": sorted(valid)} if valid else {}
 
 
 def _networks(value: Any, path: str, subject: Subject) -> Manifest:
@@ -174,12 +197,13 @@ def _is_for_others(project: Project, key: str) -> bool:
 
 
 def _elsewhere(_value: Any, _path: str, _subject: Subject) -> Manifest:
-    """`aliases` has seen it."""
+    """`aliases` or `own_names` has seen it."""
     return {}
 
 
 RULES: Mapping[str, Rule] = {
     "container_name": _elsewhere,
+    "domainname": _elsewhere,
     "expose": _expose,
     "links": _elsewhere,
     "network_mode": _network_mode,

@@ -4,12 +4,15 @@
 the notes, and applies nothing while there are refusals.
 """
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, fields
+from datetime import timedelta
 
 from warren.compose.converting import (
+    checks,
     files,
     folders,
+    modes,
     names,
     neighbours,
     networks,
@@ -27,7 +30,7 @@ from warren.model.errors import InvalidInput
 from warren.model.services import ServiceSpec
 
 _ALWAYS = ("name", "image", "registry_auth", "job")
-"""Fields of a service that cannot be taken back, or never come from Compose."""
+"""Fields that are not reset when the file omits them. `job` is reset for jobs only."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -44,6 +47,8 @@ class Converted:
     """Of services that wait for others; all by their names in the cluster."""
     fills: Mapping[str, str] = field(default_factory=dict)
     """The local folders that new volumes are filled from, by the name of the volume."""
+    wait_timeout: timedelta = checks.WAIT_TIMEOUT
+    """Enough for the service with the slowest health check."""
 
     @property
     def refusals(self) -> tuple[Remark, ...]:
@@ -73,13 +78,25 @@ class Converted:
     def whole(self) -> Sections:
         """The sections with null for each field of a service that the file says nothing of: what
         was there before goes back to its default."""
-        nothing = {each.name.rstrip("_"): None for each in fields(ServiceSpec)}
-        empty = {name: None for name in nothing if name not in _ALWAYS}
-        return {**self.sections, "services": [{**empty, **s} for s in self.sections["services"]]}
+        return {**self.sections, "services": list(map(_with_defaults, self.sections["services"]))}
+
+
+def _with_defaults(service: Manifest) -> Manifest:
+    """The manager refuses `replicas` unless the service is replicated, even if it is null."""
+    empty = {
+        each.name.rstrip("_"): None for each in fields(ServiceSpec) if each.name not in _ALWAYS
+    }
+    if not modes.has_replicas(service):
+        del empty["replicas"]
+    return empty | ({"job": None} if modes.is_job(service) else {}) | service
 
 
 def convert(
-    project: Project, look: files.Look = files.look, deployed: folders.Deployed | None = None
+    project: Project,
+    look: files.Look = files.look,
+    deployed: folders.Deployed | None = None,
+    *,
+    from_swarm: bool = False,
 ) -> Converted:
     """Everything of the project that is to be in the cluster, and all refusals at once.
 
@@ -99,6 +116,7 @@ def convert(
         remarks=remarks,
         folders=folders.of(project, deployed or folders.Deployed()),
         awaited=frozenset(awaited),
+        from_swarm=from_swarm,
     )
     scope.configs.update((each["name"], each) for each in references.configs(scope))
     scope.secrets.update((each["name"], each) for each in references.secrets(scope))
@@ -107,7 +125,8 @@ def convert(
     subjects = list(_subjects(scope))
     converted = ((each.key, services.converted(each, aliases[each.key])) for each in subjects)
     made = networks.guarded(project, converted)
-    _tell_of_missing_checks(project, depends, remarks)
+    jobs = {each.key for each, one in zip(subjects, made, strict=True) if modes.is_job(one)}
+    _tell_of_dependencies(project, depends, jobs, remarks)
     called = {each.key: each.name for each in subjects}
     dependencies = {
         called[key]: {called[name]: condition for name, condition in conditions.items()}
@@ -127,6 +146,7 @@ def convert(
         notes=(*project.notes, *remarks),
         dependencies=dependencies,
         fills=scope.fills,
+        wait_timeout=max((checks.WAIT_TIMEOUT, *scope.wait_timeouts)),
     )
 
 
@@ -164,7 +184,9 @@ def _kept_together(
         remarks.refused("services", str(error))
         return list(made)
     local = [volume["name"] for volume in stored if "driver" not in volume]
-    ending = [m["name"] for m in made if m.get("restart") == {"condition": "none"}]
+    ending = [
+        m["name"] for m in made if m.get("restart") == {"condition": "none"} or modes.is_job(m)
+    ]
     found = neighbours.together(order, neighbours.mounted_by(made, local), ending)
     return [
         merged(m, {"placement": {"with": [found[m["name"]]]}} if m["name"] in found else {})
@@ -172,13 +194,17 @@ def _kept_together(
     ]
 
 
-def _tell_of_missing_checks(
-    project: Project, depends: Mapping[str, Conditions], remarks: Remarks
+def _tell_of_dependencies(
+    project: Project, depends: Mapping[str, Conditions], jobs: Container[str], remarks: Remarks
 ) -> None:
-    """Docker would make the check that the image names."""
+    """Notes the conditions that are met sooner than with Docker."""
     for key, conditions in depends.items():
         for name, condition in conditions.items():
+            path = f"services.{key}.depends_on.{name}"
             check = project.services[name].get("healthcheck") or {}
-            if condition is Condition.HEALTHY and not check.get("test"):
+            if name in jobs and condition is not Condition.COMPLETED:
+                text = f"{name} is a job, which `up` runs only for {Condition.COMPLETED.value}"
+                remarks.rule(path, text)
+            elif condition is Condition.HEALTHY and not check.get("test"):
                 text = f"{name} has no healthcheck here, so it counts as healthy once it runs"
-                remarks.rule(f"services.{key}.depends_on.{name}", text)
+                remarks.rule(path, text)

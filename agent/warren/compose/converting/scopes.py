@@ -3,6 +3,7 @@
 import posixpath
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
+from datetime import timedelta
 from typing import Any
 
 from warren.compose.converting.files import Look
@@ -25,6 +26,9 @@ class Scope:
     """The host paths that services mount, by normalized absolute path."""
     awaited: frozenset[str] = frozenset()
     """Services that others wait for to end."""
+    from_swarm: bool = False
+    """Swarm restarts a task that never becomes healthy, and resolves a service's own name to its
+    virtual address. Compose does neither."""
     configs: dict[str, Manifest] = field(default_factory=dict)
     """Those of the project, and made of files that services mount; by name in the cluster."""
     secrets: dict[str, Manifest] = field(default_factory=dict)
@@ -33,6 +37,8 @@ class Scope:
     """Of services that mount a directory without a name, by name in the cluster."""
     fills: dict[str, str] = field(default_factory=dict)
     """See `Converted.fills`."""
+    wait_timeouts: list[timedelta] = field(default_factory=list)
+    """How long to wait for each service that has a health check."""
 
     def is_near(self, path: str) -> bool:
         """It is in the project's directory or beside it, as `../config` is, so it is one of its

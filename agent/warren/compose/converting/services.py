@@ -5,8 +5,10 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from warren.compose.converting import (
+    checks,
     containers,
     deployments,
+    modes,
     mounts,
     names,
     networks,
@@ -20,6 +22,7 @@ from warren.model.errors import InvalidInput
 OWN = "x-warren"
 """Key of a service that holds fields of Warren's, laid over those that the others come to."""
 RULES: Mapping[str, Rule] = {
+    **checks.RULES,
     **containers.RULES,
     **deployments.RULES,
     **mounts.RULES,
@@ -54,18 +57,21 @@ def converted(subject: Subject, aliases: Sequence[str]) -> Manifest:
     found: Manifest = {"name": subject.name, "stack": names.stack(subject.scope.project)}
     if compose.get("image"):
         found["image"] = compose["image"]
-    for key, value in compose.items():
+    # shm_size comes first, because the size of a tmpfs at /dev/shm overrides it.
+    for key, value in sorted(compose.items(), key=lambda item: item[0] != "shm_size"):
         if not key.startswith("x-"):
             found = merged(found, _field(key, value, f"{path}.{key}", subject))
     found = merged(found, deployments.restart_of(subject))
     # As with Docker, services call each other on any port, and `sudo` works.
     security = {"no_new_privileges": False, **found.get("security", {})}
-    found |= {"security": security, "open_ports": True}
+    found |= {"security": security, "open_ports": True} | networks.own_names(subject)
     if aliases:
         found["aliases"] = list(aliases)
     own = compose.get(OWN)
     if isinstance(own, Mapping):
-        found = laid_over(found, own)
+        found = laid_over(modes.adapted(found, own, subject), own)
+        if found.get("replicas", 0) is None:
+            del found["replicas"]
     elif own is not None:
         subject.remarks.refused(f"{path}.{OWN}", "holds fields of Warren's service, by name")
     if compose.get("image"):

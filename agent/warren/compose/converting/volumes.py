@@ -7,7 +7,7 @@ volume is its only user's if that one is a number, and else open to all tasks th
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
-from warren.compose.converting import names, references
+from warren.compose.converting import modes, names, references
 from warren.compose.converting.scopes import Manifest, Scope
 
 _NFS = ("nfs", "nfs4")
@@ -36,7 +36,7 @@ def careful(services: Iterable[Manifest], stored: Iterable[Manifest]) -> list[Ma
     shared = {volume["name"] for volume in stored if volume.get("shared")}
     return [
         {**each, "update": {"order": "stop_first", **each.get("update", {})}}
-        if _written(each) & shared
+        if _written(each) & shared and not modes.is_job(each)
         else each
         for each in services
     ]

@@ -9,7 +9,7 @@ from datetime import timedelta
 from itertools import pairwise
 
 from warren.model.errors import InvalidInput
-from warren.model.services import HealthCheck, HttpCheck, Protocol, ServiceSpec
+from warren.model.services import ENDLESS, HealthCheck, HttpCheck, Protocol, ServiceSpec
 from warren.model.units import format_duration
 
 _MOMENT = timedelta(milliseconds=10)
@@ -17,7 +17,6 @@ _LONGEST = timedelta(hours=1)
 _INTERVAL_MIN = timedelta(milliseconds=100)
 _COMMAND_INTERVAL_MIN = timedelta(seconds=1)
 """Starting a process in a container costs the node a thousand times what a connection does."""
-_START_PERIOD_MAX = timedelta(days=1)
 _HEADER_NAME = re.compile(r"[!#$%&'*+.^_`|~0-9A-Za-z-]+")
 _HEADER_VALUE = re.compile(r"[\t -~]*")
 _OWN_HEADERS = ("connection", "content-length", "transfer-encoding", "upgrade", "expect")
@@ -53,7 +52,7 @@ def _check_times(health: HealthCheck, path: str) -> None:
     shortest = _INTERVAL_MIN if health.exec is None else _COMMAND_INTERVAL_MIN
     _within(health.interval, shortest, _LONGEST, f"{path}.interval")
     _within(health.timeout, _MOMENT, _LONGEST, f"{path}.timeout")
-    _within(health.start_period, timedelta(), _START_PERIOD_MAX, f"{path}.start_period")
+    _within(health.start_period, timedelta(), ENDLESS, f"{path}.start_period")
 
 
 def _within(value: timedelta, low: timedelta, high: timedelta, path: str) -> None:

@@ -9,7 +9,8 @@ from warren.core.specs import file_references
 from warren.model.errors import FailedPrecondition, InvalidInput
 from warren.model.rollouts import Strategy, UpdateOrder
 from warren.model.services import ServiceSpec
-from warren.model.volumes import MountKind, MountSpec, Volume
+from warren.model.units import format_bytes
+from warren.model.volumes import SHARED_MEMORY, MountKind, MountSpec, Volume
 from warren.state import mounts, references
 from warren.state.cluster import ClusterState
 
@@ -23,7 +24,10 @@ def check(spec: ServiceSpec, state: ClusterState) -> None:
     targets: dict[str, int] = {}
     for place, mount in enumerate(spec.mounts):
         path = f"{spec.name}.mounts[{place}]"
-        _check_target(mount, f"{path}.target")
+        if mount.target == SHARED_MEMORY:
+            _check_shared_memory(spec, mount, path)
+        else:
+            _check_target(mount, f"{path}.target")
         if mount.target in targets:
             message = f"{mount.target} is the target of mounts[{targets[mount.target]}] already"
             raise InvalidInput(message, path=f"{path}.target")
@@ -33,6 +37,14 @@ def check(spec: ServiceSpec, state: ClusterState) -> None:
         targets[mount.target] = place
         _check_source(mount, path)
     _check_volumes(spec, state)
+
+
+def _check_shared_memory(spec: ServiceSpec, mount: MountSpec, path: str) -> None:
+    if mount.type is not MountKind.TMPFS:
+        raise InvalidInput(f"only a tmpfs can be mounted at {SHARED_MEMORY}", path=f"{path}.type")
+    if mount.size and spec.shm_size and mount.size != spec.shm_size:
+        sizes = f"{format_bytes(mount.size)} differs from shm_size, {format_bytes(spec.shm_size)}"
+        raise InvalidInput(f"{sizes}: set only one of them", path=f"{path}.size")
 
 
 def _check_target(mount: MountSpec, path: str) -> None:

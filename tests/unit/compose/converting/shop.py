@@ -49,6 +49,7 @@ def plain_web(name: str = "web") -> dict[str, Any]:
         "image": f"{name}:1",
         "restart": {"condition": "on_failure"},
         "open_ports": True,
+        "hostname_aliases": [name],
         "security": {"no_new_privileges": False},
     }
 

@@ -43,7 +43,7 @@ def test_a_check_that_makes_sense_is_accepted(
         ({**HTTP, "interval": "0s"}, ".interval", "0s is not between 100ms and 1h"),
         ({**EXEC, "interval": "500ms"}, ".interval", "500ms is not between 1s and 1h"),
         ({**HTTP, "timeout": "0s"}, ".timeout", "0s is not between 10ms and 1h"),
-        ({**HTTP, "start_period": "2d"}, ".start_period", "2d is not between 0s and 1d"),
+        ({**HTTP, "start_period": "3651d"}, ".start_period", "3651d is not between 0s and 3650d"),
         ({"exec": {"command": []}}, ".exec.command", "must not be empty"),
         ({"exec": {"command": [""]}}, ".exec.command", "must not be empty"),
         (

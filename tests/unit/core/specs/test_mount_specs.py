@@ -8,6 +8,7 @@ from warren.model.errors import WarrenError
 from warren.model.rollouts import Strategy, UpdateOrder, UpdatePolicy
 from warren.model.secrets import ConfigReference
 from warren.model.services import MountSpec, ServiceMode, ServiceSpec
+from warren.model.units import Bytes
 from warren.model.volumes import MountKind, Volume
 from warren.testing.builders import a_mount, a_node, a_service, a_spec, a_state, a_volume
 
@@ -93,6 +94,25 @@ def test_refuses_a_mount_where_a_config_is() -> None:
 )
 def test_refuses_what_a_type_does_not_have(mount: MountSpec, message: str) -> None:
     assert refusal(a_pg(mount)) == message
+
+
+@pytest.mark.parametrize(("size", "shm_size"), [(0, 0), (1, 0), (0, 1), (1, 1)])
+def test_accepts_a_tmpfs_at_dev_shm(size: Bytes, shm_size: Bytes) -> None:
+    accepts(a_pg(MountSpec(type=TMPFS, target="/dev/shm", size=size), shm_size=shm_size))
+
+
+def test_refuses_two_sizes_for_dev_shm() -> None:
+    mount = MountSpec(type=TMPFS, target="/dev/shm", size=Bytes(2**20))
+
+    assert refusal(a_pg(mount, shm_size=Bytes(2**30))) == (
+        "pg.mounts[0].size: 1MiB differs from shm_size, 1GiB: set only one of them"
+    )
+
+
+def test_refuses_a_volume_at_dev_shm() -> None:
+    assert refusal(a_pg(a_mount(target="/dev/shm"))) == (
+        "pg.mounts[0].type: only a tmpfs can be mounted at /dev/shm"
+    )
 
 
 def test_refuses_a_volume_that_is_not_there() -> None:

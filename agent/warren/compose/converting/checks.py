@@ -1,0 +1,78 @@
+"""The rule for `healthcheck`, and how long a deployment waits for the first success.
+
+Docker never restarts a container because it is unhealthy, so many Compose files have checks that
+allow less time than the first start takes. Their `start_period` therefore has no end.
+"""
+
+from collections.abc import Mapping
+from datetime import timedelta
+from typing import Any
+
+from warren.compose.converting import quantities
+from warren.compose.converting.scopes import Manifest, Rule, Subject
+from warren.model.rollouts import UpdatePolicy
+from warren.model.services import ENDLESS
+from warren.model.units import format_duration
+
+WAIT_TIMEOUT = timedelta(minutes=5)
+"""The time that a deployment gets besides the time for health checks."""
+
+_LONGEST = 3600.0
+_INTERVAL_MIN = 1.0
+"""Of a command that is run in a container."""
+_INTERVAL = _TIMEOUT = 30.0
+_RETRIES = 3
+_RETRIES_MAX = 100
+_WAIT_MAX = timedelta(days=6).total_seconds()
+"""A progress deadline may be at most a week."""
+
+
+def _health(value: Any, path: str, subject: Subject) -> Manifest:
+    kind, *words = value.get("test") or [""]
+    if value.get("disable") or kind == "NONE":
+        return {}
+    if not kind:
+        subject.remarks.ignored(path, "Warren does not read the image's own check: write test")
+        return {}
+    interval = _interval(value)
+    kept = min(max(interval, _INTERVAL_MIN), _LONGEST)
+    if kept != interval:
+        text = f"{value['interval']} becomes {quantities.duration(kept)}"
+        subject.remarks.rule(f"{path}.interval", f"{text}: a command is run every 1s to 1h")
+    health = {
+        "exec": {"command": words if kind == "CMD" else ["/bin/sh", "-c", *words]},
+        "interval": quantities.duration(kept),
+        "timeout": quantities.duration(min(_timeout(value), _LONGEST)),
+        "retries": min(_retries(value), _RETRIES_MAX),
+        "start_period": quantities.duration(value.get("start_period") or 0),
+    }
+    if subject.scope.from_swarm:
+        return {"health": health}
+    found: Manifest = {"health": {**health, "start_period": format_duration(ENDLESS)}}
+    deadline = WAIT_TIMEOUT + _time_to_unhealthy(value)
+    subject.scope.wait_timeouts.append(deadline)
+    if deadline > UpdatePolicy().progress_deadline:
+        found["update"] = {"progress_deadline": format_duration(deadline)}
+    return found
+
+
+def _time_to_unhealthy(check: Mapping[str, Any]) -> timedelta:
+    """Returns the longest time after which Docker reports a new container as unhealthy."""
+    checking = _retries(check) * (_interval(check) + _timeout(check))
+    seconds = quantities.seconds(check.get("start_period") or 0) + checking
+    return timedelta(seconds=min(seconds, _WAIT_MAX))
+
+
+def _interval(check: Mapping[str, Any]) -> float:
+    return quantities.seconds(check.get("interval") or 0) or _INTERVAL
+
+
+def _timeout(check: Mapping[str, Any]) -> float:
+    return quantities.seconds(check.get("timeout") or 0) or _TIMEOUT
+
+
+def _retries(check: Mapping[str, Any]) -> int:
+    return int(check.get("retries") or _RETRIES)
+
+
+RULES: Mapping[str, Rule] = {"healthcheck": _health}

@@ -1,0 +1,43 @@
+"""Adapts a converted service to the mode that `x-warren` gives it.
+
+Compose has no jobs, so the other rules produce fields that Warren refuses for a job or for a global
+service. Those fields are dropped here. What `x-warren` itself sets is kept, and checked later.
+"""
+
+from collections.abc import Mapping
+from typing import Any
+
+from warren.compose.converting.scopes import Manifest, Subject
+
+_NOT_FOR_JOBS = ("replicas", "ports", "aliases", "open_ports", "update")
+
+
+def is_job(service: Mapping[str, Any]) -> bool:
+    """Whether a manifest, or the value of `x-warren`, describes a job."""
+    return _mode(service) == "job" or bool(service.get("job"))
+
+
+def has_replicas(service: Mapping[str, Any]) -> bool:
+    """Whether a manifest, or the value of `x-warren`, describes a replicated service."""
+    return not is_job(service) and _mode(service) != "global"
+
+
+def adapted(found: Manifest, own: Mapping[str, Any], subject: Subject) -> Manifest:
+    """Returns the converted fields that apply in the mode of `own`, the value of `x-warren`."""
+    if has_replicas(own):
+        return found
+    path = f"services.{subject.key}"
+    if "replicas" in found:
+        key = "scale" if "scale" in subject.compose else "deploy.replicas"
+        subject.remarks.ignored(f"{path}.{key}", "jobs and global services have no replicas")
+    if not is_job(own):
+        return {key: value for key, value in found.items() if key != "replicas"}
+    if any("published" in port for port in found.get("ports", ())):
+        subject.remarks.refused(f"{path}.ports", "a job cannot publish ports: remove them")
+    if (subject.compose.get("deploy") or {}).get("update_config"):
+        subject.remarks.ignored(f"{path}.deploy.update_config", "a job has no rollouts")
+    return {key: value for key, value in found.items() if key not in _NOT_FOR_JOBS}
+
+
+def _mode(service: Mapping[str, Any]) -> str:
+    return str(service.get("mode") or "").strip().lower()
