@@ -143,6 +143,11 @@ class InMemoryManager:
         )
         self._run(lambda: self._workers[task.node_id].report(task, **values))
 
+    def add_node(self, node: Node) -> None:
+        """Add a node to the cluster, and start its worker."""
+        self.state = replace(self.state, nodes={**self.state.nodes, node.id: node})
+        self._run(lambda: self._start_worker(node))
+
     def disconnect(self, *names: str) -> None:
         """End the sessions of these workers. Their nodes stay ready."""
         for name in names:

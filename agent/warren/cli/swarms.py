@@ -10,7 +10,6 @@ from warren.cli.common import Nouns, Options
 from warren.cli.progress import ProgressLine
 
 if TYPE_CHECKING:
-    from warren.swarm.clusters import Swarm
     from warren.swarm.importing import Import
     from warren.swarm.outputs import Fate
     from warren.swarm.stacks import Stack
@@ -37,13 +36,20 @@ def register(nouns: Nouns, shared: argparse.ArgumentParser) -> None:
 
 def import_swarm(options: Options) -> int:
     """Read the Swarm, and write the files."""
-    from warren.swarm import importing, outputs
+    from warren.swarm import clusters, importing, outputs, snapshots
 
     directory = Path(options.directory)
-    found = importing.made_of(_swarm(options), str(directory.absolute()), options.stack)
+    merged = snapshots.merged(clusters.checked(_sections(options)), snapshots.read(directory))
+    swarm = clusters.parse(merged.sections, merged.left)
+    found = importing.made_of(swarm, str(directory.absolute()), options.stack)
     fates = outputs.fates(directory, found.files, force=options.force)
     if not options.dry_run:
         outputs.write(directory, found.files, fates)
+        snapshots.write(directory, merged.sections)
+    for message in merged.messages:
+        common.say(f"from the earlier import: {message}")
+    if merged.messages:
+        common.say(f"to import the Swarm as it is now, delete {directory / snapshots.NAME}")
     data = [_data(found, stack) for stack in found.stacks]
     if options.output != "table":
         files = {str(directory / name): fate.value for name, fate in fates.items()}
@@ -53,17 +59,15 @@ def import_swarm(options: Options) -> int:
     return 0
 
 
-def _swarm(options: Options) -> "Swarm":
-    from warren.swarm import addresses, clusters, saved
+def _sections(options: Options) -> dict[str, object]:
+    from warren.swarm import addresses, saved
     from warren.swarm.engines import Engine
 
     if options.source is not None:
-        return clusters.parse(saved.read(Path(options.source)))
+        return saved.read(Path(options.source))
     address = addresses.find(options.socket, os.environ, Path.home())
     with ProgressLine() as progress, Engine(address) as docker:
-        return clusters.parse(
-            docker.read(lambda section: progress.report_step(f"reading {section} from {address}"))
-        )
+        return docker.read(lambda name: progress.report_step(f"reading {name} from {address}"))
 
 
 def _data(found: "Import", stack: "Stack") -> dict[str, Any]:

@@ -3,9 +3,9 @@
 import shlex
 from collections.abc import Iterator, Sequence
 
-from warren.swarm.clusters import Data, Stored, Swarm, items
+from warren.swarm.clusters import Data, Stored, Swarm, container_of, items
 from warren.swarm.moving_data import remote
-from warren.swarm.stacks import Names, Stack, container_of
+from warren.swarm.stacks import Names, Stack
 
 NAME = "secrets.example.yml"
 DIRECTORY = "secrets"

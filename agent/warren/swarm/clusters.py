@@ -10,11 +10,14 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
+from warren.model import image_names
 from warren.model.errors import InvalidInput
 from warren.swarm import forms, names
 
 Data = Mapping[str, Any]
 """An object of Docker's API."""
+Sections = Mapping[str, Sequence[Data]]
+"""Lists of such objects, by their names in SAVED_BY."""
 
 STACK = "com.docker.stack.namespace"
 """The label by which `docker stack deploy` marks what belongs to a stack."""
@@ -26,6 +29,7 @@ SAVED_BY = {
     "secrets": "docker secret inspect $(docker secret ls -q)",
     "networks": "docker network inspect $(docker network ls -q)",
     "volumes": "docker volume inspect $(docker volume ls -q)",
+    "images": "docker image inspect $(docker image ls -q)",
 }
 """By section, the command whose output has the same form as the API's answer."""
 NEEDED = ("services", "nodes", "tasks")
@@ -57,12 +61,17 @@ class Node:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Task:
-    """One that shall run, on a node."""
+    """A task that has had a container on a node."""
 
     service: str
     """Id of the service."""
     node: str
     """Id of the node."""
+    created: str = ""
+    """The time in RFC 3339 format."""
+    is_current: bool = True
+    """It is starting or running, and the Swarm wants it to run."""
+    is_complete: bool = False
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -104,28 +113,75 @@ class Swarm:
     services: Mapping[str, Data]
     nodes: Mapping[str, Node]
     tasks: Sequence[Task] = ()
+    """The current tasks."""
+    history: Sequence[Task] = ()
+    """Current and ended tasks, newest first."""
     configs: Mapping[str, Stored] = field(default_factory=dict)
     secrets: Mapping[str, Stored] = field(default_factory=dict)
     networks: Mapping[str, Network] = field(default_factory=dict)
     volumes: Mapping[str, Volume] = field(default_factory=dict)
     """By name."""
+    images: Mapping[str, Data] = field(default_factory=dict)
+    """The configuration of each image on the node that was asked, by full name."""
+    left: frozenset[str] = frozenset()
+    """IDs of the nodes that have left the Swarm since an earlier import."""
 
 
-def parse(sections: Mapping[str, object]) -> Swarm:
+def checked(sections: Mapping[str, object]) -> Sections:
+    """Returns all sections without their nulls, or raises InvalidInput."""
+    return {name: _objects(sections.get(name), name) for name in SAVED_BY}
+
+
+def parse(sections: Mapping[str, object], left: frozenset[str] = frozenset()) -> Swarm:
     """The Swarm of these lists, by their names in SAVED_BY."""
-    found = {name: _objects(sections.get(name), name) for name in SAVED_BY}
+    found = checked(sections)
     for name in ("services", "nodes"):
         if not found[name]:
             raise InvalidInput("is empty: there is nothing to take over", path=name)
+    nodes = {each["ID"]: _node(each) for each in found["nodes"]}
+    history = tuple(task for task in _tasks(found["tasks"]) if task.node in nodes)
     return Swarm(
         services={each["ID"]: each for each in sorted(found["services"], key=_name)},
-        nodes={each["ID"]: _node(each) for each in found["nodes"]},
-        tasks=tuple(_tasks(found["tasks"])),
+        nodes=nodes,
+        tasks=tuple(task for task in history if task.is_current),
+        history=history,
         configs={each["ID"]: _stored(each) for each in found["configs"]},
         secrets={each["ID"]: _stored(each) for each in found["secrets"]},
-        networks={each["Id"]: _network(each) for each in found["networks"]},
+        networks=dict(_attached_networks(found["tasks"]))
+        | {each["Id"]: _network(each) for each in found["networks"]},
         volumes={each["Name"]: _volume(each) for each in found["volumes"]},
+        images={
+            image_names.full_name(name): part(each, "Config")
+            for each in found["images"]
+            for name in (*each.get("RepoTags", ()), *each.get("RepoDigests", ()))
+        },
+        left=left,
     )
+
+
+def container_of(service: Data) -> Data:
+    """What its tasks run."""
+    return part(service, "Spec", "TaskTemplate", "ContainerSpec")
+
+
+def networks_of(service: Data) -> Sequence[Data]:
+    """Returns the network attachments, which old clients put into the spec itself."""
+    spec = part(service, "Spec")
+    return items(part(spec, "TaskTemplate"), "Networks") or items(spec, "Networks")
+
+
+def replicas_of(service: Data) -> int | None:
+    """Returns None for global services and jobs."""
+    mode = part(service, "Spec", "Mode")
+    if mode and "Replicated" not in mode:
+        return None
+    return int(part(mode, "Replicated").get("Replicas", 1))
+
+
+def is_current(task: Data) -> bool:
+    """A task on a node that is down keeps the state `running` after it has been replaced."""
+    is_wanted = task.get("DesiredState") not in ("shutdown", "remove")
+    return is_wanted and task["Status"].get("State") in ("starting", "running")
 
 
 def part(data: Data, *keys: str) -> Data:
@@ -174,13 +230,28 @@ def _node(data: Data) -> Node:
 
 
 def _tasks(found: Iterable[Data]) -> Iterable[Task]:
-    """Those that run, each once: a saved list may name a task several times."""
-    seen = set()
-    for each in found:
-        key = each.get("ID")
-        if each["Status"].get("State") == "running" and each.get("NodeID") and key not in seen:
-            seen.add(key)
-            yield Task(service=each["ServiceID"], node=each["NodeID"])
+    """Yields each task once, newest first: a saved list may name a task several times."""
+    unique = {each.get("ID", ""): each for each in found}
+    for key in sorted(unique, key=lambda key: (unique[key].get("CreatedAt", ""), key))[::-1]:
+        task = unique[key]
+        if is_current(task) or part(task, "Status", "ContainerStatus").get("ContainerID"):
+            yield Task(
+                service=task["ServiceID"],
+                node=task.get("NodeID", ""),
+                created=task.get("CreatedAt", ""),
+                is_current=is_current(task),
+                is_complete=task["Status"].get("State") == "complete",
+            )
+
+
+def _attached_networks(tasks: Iterable[Data]) -> Iterable[tuple[str, Network]]:
+    """`docker network ls` omits the Swarm's own `host` and `bridge`, but tasks describe them."""
+    for task in tasks:
+        for attachment in items(task, "NetworksAttachments"):
+            network, spec = part(attachment, "Network"), part(attachment, "Network", "Spec")
+            if network.get("ID") and spec.get("Name"):
+                driver = part(spec, "DriverConfiguration").get("Name")
+                yield network["ID"], _network({**spec, "Driver": driver})
 
 
 def _stored(data: Data) -> Stored:

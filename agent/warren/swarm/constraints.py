@@ -1,11 +1,16 @@
-"""Constraints of a Swarm: which nodes meet them, and what they are in Warren's words."""
+"""Swarm's constraints, and the constraints and labels that select the same nodes in Warren.
+
+Warren has no Swarm IDs and no engine labels, its managers are other hosts than the Swarm's, and it
+compares values case-sensitively.
+"""
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 
-from warren.swarm.clusters import Node
+from warren.swarm.clusters import Data, Node, Swarm, items, part
 
+ROLE_LABEL = "swarm-role"
 _TEXT = re.compile(r"\s*([\w.-]+?)\s*(==|!=)\s*(.+?)\s*")
 _LABEL = "node.labels."
 _ENGINE = "engine.labels."
@@ -31,7 +36,23 @@ def parse(text: str) -> Constraint | None:
     match = _TEXT.fullmatch(text)
     if match is None:
         return None
-    return Constraint(key=match[1], equal=match[2] == "==", value=match[3])
+    return Constraint(key=_normalized(match[1]), equal=match[2] == "==", value=match[3])
+
+
+def of(service: Data) -> list[Constraint]:
+    """Returns the service's constraints that can be parsed."""
+    return list(filter(None, map(parse, placement_of(service).get("Constraints") or ())))
+
+
+def placement_of(service: Data) -> Data:
+    return part(service, "Spec", "TaskTemplate", "Placement")
+
+
+def spread_keys(placement: Data) -> Iterator[str]:
+    """Yields the properties of the spread preferences."""
+    for each in items(placement, "Preferences"):
+        if key := part(each, "Spread").get("SpreadDescriptor"):
+            yield _normalized(key)
 
 
 def value_of(node: Node, key: str) -> str:
@@ -51,21 +72,51 @@ def value_of(node: Node, key: str) -> str:
     return values.get(key, "")
 
 
-def kept(constraint: Constraint, nodes: Iterable[Node]) -> Constraint | None:
-    """The same for the nodes as Warren has them; None if no node tells what is meant.
-
-    Warren has neither ids of the Swarm nor labels of engines, and compares letter by letter.
-    """
-    found = [node for node in nodes if value_of(node, constraint.key)]
-    same = [
-        node for node in found if value_of(node, constraint.key).lower() == constraint.value.lower()
-    ]
-    if constraint.key in ("node.id", "node.hostname", "node.ip"):
+def kept(constraint: Constraint, nodes: Collection[Node]) -> Constraint | None:
+    """Returns the constraint for Warren, or None if it names a node that the Swarm lacks."""
+    key, equal = constraint.key, constraint.equal
+    if key in ("node.id", "node.hostname", "node.ip"):
+        same = [node for node in nodes if value_of(node, key).lower() == constraint.value.lower()]
         if len(same) != 1:
             return None
-        return Constraint(key="node.hostname", equal=constraint.equal, value=same[0].name)
-    value = value_of(same[0], constraint.key) if same else constraint.value
-    if constraint.key.startswith(_ENGINE):
-        key = _LABEL + constraint.key.removeprefix(_ENGINE)
-        return Constraint(key=key, equal=constraint.equal, value=value)
-    return Constraint(key=constraint.key, equal=constraint.equal, value=value)
+        return Constraint(key="node.hostname", equal=equal, value=same[0].name)
+    value = _spelling(key, constraint.value, nodes)
+    return Constraint(key=key_in_warren(key, nodes), equal=equal, value=value)
+
+
+def key_in_warren(key: str, nodes: Iterable[Node]) -> str:
+    """Roles and engine labels become node labels."""
+    if key == "node.role":
+        return _LABEL + ROLE_LABEL
+    if not key.startswith(_ENGINE):
+        return key
+    name = key.removeprefix(_ENGINE)
+    is_taken = any(name in node.labels for node in nodes)
+    return f"{_LABEL}engine-{name}" if is_taken else _LABEL + name
+
+
+def labels_in_warren(swarm: Swarm, node: Node) -> dict[str, str]:
+    """Returns the node's own labels, and those that the translated placements refer to."""
+    nodes, labels = swarm.nodes.values(), dict(node.labels)
+    services = swarm.services.values()
+    used = {constraint.key for service in services for constraint in of(service)}
+    used |= {key for service in services for key in spread_keys(placement_of(service))}
+    for key in sorted(used):
+        new, value = key_in_warren(key, nodes), value_of(node, key)
+        if value and new.startswith(_LABEL):
+            labels[new.removeprefix(_LABEL)] = _spelling(key, value, nodes)
+    return dict(sorted(labels.items()))
+
+
+def _normalized(key: str) -> str:
+    """Swarm ignores the case of a property, except in the name of a label."""
+    for prefix in (_LABEL, _ENGINE):
+        if key.lower().startswith(prefix):
+            return prefix + key[len(prefix) :]
+    return key.lower()
+
+
+def _spelling(key: str, value: str, nodes: Iterable[Node]) -> str:
+    """Chooses one spelling for the values of a property that differ only in case."""
+    found = (value_of(node, key) for node in nodes)
+    return max((each for each in found if each.lower() == value.lower()), default=value)

@@ -7,7 +7,9 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 from warren.compose.quantities import duration_text
-from warren.swarm.clusters import Data, Stored, part
+from warren.model import image_names
+from warren.swarm import host_paths
+from warren.swarm.clusters import Data, Stored, Swarm, part
 from warren.swarm.scopes import Scope
 
 _TEMPLATE = "{{"
@@ -42,6 +44,7 @@ _INSTEAD_OF_TEMPLATE = (
 
 def composed(spec: Data, path: str, scope: Scope) -> dict[str, Any]:
     """The keys that Compose has for it; `path` is the service's."""
+    spec = {**spec, "Healthcheck": health_check(scope.swarm, spec)}
     found = {name: spec[key] for key, name in _SAME.items() if spec.get(key) not in (None, "", [])}
     for key, name in (("TTY", "tty"), ("OpenStdin", "stdin_open"), ("ReadOnly", "read_only")):
         if not spec.get(key):
@@ -54,6 +57,18 @@ def composed(spec: Data, path: str, scope: Scope) -> dict[str, Any]:
             text = f"Swarm's key {key} is not taken over: look whether the service needs it"
             scope.refuse(path, text)
     return found
+
+
+def health_check(swarm: Swarm, spec: Data) -> Data | None:
+    """Returns the check that Docker runs: the image's HEALTHCHECK fills in what the service omits.
+
+    Returns None if the service names no command and the image is not on the manager.
+    """
+    own = {key: value for key, value in part(spec, "Healthcheck").items() if value}
+    image = swarm.images.get(image_names.full_name(spec.get("Image", "")))
+    if image is None:
+        return own if own.get("Test") else None
+    return own if own.get("Test") == ["NONE"] else {**part(image, "Healthcheck"), **own}
 
 
 def _environment(value: Any, path: str, scope: Scope) -> dict[str, Any]:
@@ -194,6 +209,10 @@ def _mount(value: Data, path: str, scope: Scope) -> Iterator[dict[str, Any]]:
     if kind not in ("volume", "bind", "tmpfs"):
         text = f"a mount of type {kind} at {target} is left out: Warren has volume, bind and tmpfs"
         scope.refuse(path, text)
+        return
+    if host_paths.is_within(on_host := host_paths.of(scope.swarm, value), host_paths.HOMES):
+        text = f"{on_host} is left out, because Warren cannot mount a home directory. Move the data"
+        scope.refuse(path, f"{text} to a path such as /srv/NAME, and mount that at {target}")
         return
     mount: dict[str, Any] = {"type": kind, "target": target}
     if kind == "volume" and source:

@@ -5,12 +5,15 @@ import json
 import socket
 import ssl
 import subprocess
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import suppress
 from types import TracebackType
 from typing import Any
+from urllib.parse import quote
 
 from warren import tls
 from warren.model.errors import DriverError, FailedPrecondition, Unavailable
+from warren.swarm import clusters
 from warren.swarm.addresses import Address, Certificates
 
 _PATIENCE = 30.0
@@ -21,7 +24,7 @@ _FAREWELL = 5.0
 _PATHS = {
     "services": "/services",
     "nodes": "/nodes",
-    "tasks": "/tasks?filters=%7B%22desired-state%22%3A%5B%22running%22%5D%7D",
+    "tasks": "/tasks",
     "configs": "/configs",
     "secrets": "/secrets",
     "networks": "/networks",
@@ -50,13 +53,33 @@ class Engine:
 
     def read(self, tell: Callable[[str], None]) -> dict[str, object]:
         """Every section of `clusters.parse`; `tell` hears what is asked for."""
-        found = {}
+        found: dict[str, Any] = {}
         for section, path in _PATHS.items():
             tell(section)
             found[section] = self._get(path)
+        known = clusters.checked(found)
+        found["networks"] = [*(found["networks"] or ()), *self._unlisted_networks(known)]
         tell("volumes")
         found["volumes"] = self._volumes()
+        tell("images")
+        names = {clusters.container_of(each).get("Image") for each in known["services"]}
+        found["images"] = list(self._inspect("/images/{}/json", names))
         return found
+
+    def _unlisted_networks(self, known: clusters.Sections) -> Iterator[Any]:
+        """Services use the Swarm's own `host` and `bridge` networks, which the list omits."""
+        used = {
+            each.get("Target")
+            for service in known["services"]
+            for each in clusters.networks_of(service)
+        }
+        return self._inspect("/networks/{}", used - {each["Id"] for each in known["networks"]})
+
+    def _inspect(self, path: str, names: Iterable[str | None]) -> Iterator[Any]:
+        """Yields the objects that this daemon has. The plan reports those that are missing."""
+        for name in sorted(filter(None, names)):
+            with suppress(FailedPrecondition):
+                yield self._get(path.format(quote(name, safe="/:@")))
 
     def _volumes(self) -> object:
         """With their sizes, if Docker tells them in time."""

@@ -40,6 +40,14 @@ _MOUNT = {
     "VolumeOptions": {"NoCopy": bool, "Labels": _TEXTS, "Subpath": str, "DriverConfig": _DRIVER},
     "TmpfsOptions": {"SizeBytes": int, "Mode": int},
 }
+_HEALTH = {
+    "Test": [str],
+    "Interval": int,
+    "Timeout": int,
+    "StartPeriod": int,
+    "StartInterval": int,
+    "Retries": int,
+}
 _CONTAINER = {
     "Image": str,
     "Labels": _TEXTS,
@@ -64,14 +72,7 @@ _CONTAINER = {
     "ReadOnly": bool,
     "Mounts": [_MOUNT],
     "StopGracePeriod": int,
-    "Healthcheck": {
-        "Test": [str],
-        "Interval": int,
-        "Timeout": int,
-        "StartPeriod": int,
-        "StartInterval": int,
-        "Retries": int,
-    },
+    "Healthcheck": _HEALTH,
     "Hosts": [str],
     "DNSConfig": {"Nameservers": [str], "Search": [str], "Options": [str]},
     "Secrets": [_FILES],
@@ -115,6 +116,7 @@ _SERVICE = {
         "Networks": _NETWORKS,
         "EndpointSpec": {"Mode": str, "Ports": _PORTS},
     },
+    "PreviousSpec": {"Mode": {"Replicated": {"Replicas": int}}},
     "Endpoint": {"Ports": _PORTS},
 }
 _NODE = {
@@ -133,10 +135,18 @@ _STORED = {
     "ID*": str,
     "Spec*": {"Name*": str, "Labels": _TEXTS, "Data": str, "Templating": {"Name": str}},
 }
+_ATTACHED = {"Name": str, "Labels": _TEXTS, "DriverConfiguration": _DRIVER}
 SECTIONS: Mapping[str, Any] = {
     "services": _SERVICE,
     "nodes": _NODE,
-    "tasks": {"ID": str, "ServiceID*": str, "NodeID": str, "Status*": {"State": str}},
+    "tasks": {
+        "ID": str,
+        "CreatedAt": str,
+        "ServiceID*": str,
+        "NodeID": str,
+        "Status*": {"State": str, "ContainerStatus": {"ContainerID": str}},
+        "NetworksAttachments": [{"Network": {"ID": str, "Spec": _ATTACHED}}],
+    },
     "configs": _STORED,
     "secrets": _STORED,
     "networks": {
@@ -152,6 +162,7 @@ SECTIONS: Mapping[str, Any] = {
         "Options": _TEXTS,
         "UsageData": {"Size": int},
     },
+    "images": {"RepoTags": [str], "RepoDigests": [str], "Config": {"Healthcheck": _HEALTH}},
 }
 """Of each object of a section."""
 

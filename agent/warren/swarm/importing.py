@@ -4,7 +4,16 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from warren.model.errors import FailedPrecondition, NotFound
-from warren.swarm import asking_secrets, manifests, moving_data, plan_text, plans, stacks
+from warren.swarm import (
+    asking_secrets,
+    checks,
+    manifests,
+    moving_data,
+    placements,
+    plan_text,
+    plans,
+    stacks,
+)
 from warren.swarm.clusters import Swarm
 from warren.swarm.manifests import Manifests
 from warren.swarm.plans import Step
@@ -28,29 +37,30 @@ class Import:
         return next(
             number
             for number, step in enumerate(self.steps, 1)
-            if any(move.stack is stack for move in step.moves)
+            if any(each is stack for move in step.moves for each in move.stacks)
         )
 
 
 def made_of(swarm: Swarm, directory: str, wanted: Sequence[str] = ()) -> Import:
     """With `wanted`, only these stacks get a directory; the pages tell of all. NotFound names the
     stacks that there are."""
-    found = stacks.found_in(swarm, directory)
+    placed = placements.of(swarm)
+    found = tuple(checks.with_notes(swarm, stacks.found_in(swarm, directory), placed))
     known = {name for stack in found for name in (stack.name, stack.old) if name}
     for name in wanted:
         if name not in known:
             there = ", ".join(stack.old or stack.name for stack in found)
             raise NotFound(f"the Swarm has no stack {name}: it has {there}")
     running = [stack for stack in found if stack.project.services]  # the others are plugins
-    steps = plans.steps(swarm, running)
+    steps = plans.steps(swarm, running, placed)
     if not steps:
         raise FailedPrecondition("the Swarm has no node that is ready")
     places = plans.targets(steps)
-    made = {stack.name: manifests.made_of(stack, places) for stack in found}
+    made = {stack.name: manifests.made_of(swarm, stack, placed, places) for stack in found}
     chosen = tuple(each for each in running if not wanted or {each.name, each.old} & set(wanted))
     files = {
         plan_text.NAME: plan_text.text(swarm, running, steps, made).encode(),
-        moving_data.NAME: moving_data.text(swarm, running, steps).encode(),
+        moving_data.NAME: moving_data.text(swarm, running, steps, placed).encode(),
         asking_secrets.NAME: asking_secrets.text(swarm, stacks.names_in(swarm), running).encode(),
     }
     for stack in chosen:

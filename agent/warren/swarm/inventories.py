@@ -4,11 +4,11 @@ import json
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from warren.swarm.clusters import Node, Swarm, items, part
+from warren.swarm import constraints
+from warren.swarm.clusters import Node, Swarm
 
 _MANAGERS = 3
 """From that many hosts on, so many are managers, so that one of them may fail."""
-_ENGINE = "engine.labels."
 
 
 def addition(swarm: Swarm, joined: Sequence[Node], paths: Sequence[str]) -> Iterator[str]:
@@ -33,32 +33,9 @@ def new_managers(joined: Sequence[Node]) -> Sequence[Node]:
 
 
 def _variables(swarm: Swarm, node: Node) -> dict[str, Any]:
-    used = _engine_labels(swarm)
-    labels = {key: value for key, value in node.engine_labels.items() if key in used}
-    labels |= node.labels
+    labels = constraints.labels_in_warren(swarm, node)
     found: dict[str, Any] = {"ansible_host": node.address or node.hostname}
-    return found | ({"warren_node_labels": dict(sorted(labels.items()))} if labels else {})
-
-
-def _engine_labels(swarm: Swarm) -> set[str]:
-    """Labels of Docker itself that services ask for: Warren's nodes have one kind of labels."""
-    texts = [
-        text
-        for service in swarm.services.values()
-        for placement in [part(service, "Spec", "TaskTemplate", "Placement")]
-        for text in (
-            *(placement.get("Constraints") or ()),
-            *(
-                str(part(each, "Spread").get("SpreadDescriptor"))
-                for each in items(placement, "Preferences")
-            ),
-        )
-    ]
-    return {
-        text.strip().removeprefix(_ENGINE).replace("!", "=").partition("=")[0].strip()
-        for text in texts
-        if text.strip().startswith(_ENGINE)
-    }
+    return found | ({"warren_node_labels": labels} if labels else {})
 
 
 def _flow(values: Mapping[str, Any]) -> str:

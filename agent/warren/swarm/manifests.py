@@ -10,11 +10,14 @@ from typing import Any
 
 import yaml
 
-from warren.compose.converting import Converted, convert
+from warren.compose.converting import Converted, Remark, convert
 from warren.compose.converting.files import Found, FoundFile, Look
 from warren.compose.converting.names import declared, within
 from warren.compose.project import Note
-from warren.swarm.stacks import CONFIGS, Stack
+from warren.swarm import jobs, placements
+from warren.swarm.clusters import Swarm
+from warren.swarm.placements import Placements
+from warren.swarm.stacks import CONFIGS, Mounted, Stack
 
 SERVICES = "services.yml"
 VOLUMES = "volumes.yml"
@@ -39,13 +42,25 @@ class Manifests:
     """What else is not as it was."""
 
 
-def made_of(stack: Stack, places: Mapping[str, str]) -> Manifests:
+Made = Mapping[str, Manifests]
+"""By stack's name."""
+
+
+def made_of(swarm: Swarm, stack: Stack, placed: Placements, places: Mapping[str, str]) -> Manifests:
     """`places`: the node on which a volume shall be, by its name in Warren."""
     converted = convert(stack.project, _beside(stack), from_swarm=True)
-    unclear = _unclear(stack, converted)
-    volumes = [_placed(each, places) for each in converted.sections["volumes"]]
-    ready, waiting = _parted(map(_in_order, converted.sections["services"]), unclear)
-    known, unknown = _parted(volumes, unclear)
+    unclear_services, unclear_volumes = _unclear(stack, converted)
+    shared = {volume.new for volume in stack.volumes if _has_foreign_users(stack, volume)}
+    volumes = [
+        _placed(each, places) | ({"shared": True} if each["name"] in shared else {})
+        for each in converted.sections["volumes"]
+    ]
+    keys = {within(stack.project, name): key for key, name in stack.keys.items()}
+    services = [
+        _service(swarm, each, keys[each["name"]], placed) for each in converted.sections["services"]
+    ]
+    ready, waiting = _parted(services, unclear_services)
+    known, unknown = _parted(volumes, unclear_volumes)
     configs = [
         {"name": each["name"], "src": f"{CONFIGS}/{each['name']}"}
         for each in converted.sections["configs"]
@@ -66,8 +81,35 @@ def made_of(stack: Stack, places: Mapping[str, str]) -> Manifests:
             if mount.get("type") == "bind"
         ),
         refusals=converted.refusals,
-        notes=converted.others,
+        notes=tuple(note for note in converted.others if not _is_about_mode(note)),
     )
+
+
+def _service(
+    swarm: Swarm, converted: Mapping[str, Any], key: str, placed: Placements
+) -> dict[str, Any]:
+    """Adds what Compose cannot express."""
+    found, placement = _in_order(converted), placed[key]
+    if jobs.is_job(swarm.services[key]):
+        hosts = sum(swarm.nodes[host].ready for host in placement.eligible)
+        found = jobs.manifest(found, swarm.services[key], hosts)
+    # The plan gives each volume a node. With `with`, a task would also wait for a service that may
+    # have no task.
+    rules = {name: value for name, value in found.pop("placement", {}).items() if name != "with"}
+    if names := [node.name for node in placements.nodes_of(swarm, placement.pinned)]:
+        pin = f"node.name {'in' if len(names) > 1 else '=='} {', '.join(names)}"
+        rules["constraints"] = list(dict.fromkeys([*rules.get("constraints", ()), pin]))
+    return found | ({"placement": rules} if rules else {})
+
+
+def _has_foreign_users(stack: Stack, volume: Mounted) -> bool:
+    """The converter counts only the writers in one stack."""
+    return not set(volume.services) <= set(stack.services)
+
+
+def _is_about_mode(note: Note) -> bool:
+    """The converter says that a job becomes a service, which `_service` has corrected."""
+    return isinstance(note, Remark) and note.path.endswith(".deploy.mode")
 
 
 def _beside(stack: Stack) -> Look:
@@ -81,25 +123,27 @@ def _beside(stack: Stack) -> Look:
     return look
 
 
-def _unclear(stack: Stack, converted: Converted) -> set[str]:
-    """Names of the services and volumes of which something is refused, and of the services that
-    mount such a volume."""
+def _unclear(stack: Stack, converted: Converted) -> tuple[set[str], set[str]]:
+    """Returns the names of the undecided services, and of the undecided volumes. A service and a
+    volume may have the same name."""
     project = stack.project
-    names = {f"services.{key}": within(project, key) for key in project.services}
-    names |= {
-        f"volumes.{key}": declared(project, key, each) for key, each in project.volumes.items()
-    }
     refused = [f"{each.path}." for each in converted.refusals]
-    found = {
-        name
-        for path, name in names.items()
-        if any(each.startswith((f"{path}.", f"{path}[")) for each in refused)
+
+    def is_refused(path: str) -> bool:
+        return any(each.startswith((f"{path}.", f"{path}[")) for each in refused)
+
+    volumes = {
+        declared(project, key, each)
+        for key, each in project.volumes.items()
+        if is_refused(f"volumes.{key}")
     }
-    return found | {
+    services = {within(project, key) for key in project.services if is_refused(f"services.{key}")}
+    services |= {
         service["name"]
         for service in converted.sections["services"]
-        if any(mount.get("source") in found for mount in service.get("mounts") or ())
+        if any(mount.get("source") in volumes for mount in service.get("mounts") or ())
     }
+    return services, volumes
 
 
 def _parted(
@@ -118,9 +162,9 @@ def _in_order(service: Mapping[str, Any]) -> dict[str, Any]:
     )
 
 
-def _placed(volume: Mapping[str, Any], places: Mapping[str, str]) -> Mapping[str, Any]:
+def _placed(volume: Mapping[str, Any], places: Mapping[str, str]) -> dict[str, Any]:
     node = places.get(volume["name"])
-    return {**volume, "node": node} if node is not None else volume
+    return {**volume, "node": node} if node is not None else dict(volume)
 
 
 def _text(stack: Stack, name: str, sections: Mapping[str, Sequence[Any]]) -> str:

@@ -28,7 +28,7 @@ def fates(directory: Path, wanted: Mapping[str, bytes], *, force: bool) -> Mappi
     """By path in the directory, what `write` would do."""
     record = _record(directory)
     return {
-        name: _fate(_content(directory / name), content, record.get(name, ""), force=force)
+        name: _fate(content_of(directory / name), content, record.get(name, ""), force=force)
         for name, content in wanted.items()
     }
 
@@ -38,10 +38,10 @@ def write(directory: Path, wanted: Mapping[str, bytes], decided: Mapping[str, Fa
     record = _record(directory)
     for name, content in wanted.items():
         if decided[name] in (Fate.NEW, Fate.CHANGED):
-            _write(directory / name, content)
+            write_file(directory / name, content)
         if decided[name] is not Fate.KEPT:
             record[name] = _hash(content)
-    _write(directory / _RECORD, json.dumps(dict(sorted(record.items())), indent=1).encode())
+    write_file(directory / _RECORD, json.dumps(dict(sorted(record.items())), indent=1).encode())
 
 
 def _fate(there: bytes | None, wanted: bytes, written: str, *, force: bool) -> Fate:
@@ -54,7 +54,7 @@ def _fate(there: bytes | None, wanted: bytes, written: str, *, force: bool) -> F
 
 def _record(directory: Path) -> dict[str, str]:
     """Without it, or if it cannot be read, all that is there counts as the user's."""
-    content = _content(directory / _RECORD)
+    content = content_of(directory / _RECORD)
     try:
         found = json.loads(content or b"{}")
     except ValueError:
@@ -62,7 +62,8 @@ def _record(directory: Path) -> dict[str, str]:
     return found if isinstance(found, dict) else {}
 
 
-def _content(path: Path) -> bytes | None:
+def content_of(path: Path) -> bytes | None:
+    """Returns None if the file does not exist."""
     try:
         return path.read_bytes()
     except FileNotFoundError:
@@ -71,7 +72,7 @@ def _content(path: Path) -> bytes | None:
         raise InvalidInput(f"cannot read: {error.strerror}", path=str(path)) from None
 
 
-def _write(path: Path, content: bytes) -> None:
+def write_file(path: Path, content: bytes) -> None:
     try:
         path.parent.mkdir(parents=True, exist_ok=True)
         files.write_whole(path, content, durable=False)

@@ -3,21 +3,21 @@ where. Nothing here acts.
 
 A host is in one cluster at a time, so that no port is held by both. The next host is the one that
 the fewest stacks are tied to, by data on its disk or by constraints; managers of the Swarm stay to
-the end. A stack that is tied to a host goes with it. All others go as soon as Warren has room.
-Stacks that share a volume or config go together.
+the end. A stack that is tied to a host is stopped before that host leaves. A stack starts in Warren
+only when the hosts there can run all of its tasks, and the hosts that a stopped stack waits for go
+next. Stacks that share a volume or config go together.
 """
 
 import math
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, TypeVar
 
-from warren.swarm import constraints
-from warren.swarm.clusters import Data, Node, Swarm, part
-from warren.swarm.stacks import Mounted, Stack
+from warren.swarm import placements
+from warren.swarm.clusters import Node, Swarm, part
+from warren.swarm.placements import Placements
+from warren.swarm.stacks import Mounted, Stack, grouped, volume_groups
 
-T = TypeVar("T")
 _CROWD = 2
 """So many times today's tasks per host may a host of Warren have, while hosts are still coming."""
 
@@ -26,17 +26,21 @@ _CROWD = 2
 class Copy:
     """The data of a volume, from one host to the same or another."""
 
+    stack: str
+    """The name of the stack that declares the volume."""
     volume: Mounted
     sources: tuple[Node, ...]
-    """All that have a volume of that name; each has data of its own."""
+    """The hosts that have its data, each their own. It is empty if they are unknown."""
+    earlier: tuple[Node, ...]
+    """Other hosts on which ended tasks had a volume of this name."""
     target: Node
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Move:
-    """A stack goes to Warren."""
+    """Stacks start in Warren together, in this order, after their volumes have been copied."""
 
-    stack: Stack
+    stacks: tuple[Stack, ...]
     copies: tuple[Copy, ...] = ()
 
 
@@ -47,49 +51,55 @@ class Step:
     node: Node
     tasks: int
     """That run on it now."""
-    before: tuple[Move, ...] = ()
-    """These are stopped before it leaves, and start when it has joined."""
+    stopped: tuple[Stack, ...] = ()
+    """These are stopped before it leaves."""
+    resumed: tuple[Move, ...] = ()
+    """These were stopped in this step or an earlier one, and start when it has joined."""
     after: tuple[Move, ...] = ()
     """These go once it has joined, and run until then."""
 
     @property
     def moves(self) -> tuple[Move, ...]:
         """All that run in Warren at its end, and did not before."""
-        return (*self.before, *self.after)
+        return (*self.resumed, *self.after)
 
 
-def steps(swarm: Swarm, stacks: Sequence[Stack]) -> tuple[Step, ...]:
+def steps(swarm: Swarm, stacks: Sequence[Stack], placed: Placements) -> tuple[Step, ...]:
     """One for each host that is ready."""
-    world = _World(swarm)
+    units = _units(stacks)
+    world = _World(swarm, placed, units)
     state = _State(
         swarm={key: node for key, node in swarm.nodes.items() if node.ready},
-        waiting=sorted(_units(stacks), key=world.ease),
+        waiting=sorted(units, key=world.ease),
     )
     found = []
     while state.swarm:
         tied = world.tied(state)
-        node = min(state.swarm.values(), key=lambda each: world.reluctance(each, tied))
-        del state.swarm[node.id]
-        state.warren[node.id] = node
-        before = tuple(move for unit in tied.get(node.id, ()) for move in world.moved(state, unit))
-        free = [unit for unit in state.waiting if world.may_go(state, unit)]
-        after = tuple(
-            move
-            for unit in free
-            if world.has_room(state, unit)
-            for move in world.moved(state, unit)
+        node = world.next_host(state, tied)
+        state.warren[node.id] = state.swarm.pop(node.id)
+        stopped = tied.get(node.id, []) if state.swarm else state.waiting
+        state.waiting = [unit for unit in state.waiting if unit not in stopped]
+        state.stopped += stopped
+        resumed = tuple(
+            world.moved(state, unit, state.stopped)
+            for unit in tuple(state.stopped)
+            if world.can_start(state, unit)
         )
-        tasks = world.tasks_on(node)
-        found.append(Step(node=node, tasks=tasks, before=before, after=after))
+        after = tuple(
+            world.moved(state, unit, state.waiting)
+            for unit in tuple(state.waiting)
+            if world.can_start(state, unit) and world.has_room(state, unit)
+        )
+        found.append(
+            Step(
+                node=node,
+                tasks=world.tasks_on(node),
+                stopped=tuple(stack for unit in stopped for stack in unit.stacks),
+                resumed=resumed,
+                after=after,
+            )
+        )
     return tuple(found)
-
-
-def homes(swarm: Swarm, volume: Mounted) -> tuple[Node, ...]:
-    """The hosts whose disks have data of a local volume: where tasks have it now."""
-    if not volume.is_local:
-        return ()
-    found = {task.node for task in swarm.tasks if task.service in volume.services}
-    return tuple(sorted((swarm.nodes[each] for each in found & swarm.nodes.keys()), key=_hostname))
 
 
 def targets(found: Iterable[Step]) -> Mapping[str, str]:
@@ -102,7 +112,7 @@ def targets(found: Iterable[Step]) -> Mapping[str, str]:
     }
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class _Unit:
     """Stacks that go together, in the order in which they can be applied."""
 
@@ -120,7 +130,7 @@ class _Unit:
 
 
 def _units(stacks: Iterable[Stack]) -> list[_Unit]:
-    groups = _grouped(stacks, _shares)
+    groups = grouped(stacks, _shares)
     return [_Unit(stacks=tuple(sorted(group, key=_borrowed))) for group in groups]
 
 
@@ -132,9 +142,8 @@ def _shares(stack: Stack) -> set[tuple[str, str]]:
 
 
 def _borrowed(stack: Stack) -> tuple[int, str]:
-    """How much it has of others, which are to be applied before it."""
-    found = (*stack.project.volumes.values(), *stack.project.configs.values())
-    return sum(bool(each.get("external")) for each in found), stack.name
+    """Counts the configs of other stacks that it uses. Those stacks are applied first."""
+    return sum(bool(each.get("external")) for each in stack.project.configs.values()), stack.name
 
 
 @dataclass(slots=True, kw_only=True)
@@ -144,47 +153,74 @@ class _State:
     swarm: dict[str, Node]
     warren: dict[str, Node] = field(default_factory=dict)
     waiting: list[_Unit]
+    """These still run in the Swarm."""
+    stopped: list[_Unit] = field(default_factory=list)
     tasks: int = 0
     """In Warren."""
     memory: int = 0
     """Reserved in Warren."""
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class _Need:
+    """Warren must have `count` of these hosts before a stack starts."""
+
+    hosts: frozenset[str]
+    count: int
+
+    def is_met_by(self, joined: Collection[str]) -> bool:
+        return len(self.hosts.intersection(joined)) >= self.count
+
+
 class _World:
     """What stays while hosts move, worked out once: a Swarm may have thousands of tasks."""
 
-    def __init__(self, swarm: Swarm) -> None:
+    def __init__(self, swarm: Swarm, placed: Placements, units: Iterable[_Unit]) -> None:
         self._swarm = swarm
+        self._placed = placed
         self._on = Counter(task.node for task in swarm.tasks)
         self._of = Counter(task.service for task in swarm.tasks)
-        self._places: dict[str, set[str]] = {}
-        for task in swarm.tasks:
-            self._places.setdefault(task.service, set()).add(task.node)
-        self._suited = {key: self._met_by(service) for key, service in swarm.services.items()}
+        self._ready = frozenset(key for key, node in swarm.nodes.items() if node.ready)
+        self._needs = {unit: list(self._needs_of(unit)) for unit in units}
+        followers = {key for key in self._ready if not swarm.nodes[key].leader}
+        self._needs_leader = {unit for unit in self._needs if self._lacks(unit, followers)}
 
-    def _met_by(self, service: Data) -> frozenset[str]:
-        """Ids of the hosts that meet the constraints of a service."""
-        texts = part(service, "Spec", "TaskTemplate", "Placement").get("Constraints") or ()
-        found = list(filter(None, map(constraints.parse, texts)))
-        nodes = self._swarm.nodes.items()
-        return frozenset(key for key, node in nodes if all(each.is_met_by(node) for each in found))
+    def _needs_of(self, unit: _Unit) -> Iterator[_Need]:
+        """Leaves out what the ready hosts cannot meet, which `checks.py` reports."""
+        for key in unit.services:
+            placement = self._placed[key]
+            hosts = placement.eligible & self._ready
+            count = max(placement.host_count, len(placement.pinned))
+            yield _Need(hosts=hosts, count=min(count, len(hosts)))
+        for group in volume_groups(unit.volumes):
+            hosts = self._common_hosts(group) & self._ready
+            yield _Need(hosts=hosts, count=min(1, len(hosts)))
+
+    def _lacks(self, unit: _Unit, joined: Collection[str]) -> set[str]:
+        """Returns the hosts that could meet a need that `joined` does not meet."""
+        unmet = (need for need in self._needs[unit] if not need.is_met_by(joined))
+        return {key for need in unmet for key in need.hosts}
+
+    def _common_hosts(self, group: Iterable[Mounted]) -> frozenset[str]:
+        users = (self._placed[key] for volume in group for key in volume.services)
+        return placements.common_hosts(users)
+
+    def _data_hosts(self, volume: Mounted) -> frozenset[str]:
+        return placements.data_hosts(self._placed[key] for key in volume.services)
 
     # ------------------------------------------------------------ which host is next
 
-    def tied(self, state: _State) -> Mapping[str, Sequence[_Unit]]:
+    def tied(self, state: _State) -> Mapping[str, list[_Unit]]:
         """By host, the stacks that cannot go on in the Swarm without it."""
         found: dict[str, list[_Unit]] = {}
         for unit in state.waiting:
             needed = {
-                node
-                for volume in unit.volumes
-                if volume.is_local
-                for service in volume.services
-                for node in self._places.get(service, ())
+                key for each in unit.volumes if each.is_local for key in self._data_hosts(each)
             }
-            for service in unit.services:
-                left = self._suited[service] & state.swarm.keys()
-                needed |= left if len(left) == 1 else set()
+            for placement in (self._placed[key] for key in unit.services):
+                left = placement.eligible & state.swarm.keys()
+                needed |= placement.pinned
+                needed |= left if len(left) == 1 and placement.host_count else set()
             for node in needed:
                 found.setdefault(node, []).append(unit)
         return found
@@ -193,12 +229,24 @@ class _World:
         """How many run there."""
         return self._on[node.id]
 
-    def reluctance(
-        self, node: Node, tied: Mapping[str, Sequence[_Unit]]
-    ) -> tuple[bool, bool, int, int, str]:
-        """The host with the least is next."""
-        count = len(tied.get(node.id, ()))
-        return node.leader, node.manager, count, self._on[node.id], node.hostname
+    def next_host(self, state: _State, tied: Mapping[str, Sequence[_Unit]]) -> Node:
+        """Chooses the host that keeps the pauses of stacks few and short."""
+        awaited = {key for unit in state.stopped for key in self._lacks(unit, state.warren)}
+
+        def cost(node: Node) -> tuple[bool, bool, bool, bool, bool, int, int, str]:
+            units = tied.get(node.id, ())
+            return (
+                node.leader,
+                node.id not in self._swarm.left,
+                not self._needs_leader.isdisjoint(units),
+                node.id not in awaited,
+                node.manager,
+                len(units),
+                self._on[node.id],
+                node.hostname,
+            )
+
+        return min(state.swarm.values(), key=cost)
 
     # ------------------------------------------------------------ which stack is next
 
@@ -207,35 +255,24 @@ class _World:
         local = sum(volume.is_local for volume in unit.volumes)
         return local, self._tasks(unit), unit.stacks[0].name
 
-    def may_go(self, state: _State, unit: _Unit) -> bool:
-        """Its constraints are met in Warren, or nowhere."""
-        return all(
-            self._suited[service] & state.warren.keys()
-            or not self._suited[service] & state.swarm.keys()
-            for service in unit.services
-        )
+    def can_start(self, state: _State, unit: _Unit) -> bool:
+        """Warren has the hosts and the memory that it needs, or no more hosts will join."""
+        memory = sum(node.memory for node in state.warren.values())
+        fits = state.memory + self._reserved(unit) <= memory
+        return not state.swarm or (fits and not self._lacks(unit, state.warren))
 
     def has_room(self, state: _State, unit: _Unit) -> bool:
         """There is, or the last host of the Swarm cannot be emptied otherwise."""
-        if len(state.swarm) <= 1:
-            return True
-        usual = math.ceil(len(self._swarm.tasks) / (len(state.swarm) + len(state.warren)))
+        usual = math.ceil(len(self._swarm.tasks) / len(self._ready))
         crowd = _CROWD * max(1, usual) * len(state.warren)
-        memory = sum(node.memory for node in state.warren.values())
-        return (
-            state.tasks + self._tasks(unit) <= crowd
-            and state.memory + self._reserved(unit) <= memory
-        )
+        return len(state.swarm) <= 1 or state.tasks + self._tasks(unit) <= crowd
 
-    def moved(self, state: _State, unit: _Unit) -> Iterator[Move]:
-        """They are in Warren from now on."""
-        state.waiting.remove(unit)
+    def moved(self, state: _State, unit: _Unit, queue: list[_Unit]) -> Move:
+        """Takes the stacks out of the queue, and counts them as running in Warren."""
+        queue.remove(unit)
         state.tasks += self._tasks(unit)
         state.memory += self._reserved(unit)
-        copies = list(self._copies(state.warren, unit))
-        for stack in unit.stacks:
-            own = tuple(copy for copy in copies if copy.volume in stack.volumes)
-            yield Move(stack=stack, copies=own)
+        return Move(stacks=unit.stacks, copies=tuple(self._copies(state.warren, unit)))
 
     def _tasks(self, unit: _Unit) -> int:
         return sum(self._of[service] for service in unit.services)
@@ -255,32 +292,19 @@ class _World:
 
     def _copies(self, joined: Mapping[str, Node], unit: _Unit) -> Iterator[Copy]:
         """Volumes of one service go to one host: where one of them is, if that is in Warren."""
-        sources = {volume.old: homes(self._swarm, volume) for volume in unit.volumes}
-        local = [volume for volume in unit.volumes if sources[volume.old]]
-        for group in _grouped(local, lambda volume: set(volume.services)):
-            services = {key for volume in group for key in volume.services}
-            suited = [
-                node
-                for key, node in joined.items()
-                if all(key in self._suited[service] for service in services)
-            ] or list(joined.values())
-            there = [node for volume in group for node in sources[volume.old] if node in suited]
-            target = there[0] if there else max(suited, key=lambda node: node.memory)
+        owners = {volume.old: stack.name for stack in unit.stacks for volume in stack.volumes}
+        for group in volume_groups(unit.volumes):
+            common = self._common_hosts(group)
+            allowed = placements.nodes_of(self._swarm, common & joined.keys() or common or joined)
+            sources = {key for volume in group for key in self._data_hosts(volume)}
+            target = max(allowed, key=lambda node: (node.id in sources, node.memory))
             for volume in group:
-                yield Copy(volume=volume, sources=sources[volume.old], target=target)
-
-
-def _grouped(things: Iterable[T], marks: Callable[[T], set[Any]]) -> list[list[T]]:
-    """Those that have a mark in common, directly or by others."""
-    found: list[tuple[set[Any], list[T]]] = []
-    for thing in things:
-        known, group = marks(thing), [thing]
-        for each in [each for each in found if each[0] & known]:
-            found.remove(each)
-            known, group = known | each[0], each[1] + group
-        found.append((known, group))
-    return [group for _, group in found]
-
-
-def _hostname(node: Node) -> str:
-    return node.hostname
+                hosts = self._data_hosts(volume)
+                used = {task.node for key in volume.services for task in self._placed[key].tasks}
+                yield Copy(
+                    stack=owners[volume.old],
+                    volume=volume,
+                    sources=placements.nodes_of(self._swarm, hosts),
+                    earlier=placements.nodes_of(self._swarm, used - hosts),
+                    target=target,
+                )

@@ -9,12 +9,13 @@ from typing import Any
 
 from warren.compose.quantities import duration_text
 from warren.swarm import constraints, containers
-from warren.swarm.clusters import Data, items, part
+from warren.swarm.clusters import Data, items, networks_of, part
 from warren.swarm.scopes import Scope
 
 _UPDATE_DEFAULT = {"parallelism": 1, "failure_action": "pause", "monitor": "5s"}
 _UPDATE_DEFAULT |= {"order": "stop-first"}
 _RESTART_DEFAULT = {"condition": "any", "delay": "5s"}
+_ORDINARY_DRIVERS = ("overlay", "bridge", "")
 
 
 def name_of(service: Data, scope: Scope) -> str:
@@ -34,7 +35,7 @@ def composed(service: Data, scope: Scope) -> dict[str, Any] | None:
     found = containers.composed(template["ContainerSpec"], path, scope)
     if ports := list(_ports(service)):
         found["ports"] = ports
-    found |= _networks(spec, name, scope)
+    found |= _networks(service, name, scope)
     if logging := template.get("LogDriver"):
         options = {"options": logging["Options"]} if logging.get("Options") else {}
         found["logging"] = {"driver": logging.get("Name", ""), **options}
@@ -58,14 +59,19 @@ def _ports(service: Data) -> Iterator[dict[str, Any]]:
         yield found | ({"name": port["Name"]} if port.get("Name") else {})
 
 
-def _networks(spec: Data, name: str, scope: Scope) -> dict[str, Any]:
+def _networks(service: Data, name: str, scope: Scope) -> dict[str, Any]:
     found = {}
-    for each in items(part(spec, "TaskTemplate"), "Networks") or items(spec, "Networks"):
+    for each in networks_of(service):
         network = scope.swarm.networks.get(each.get("Target", ""))
         known = network.name if network is not None else str(each.get("Target", ""))
         if known in ("host", "none"):
             return {"network_mode": known}
-        short = scope.short(known, network.labels if network is not None else {})
+        if network is None or network.driver not in _ORDINARY_DRIVERS:
+            problem = f"has the driver {network.driver}" if network else "is unknown"
+            text = f"network {known} {problem}, so clients may reach the service without a"
+            scope.refuse(f"services.{name}.networks", f"{text} published port. Publish its ports")
+            continue
+        short = scope.short(known, network.labels)
         aliases = [alias for alias in each.get("Aliases") or () if alias != name]
         found[short] = {"aliases": aliases} if aliases else {}
     return {"networks": found} if found else {}
@@ -158,11 +164,10 @@ def _placement(placement: Data, path: str, scope: Scope) -> Iterator[tuple[str, 
             found.append(str(kept))
     if found:
         yield "constraints", found
-    spreads = [
-        part(each, "Spread").get("SpreadDescriptor") for each in items(placement, "Preferences")
-    ]
-    if spreads:
-        labels = [str(each).replace("engine.labels.", "node.labels.") for each in spreads if each]
-        yield "preferences", [{"spread": each} for each in labels]
+    nodes = scope.swarm.nodes.values()
+    if keys := [
+        constraints.key_in_warren(key, nodes) for key in constraints.spread_keys(placement)
+    ]:
+        yield "preferences", [{"spread": key} for key in keys]
     if placement.get("MaxReplicas"):
         yield "max_replicas_per_node", placement["MaxReplicas"]

@@ -5,17 +5,18 @@ secrets and volumes get the names that Warren will know them by. One that severa
 declared with one of them: that which made it, else the first by name.
 """
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, TypeVar
 
 from warren.compose.converting.names import STACK_MAX
 from warren.compose.project import Project
 from warren.model.secrets import VALUE_BYTES_MAX
-from warren.swarm import names, services
-from warren.swarm.clusters import STACK, Data, Stored, Swarm, items, part
+from warren.swarm import host_paths, names, services
+from warren.swarm.clusters import STACK, Data, Stored, Swarm, container_of, items, part
 from warren.swarm.scopes import Scope
 
+T = TypeVar("T")
 ALONE = "swarm"
 """What the services of no stack are called together."""
 CONFIGS = "configs"
@@ -39,9 +40,19 @@ class Mounted:
     """Ids."""
 
     @property
+    def host_path(self) -> str:
+        """The directory on the host, if the volume is a bind mount."""
+        return host_paths.device_of(self.options)
+
+    @property
     def is_local(self) -> bool:
-        """Its data is on the disk of a node."""
-        return self.driver == "local" and not self.options.get("type")
+        """Its data is in Docker's directory on a node."""
+        return self.driver == "local" and not self.options.get("type") and not self.host_path
+
+    @property
+    def is_mount(self) -> bool:
+        """Services mount its host path or tmpfs directly, so Warren has no volume for it."""
+        return bool(self.host_path) or self.options.get("type") == "tmpfs"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -54,6 +65,8 @@ class Stack:
     """In the Swarm; empty for services of no stack."""
     services: tuple[str, ...]
     """Ids."""
+    keys: Mapping[str, str] = field(default_factory=dict)
+    """The names of the services in `project`, by ID."""
     volumes: tuple[Mounted, ...] = ()
     """Those that are declared with it."""
     project: Project
@@ -99,9 +112,21 @@ def stack_of(service: Data) -> str:
     return str(part(service, "Spec", "Labels").get(STACK) or "")
 
 
-def container_of(service: Data) -> Data:
-    """What its tasks run."""
-    return part(service, "Spec", "TaskTemplate", "ContainerSpec")
+def volume_groups(volumes: Iterable[Mounted]) -> list[list[Mounted]]:
+    """Groups the local volumes that must be on one host, because services mount them together."""
+    return grouped((each for each in volumes if each.is_local), lambda each: set(each.services))
+
+
+def grouped(things: Iterable[T], marks: Callable[[T], set[Any]]) -> list[list[T]]:
+    """Those that have a mark in common, directly or by others."""
+    found: list[tuple[set[Any], list[T]]] = []
+    for thing in things:
+        known, group = marks(thing), [thing]
+        for each in [each for each in found if each[0] & known]:
+            found.remove(each)
+            known, group = known | each[0], each[1] + group
+        found.append((known, group))
+    return [group for _, group in found]
 
 
 class _Reader:
@@ -137,10 +162,14 @@ class _Reader:
             notes=tuple(self._scope.notes),
         )
         declared = tuple(each for each in mounted if self._declares_volume(each))
+        keys = {
+            key: services.name_of(self._swarm.services[key], self._scope) for key in self._members
+        }
         return Stack(
             name=name,
             old=self._old,
             services=tuple(self._members),
+            keys={key: short for key, short in keys.items() if short in found},
             volumes=declared,
             project=project,
             files=files,
@@ -219,7 +248,7 @@ class _Reader:
                 new=self._names.volumes[source],
                 key=self._scope.short(source, part(options, "Labels")),
                 driver=str(driver.get("Name") or (known.driver if known else "local")),
-                options=dict(part(driver, "Options") or (known.options if known else {})),
+                options=dict(host_paths.options_of(self._swarm, mount)),
                 labels=part(options, "Labels"),
                 services=tuple(key for key, each in everywhere if each["Source"] == source),
             )
@@ -229,8 +258,13 @@ class _Reader:
         return _owner(users, volume.labels) == self._old
 
     def _volume(self, volume: Mounted) -> dict[str, Any]:
-        if not self._declares_volume(volume):
+        if not self._declares_volume(volume) and not volume.is_mount:
             return {"name": volume.new, "external": True}
+        kind = volume.options.get("type")
+        if kind and kind not in ("nfs", "nfs4") and not volume.is_mount:
+            text = f"Warren has no volumes of type {kind}, so this one would start empty. Mount the"
+            text += " file system on the hosts, and give its services a bind mount"
+            self._scope.refuse(f"volumes.{volume.key}.driver_opts", text)
         found: dict[str, Any] = {"name": volume.new, "driver": volume.driver}
         return found | ({"driver_opts": dict(volume.options)} if volume.options else {})
 

@@ -44,6 +44,7 @@ def test_a_running_swarm_becomes_files(warren: Run, docker: FakeEngine) -> None:
     )
     assert ran.err.startswith(f"reading services from unix://{Path.cwd()}/docker.sock\n")
     assert sorted(files_in(Path("out"))) == [
+        ".swarm.json",
         ".written.json",
         "PLAN.md",
         "secrets.example.yml",
@@ -86,15 +87,17 @@ def test_the_steps_of_the_plan_bring_a_stack_into_the_cluster(
 
 
 def test_the_same_swarm_gives_the_same_files(warren: Run, docker: FakeEngine) -> None:
-    warren("swarm", "import", "out")
-    before = files_in(Path("out"))
+    first = warren("swarm", "import", "first")
+    before = files_in(Path("first"))
     for found in docker.answers.values():
         if isinstance(found[1], list):
             found[1].reverse()
 
-    warren("swarm", "import", "out")
+    second = warren("swarm", "import", "second")
 
-    assert files_in(Path("out")) == before
+    assert (first.code, second.code) == (0, 0)
+    assert b"name: shop-db" in before["shop/services.yml"]
+    assert files_in(Path("second")) == before
 
 
 def test_what_somebody_has_changed_is_kept_and_named(warren: Run, docker: FakeEngine) -> None:

@@ -30,6 +30,7 @@ def swarm() -> dict[str, Any]:
         "volumes": [
             {"Name": "shop_data", "Driver": "local", "Options": None, "UsageData": {"Size": 2**30}}
         ],
+        "images": [],
     }
 
 
@@ -175,5 +176,6 @@ def task(name: str, slot: int, host: str, state: str = "running") -> dict[str, A
         "NodeID": f"id-{host}",
         "Slot": slot,
         "Status": {"State": state, "ContainerStatus": {"ContainerID": "c0ffee"}},
-        "DesiredState": "running",
+        "DesiredState": "shutdown" if state in ("complete", "failed", "shutdown") else "running",
+        "CreatedAt": f"2026-06-01T12:00:{slot:02}Z",
     }

@@ -1,4 +1,4 @@
-"""Docker's API on a Unix socket of the test's own, with the answers of a small Swarm."""
+"""Docker's API on a Unix socket of the test's own, with built or recorded answers."""
 
 import json
 import socket
@@ -11,6 +11,9 @@ from http.server import BaseHTTPRequestHandler
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
+
+RECORDING = Path(__file__).with_name("recorded.json")
+"""The answers of Docker 26.1.5 for the Swarm of `molecule/swarm`, by path."""
 
 
 class FakeEngine(socketserver.ThreadingMixIn, socketserver.TCPServer):
@@ -68,3 +71,18 @@ def running(
         finally:
             engine.shutdown()
             thread.join()
+
+
+@contextmanager
+def replaying(path: Path) -> Iterator[FakeEngine]:
+    """Serves the recorded answers of a real Swarm."""
+    with running(path, {"volumes": []}) as engine:
+        recorded = json.loads(RECORDING.read_text())
+        engine.answers = {asked: (200, answer) for asked, answer in recorded.items()}
+        yield engine
+
+
+def save(path: Path, answers: dict[str, Any]) -> None:
+    """Writes a recording with one line for each answer."""
+    lines = (f"{json.dumps(asked)}: {json.dumps(answer)}" for asked, answer in answers.items())
+    path.write_text("{\n" + ",\n".join(lines) + "\n}\n")

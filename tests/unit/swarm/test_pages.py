@@ -1,6 +1,5 @@
 """The pages and lists that people work through, with commands that fit the Swarm."""
 
-import re
 import shlex
 from pathlib import Path
 
@@ -11,39 +10,34 @@ from warren.model import declarations
 from warren.swarm import asking_secrets, clusters, importing, markdown, moving_data, plan_text
 
 from tests.unit.swarm import answers
+from tests.unit.swarm.pages import blocks, section
 
 
 def page_of(swarm: dict[str, object], name: str = plan_text.NAME) -> str:
     return importing.made_of(clusters.parse(swarm), "/out").files[name].decode()
 
 
-def blocks(page: str, language: str = "") -> list[str]:
-    found = re.findall(r"^```(\w*)\n(.*?)^```", page, re.MULTILINE | re.DOTALL)
-    return [text for kind, text in found if kind == language]
-
-
-def section(page: str, title: str) -> str:
-    return page.split(f"## {title}\n")[1].split("\n## ")[0]
-
-
 def test_a_step_empties_a_host_and_moves_what_depends_on_it() -> None:
     step = section(page_of(answers.swarm()), "Step 2")
 
+    manager, ansible = "ssh root@10.0.0.11", '(cd "$checkout" && ansible-playbook -i "$inventory"'
+    running = '--format "{{.Name}} {{.Node}} {{.CurrentState}}" | grep -E " (Starting|Running) "'
     assert blocks(step) == [
-        "docker service scale shop_db=0 shop_web=0\n",
-        "docker node update --availability drain w1\n"
-        "docker node ps w1 -f desired-state=running    # until there is none\n"
+        f"{manager} 'docker service scale --detach shop_db=0 shop_web=0'\n"
+        f"{manager} 'while docker service ps shop_db shop_web {running}; do sleep 2; done'\n",
+        f"{manager} 'docker node update --availability drain w1'\n"
+        f"{manager} 'while docker node ps w1 {running}; do sleep 2; done'\n"
         "ssh root@10.0.0.21 'systemctl disable --now docker.socket docker.service'\n"
         "ssh root@10.0.0.21 'iptables -P FORWARD ACCEPT'\n",
-        "ansible-playbook -i inventory/mine site.yml\nwarren node ls\n",
-        "mv shop/undecided/other-services.yml shop/\n",
+        f"{ansible} site.yml)\nwarren node ls\n",
+        "mv -i shop/undecided/other-services.yml shop/\n",
         "warren apply -f shop --owner shop\nwarren stack ps shop\nnc -vz 10.0.0.22 80\n",
         "warren stack rm shop\n"
-        "ansible-playbook -i inventory/mine remove-node.yml --limit w1 "
-        "-e warren_reset_confirm=yes -e remove_keep_volumes=yes\n"
+        f"{ansible} remove-node.yml --limit w1 "
+        "-e warren_reset_confirm=yes -e remove_keep_volumes=yes)\n"
         "ssh root@10.0.0.21 'systemctl enable --now docker.service'\n"
-        "docker node update --availability active w1\n"
-        "docker service scale shop_db=1 shop_web=2\n",
+        f"{manager} 'docker node update --availability active w1'\n"
+        f"{manager} 'docker service scale --detach shop_db=1 shop_web=2'\n",
     ]
 
 
@@ -54,8 +48,10 @@ def test_all_who_write_to_a_volume_are_stopped_before_it_is_copied() -> None:
 
     step = section(page_of(swarm), "Step 2")
 
-    assert "docker service scale shop_db=0 shop_web=0" not in step
-    assert "docker service scale report=0 shop_db=0 shop_web=0\n" in step
+    assert (
+        "docker service scale --detach registry=0 report=0 shop_db=0 shop_web=0'\n"
+        in blocks(step)[0]
+    )
 
 
 def test_clients_are_led_away_from_a_host_before_it_moves() -> None:
@@ -174,8 +170,10 @@ def test_names_stay_words_in_commands() -> None:
 
     page = page_of(swarm)
 
-    assert "docker node update --availability drain 'w1; reboot'\n" in page
-    assert "docker service scale 'a b=0'\n" in page
+    lines = [line for block in blocks(page) for line in block.splitlines()]
+    remote = [shlex.split(shlex.split(line)[2]) for line in lines if line.startswith("ssh ")]
+    assert ["docker", "node", "update", "--availability", "drain", "w1; reboot"] in remote
+    assert ["docker", "service", "scale", "--detach", "a b=0"] in remote
 
 
 def test_text_of_users_stays_in_its_cell() -> None:

@@ -4,7 +4,7 @@ from typing import Any
 
 from hypothesis import given
 from hypothesis import strategies as st
-from warren.swarm import clusters, plans, stacks
+from warren.swarm import clusters, placements, plans, stacks
 from warren.swarm.plans import Step
 
 from tests.unit.swarm import answers
@@ -13,16 +13,16 @@ from tests.unit.swarm.answers import STACK
 
 def planned(swarm: dict[str, Any]) -> tuple[Step, ...]:
     found = clusters.parse(swarm)
-    return plans.steps(found, stacks.found_in(found, "/out"))
+    return plans.steps(found, stacks.found_in(found, "/out"), placements.of(found))
 
 
 def outline(steps: tuple[Step, ...]) -> list[tuple[str, list[str], list[str]]]:
-    """By host: the stacks that pause while it moves, and those that go after it."""
+    """By host: the stacks that are stopped before it moves, and those that go after it."""
     return [
         (
             step.node.name,
-            [move.stack.name for move in step.before],
-            [move.stack.name for move in step.after],
+            [stack.name for stack in step.stopped],
+            [stack.name for move in step.after for stack in move.stacks],
         )
         for step in steps
     ]
@@ -116,8 +116,39 @@ def test_stacks_with_a_common_volume_go_together() -> None:
 
     steps = planned(swarm)
 
-    assert outline(steps)[0] == ("w2", [], ["b", "a"])
-    assert [len(move.copies) for move in steps[0].after] == [1, 0]
+    assert outline(steps)[0] == ("w2", [], ["a", "b"])
+    assert [[copy.stack for copy in move.copies] for move in steps[0].after] == [["b"]]
+
+
+def pinned(swarm: dict[str, Any], stack: str, *hosts: str) -> None:
+    """Adds a stack that has a database with a volume on each of the hosts."""
+    for host in hosts:
+        name, placement = f"{stack}_{host}", {"Constraints": [f"node.hostname == {host}"]}
+        container = {"Mounts": [volume(host, stack)]}
+        service = answers.service(name, stack, container, template={"Placement": placement})
+        swarm["services"].append(service)
+        swarm["tasks"].append(answers.task(name, 1, host))
+
+
+def test_the_hosts_that_a_stopped_stack_waits_for_go_next() -> None:
+    swarm = small("m1", "w1", "w2", "w3", "w4")
+    pinned(swarm, "a", "w1", "m1")
+    pinned(swarm, "b", "w2", "w4")
+    pinned(swarm, "c", "w3")
+
+    steps = planned(swarm)
+
+    assert [
+        (name, stopped, [stack.name for move in step.resumed for stack in move.stacks])
+        for step, (name, stopped, _) in zip(steps, outline(steps), strict=True)
+    ] == [
+        ("w2", ["b"], []),
+        ("w4", [], ["b"]),
+        ("w3", ["c"], ["c"]),
+        ("w1", ["a"], []),
+        ("m1", [], ["a"]),
+    ]
+    assert all(name.endswith(node) for name, node in plans.targets(steps).items())
 
 
 def test_a_host_that_is_down_is_not_in_the_plan() -> None:
@@ -155,9 +186,8 @@ def test_each_host_and_each_stack_moves_once(
     steps = planned(swarm)
 
     assert sorted(step.node.name for step in steps) == sorted(HOSTS)
-    assert sorted(move.stack.name for step in steps for move in step.moves) == sorted(
-        f"s{number}" for number in range(len(wanted))
-    )
+    moved = [stack.name for step in steps for move in step.moves for stack in move.stacks]
+    assert sorted(moved) == [f"s{number}" for number in range(len(wanted))]
     joined: set[str] = set()
     for step in steps:
         joined.add(step.node.name)

@@ -158,15 +158,21 @@ def test_the_port_that_the_swarm_has_chosen_stays() -> None:
     assert found["ports"] == [port]
 
 
-def test_the_network_of_the_host_is_a_mode() -> None:
+@pytest.mark.parametrize(
+    ("target", "problem"), [("id-lan", "lan has the driver macvlan"), ("x7k1", "x7k1 is unknown")]
+)
+def test_a_network_that_may_expose_the_service_is_refused(target: str, problem: str) -> None:
     swarm = answers.swarm()
-    swarm["networks"].append(answers.network("host", ""))
+    swarm["networks"].append(answers.network("lan", "", Driver="macvlan"))
     scope = Scope(swarm=clusters.parse(swarm), stack="shop")
-    template = {"Networks": [{"Target": "id-host"}]}
+    template = {"Networks": [{"Target": target}]}
 
-    found = services.composed(answers.service("shop_a", "shop", {}, template=template), scope)
+    services.composed(answers.service("shop_a", "shop", {}, template=template), scope)
 
-    assert found == {"network_mode": "host", "deploy": {"mode": "replicated", "replicas": 1}}
+    assert texts(scope) == [
+        f"services.a.networks: network {problem}, so clients may reach the service without a "
+        "published port. Publish its ports"
+    ]
 
 
 def test_aliases_are_kept_but_for_the_name_of_the_service() -> None:
@@ -211,7 +217,7 @@ def test_placement_names_nodes_and_labels_as_warren_will() -> None:
     placement = {
         "Constraints": [
             "node.id==id-w2",
-            "node.hostname != m1",
+            "Node.Hostname != m1",
             "engine.labels.rack == R2",
             "node.labels.disk==SSD",
             "node.role==worker",
@@ -226,7 +232,7 @@ def test_placement_names_nodes_and_labels_as_warren_will() -> None:
             "node.hostname != m1",
             "node.labels.rack == r2",
             "node.labels.disk == ssd",
-            "node.role == worker",
+            "node.labels.swarm-role == worker",
         ],
         "preferences": [{"spread": "node.labels.rack"}],
         "max_replicas_per_node": 2,

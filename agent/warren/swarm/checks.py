@@ -1,0 +1,100 @@
+"""Notes about services that follow from the state of the Swarm and not from a single key. Pure.
+
+A refusal makes the service undecided: it could start without its data, find no node, or repeat
+work that is done.
+"""
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
+
+from warren.compose.converting.names import within
+from warren.swarm import jobs, placements
+from warren.swarm.clusters import Swarm, part, replicas_of
+from warren.swarm.placements import Placement, Placements
+from warren.swarm.scopes import Scope
+from warren.swarm.stacks import Mounted, Stack, volume_groups
+
+
+def with_notes(swarm: Swarm, stacks: Sequence[Stack], placed: Placements) -> Iterator[Stack]:
+    """Yields the stacks with these notes added to their projects."""
+    groups = volume_groups(volume for stack in stacks for volume in stack.volumes)
+    group_of = {key: group for group in groups for volume in group for key in volume.services}
+    for stack in stacks:
+        scope = Scope(swarm=swarm, stack=stack.old)
+        for key, name in stack.keys.items():
+            path, group = f"services.{name}", group_of.get(key, ())
+            _check_mode(scope, path, within(stack.project, name), key, placed[key])
+            _check_paths(scope, f"{path}.volumes", placed[key])
+            for volume in (each for each in group if key in each.services):
+                _check_volume(scope, f"{path}.volumes", volume, placed)
+            _check_hosts(scope, f"{path}.deploy.placement", placed[key], group, placed)
+        notes = (*stack.project.notes, *scope.notes)
+        yield replace(stack, project=replace(stack.project, notes=notes))
+
+
+def _check_mode(scope: Scope, path: str, name: str, key: str, placement: Placement) -> None:
+    service = scope.swarm.services[key]
+    tasks = placement.tasks
+    is_complete = bool(tasks) and tasks[0].is_complete and not any(t.is_current for t in tasks)
+    restart = part(service, "Spec", "TaskTemplate", "RestartPolicy").get("Condition", "any")
+    if jobs.is_job(service):
+        state = "has completed" if is_complete else "has not completed"
+        text = f"becomes a job. Its last task {state} in the Swarm, and Warren runs it only on"
+        scope.note(f"{path}.deploy.mode", f"{text} `warren job run {name}`")
+    elif replicas_of(service) == 0:
+        text = "is scaled to 0 in the Swarm, so its manifest has `replicas: 0`"
+        if before := part(service, "PreviousSpec", "Mode", "Replicated").get("Replicas"):
+            text += f". It had {before} before its last update"
+        scope.note(f"{path}.deploy.replicas", f"{text}. Set the number if it should run")
+    elif is_complete and restart != "any":
+        text = "its tasks have completed, and would run again in Warren. To prevent that, write"
+        text += " `mode: job`, and remove `replicas`, `restart` and `open_ports`"
+        scope.refuse(f"{path}.deploy.restart_policy", text)
+
+
+def _check_paths(scope: Scope, path: str, placement: Placement) -> None:
+    if not placement.paths:
+        return
+    paths = ", ".join(placement.paths)
+    if placement.pinned:
+        text = f"gets a constraint, because the data in {paths} is on"
+        text += f" {_names(scope, placement.pinned)}. Remove it if all hosts share that data"
+        scope.note(path, text)
+    else:
+        text = f"no task shows which host has the data in {paths}"
+        scope.refuse(path, f"{text}. Add a constraint such as `node.name == HOST`")
+
+
+def _check_volume(scope: Scope, path: str, volume: Mounted, placed: Placements) -> None:
+    hosts = placements.data_hosts(placed[key] for key in volume.services)
+    if not hosts:
+        text = f"no task shows which host has the data of {volume.old}. The commands in volumes.md"
+        scope.refuse(path, f"{text} search for it. Check what they find")
+    elif len(hosts) > 1:
+        text = f"{_names(scope, hosts)} each have their own data in {volume.old}, and Warren has"
+        scope.refuse(path, f"{text} one volume. Choose one of them in volumes.md")
+    elif not all(scope.swarm.nodes[key].ready for key in hosts):
+        text = f"the data of {volume.old} is on {_names(scope, hosts)}, which is not ready in the"
+        scope.refuse(path, f"{text} Swarm. The copy needs ssh access to that host")
+
+
+def _check_hosts(
+    scope: Scope, path: str, placement: Placement, group: Sequence[Mounted], placed: Placements
+) -> None:
+    ready = {key for key, node in scope.swarm.nodes.items() if node.ready}
+    count, needed = len(placement.eligible & ready), placement.host_count
+    volumes = ", ".join(volume.old for volume in group)
+    users = [placed[key] for volume in group for key in volume.services]
+    if needed > count:
+        text = f"its tasks need {needed} of the ready hosts, and {count} meet its constraints"
+        scope.refuse(path, f"{text}. Change the constraints or the number of replicas")
+    elif group and needed > 1:
+        text = f"its tasks need {needed} hosts, and Warren has {volumes} on one"
+        scope.refuse(path, f"{text}. Reduce the replicas, or mount a path of the hosts")
+    elif group and not placements.common_hosts(users) & ready:
+        text = f"no ready host meets the constraints of all services that mount {volumes}"
+        scope.refuse(path, f"{text}. Change the constraints, or give each its own volume")
+
+
+def _names(scope: Scope, hosts: Iterable[str]) -> str:
+    return ", ".join(node.hostname for node in placements.nodes_of(scope.swarm, hosts))

@@ -1,0 +1,108 @@
+"""Which hosts each service can use in Warren, and which hosts have its data. Pure.
+
+The plan, the manifests and the checks all use these results, so that they agree with each other.
+"""
+
+import math
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
+
+from warren.swarm import constraints, host_paths, jobs
+from warren.swarm.clusters import Data, Node, Swarm, Task, container_of, items, part, replicas_of
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Placement:
+    """The requirements of one service. Hosts are node IDs."""
+
+    eligible: frozenset[str]
+    """Hosts that meet its constraints and have the data in its host paths, ready or not."""
+    host_count: int
+    """How many hosts its tasks need at the same time."""
+    paths: tuple[str, ...] = ()
+    """Host paths that hold its data."""
+    pinned: frozenset[str] = frozenset()
+    """Hosts that have the data in these paths. It is empty if they are unknown."""
+    tasks: tuple[Task, ...] = ()
+    """Its tasks that have had a container, newest first."""
+
+
+Placements = Mapping[str, Placement]
+"""By service ID."""
+
+
+def of(swarm: Swarm) -> Placements:
+    """Returns the requirements of all services."""
+    tasks: dict[str, list[Task]] = {key: [] for key in swarm.services}
+    for task in swarm.history:
+        tasks.get(task.service, []).append(task)
+    data = {path for service in swarm.services.values() for path in _data_paths(swarm, service)}
+    return {
+        key: _placement(swarm, service, tasks[key], data) for key, service in swarm.services.items()
+    }
+
+
+def data_hosts(placements: Iterable[Placement]) -> frozenset[str]:
+    """Returns the hosts that have the local data of these services, or none if they are unknown.
+
+    Swarm deletes all tasks of a service that is scaled to 0. Then only constraints can tell.
+    """
+    found = list(placements)
+    tasks = [task for each in found for task in each.tasks]
+    if running := frozenset(task.node for task in tasks if task.is_current):
+        return running
+    if tasks:
+        return frozenset({max(tasks, key=lambda task: task.created).node})
+    eligible = common_hosts(found)
+    return eligible if len(eligible) == 1 else frozenset()
+
+
+def common_hosts(placements: Iterable[Placement]) -> frozenset[str]:
+    """Returns the hosts that all of these services can use."""
+    return frozenset.intersection(*(each.eligible for each in placements))
+
+
+def nodes_of(swarm: Swarm, hosts: Iterable[str]) -> tuple[Node, ...]:
+    """Returns the nodes with these IDs, sorted by hostname."""
+    return tuple(sorted((swarm.nodes[key] for key in hosts), key=lambda node: node.hostname))
+
+
+def _placement(swarm: Swarm, service: Data, tasks: Sequence[Task], data: set[str]) -> Placement:
+    wanted = constraints.of(service)
+    eligible = frozenset(
+        key for key, node in swarm.nodes.items() if all(each.is_met_by(node) for each in wanted)
+    )
+    found = Placement(eligible=eligible, host_count=_host_count(service), tasks=tuple(tasks))
+    mounted = {host_paths.of(swarm, mount) for mount in _mounts(service)}
+    paths = tuple(sorted(path for path in mounted if path and host_paths.is_within(path, data)))
+    if not paths:
+        return found
+    pinned = data_hosts([found])
+    return replace(found, eligible=eligible & (pinned or eligible), paths=paths, pinned=pinned)
+
+
+def _data_paths(swarm: Swarm, service: Data) -> Iterable[str]:
+    """Yields the host paths that the service writes to or uses as volumes."""
+    for mount in _mounts(service):
+        path = host_paths.of(swarm, mount)
+        if host_paths.may_hold_data(path) and not (
+            mount.get("Type") == "bind" and mount.get("ReadOnly")
+        ):
+            yield path
+
+
+def _mounts(service: Data) -> Sequence[Data]:
+    """A global service uses the paths of each host, so they tie it to none."""
+    is_global = part(service, "Spec", "Mode").keys() & {"Global", "GlobalJob"}
+    return () if is_global else items(container_of(service), "Mounts")
+
+
+def _host_count(service: Data) -> int:
+    replicas = replicas_of(service)
+    if replicas is None:
+        return 0 if jobs.is_job(service) else 1
+    ports = items(part(service, "Spec", "EndpointSpec"), "Ports")
+    if any(port.get("PublishMode") == "host" and port.get("PublishedPort") for port in ports):
+        return replicas
+    per_host: int = constraints.placement_of(service).get("MaxReplicas") or max(replicas, 1)
+    return math.ceil(replicas / per_host)

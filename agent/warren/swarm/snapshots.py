@@ -1,0 +1,137 @@
+"""What an earlier import into the same directory has read.
+
+The plan scales services to 0 and takes hosts out of the Swarm. Swarm then deletes the tasks that
+showed where the data is. A later import therefore takes these facts from the snapshot.
+"""
+
+import json
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+from warren.model.errors import InvalidInput
+from warren.swarm import clusters, outputs
+from warren.swarm.clusters import Data, Sections, container_of, part, replicas_of
+
+NAME = ".swarm.json"
+_REFERENCED = ("configs", "secrets", "networks", "images")
+"""A removed service that stays in the plan needs these, too."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Merged:
+    """The Swarm as it was before the migration changed it."""
+
+    sections: Sections
+    left: frozenset[str] = frozenset()
+    """IDs of the nodes that have left since the snapshot."""
+    messages: tuple[str, ...] = ()
+    """What was taken from the snapshot."""
+
+
+def read(directory: Path) -> Sections | None:
+    """Returns None if there was no earlier import."""
+    content = outputs.content_of(directory / NAME)
+    if content is None:
+        return None
+    try:
+        return clusters.checked(dict(json.loads(content)))
+    except (TypeError, ValueError, InvalidInput):
+        message = "is damaged: delete it to import the Swarm as it is now"
+        raise InvalidInput(message, path=str(directory / NAME)) from None
+
+
+def write(directory: Path, sections: Sections) -> None:
+    ordered = {name: sorted(found, key=_identity) for name, found in sections.items()}
+    outputs.write_file(directory / NAME, json.dumps(ordered, sort_keys=True).encode())
+
+
+def merged(now: Sections, earlier: Sections | None) -> Merged:
+    """Undoes the changes of a migration in `now`. Pure."""
+    nodes = {node["ID"]: node for node in now["nodes"]}
+    if earlier is None or not any(node["ID"] in nodes for node in earlier["nodes"]):
+        return Merged(sections=now)
+    left = {
+        node["ID"]: node for node in earlier["nodes"] if _has_left(node, nodes.get(node["ID"], {}))
+    }
+    services, messages = _services(now["services"], earlier["services"], keep_removed=bool(left))
+    sections = {
+        **now,
+        **{name: _union(now[name], earlier[name]) for name in _REFERENCED},
+        "services": services,
+        "nodes": list((nodes | {key: _follower(node) for key, node in left.items()}).values()),
+        "tasks": _tasks(services, now, earlier, is_migrating=bool(left)),
+    }
+    names = sorted(part(node, "Description").get("Hostname", key) for key, node in left.items())
+    messages += [f"{name} has left the Swarm, and keeps its step" for name in names]
+    return Merged(sections=sections, left=frozenset(left), messages=tuple(messages))
+
+
+def _has_left(earlier: Data, now: Data) -> bool:
+    """The node has been drained, stopped or removed since the snapshot."""
+    return _is_ready(earlier) and (
+        not _is_ready(now) or (_is_drained(now) and not _is_drained(earlier))
+    )
+
+
+def _is_ready(node: Data) -> bool:
+    return part(node, "Status").get("State") == "ready"
+
+
+def _is_drained(node: Data) -> bool:
+    return part(node, "Spec").get("Availability") == "drain"
+
+
+def _follower(node: Data) -> Data:
+    """A node that has left cannot be the manager that the plan sends commands to."""
+    return {**node, "ManagerStatus": {**part(node, "ManagerStatus"), "Leader": False}}
+
+
+def _services(
+    now: Sequence[Data], earlier: Sequence[Data], *, keep_removed: bool
+) -> tuple[list[Data], list[str]]:
+    found = {service["Spec"]["Name"]: service for service in now}
+    messages = []
+    for old in earlier:
+        name, replicas = old["Spec"]["Name"], replicas_of(old)
+        new = found.get(name)
+        if new is None and keep_removed:
+            found[name] = old
+            messages.append(f"{name} has been removed from the Swarm, and stays in the plan")
+        elif new is not None and replicas and replicas_of(new) == 0:
+            found[name] = {**new, "Spec": {**new["Spec"], "Mode": old["Spec"]["Mode"]}}
+            messages.append(f"{name} is scaled to 0, and keeps replicas: {replicas}")
+    return list(found.values()), sorted(messages)
+
+
+def _tasks(
+    services: Sequence[Data], now: Sections, earlier: Sections, *, is_migrating: bool
+) -> list[Data]:
+    """A drain moves tasks, which would reorder the plan. So the snapshot's tasks count during a
+    migration, unless a running task shows where the data of a service is now."""
+    new, old = _by_service(now["tasks"]), _by_service(earlier["tasks"])
+    found: list[Data] = []
+    for service in services:
+        tasks = new.get(service["ID"], [])
+        is_running = any(map(clusters.is_current, tasks))
+        has_data = bool(container_of(service).get("Mounts") and replicas_of(service))
+        is_outdated = not tasks or (is_migrating and not (is_running and has_data))
+        found += old.get(service["ID"], tasks) if is_outdated else tasks
+    return found
+
+
+def _by_service(tasks: Sequence[Data]) -> Mapping[str, list[Data]]:
+    found: dict[str, list[Data]] = {}
+    for task in tasks:
+        found.setdefault(task["ServiceID"], []).append(task)
+    return found
+
+
+def _union(now: Sequence[Data], earlier: Sequence[Data]) -> list[Data]:
+    """Adds the objects that have been removed, unless a new config or secret has their name."""
+    found = {part(each, "Spec").get("Name") or _identity(each): each for each in (*earlier, *now)}
+    return list(found.values())
+
+
+def _identity(found: Data) -> str:
+    return str(found.get("ID") or found.get("Id") or found.get("Name"))

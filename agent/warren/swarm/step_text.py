@@ -1,0 +1,196 @@
+"""One step of `PLAN.md`. Every block of commands can be pasted into a shell as it is."""
+
+import shlex
+from collections.abc import Iterable, Iterator, Sequence
+
+from warren.swarm import asking_secrets, inventories, manifests, markdown, moving_data
+from warren.swarm.clusters import Node, Swarm, container_of, replicas_of
+from warren.swarm.manifests import Made, Manifests
+from warren.swarm.moving_data import remote
+from warren.swarm.plans import Move, Step
+from warren.swarm.stacks import Stack
+
+
+def text(swarm: Swarm, steps: Sequence[Step], number: int, made: Made) -> str:
+    """Returns the section of the step with this number, counted from 1."""
+    step, manager = steps[number - 1], steps[-1].node
+    joined = [each.node for each in steps[:number]]
+    lines = [f"## Step {number}", "", f"**{step.node.hostname}** goes to Warren.", ""]
+    if stops := list(_stop(swarm, manager, step.stopped)):
+        lines += [f"Stop {_names(step.stopped)}, which cannot run in the Swarm without this host:"]
+        lines += ["", markdown.block(stops), *_long_pauses(steps, number)]
+    lines += _clients(steps, number)
+    lines += ["Empty the host, and stop Docker there. Its packet filter would drop what Warren"]
+    lines += ["forwards, so that goes, too:", "", markdown.block(_leave(step.node, manager))]
+    paths = sorted({path for each in made.values() for path in each.bind_paths})
+    lines += [f"Save this as `$inventory/step-{number}.yml`, and have the host join:", ""]
+    lines += [markdown.block(inventories.addition(swarm, joined, paths), "yaml")]
+    stored = number == 1 and has_secrets(swarm, _started(steps))
+    joins = [_playbook("site.yml"), "warren node ls"]
+    joins += [f"warren apply -f {asking_secrets.NAME}"] if stored else []
+    lines += [markdown.block(joins)]
+    for move in step.moves:
+        lines += [f"### {_names(move.stacks)}", ""]
+        lines += [line for stack in move.stacks for line in _decisions(stack, made[stack.name])]
+        stops = [] if move in step.resumed else list(_stop(swarm, manager, move.stacks))
+        lines += _move(move, made, joined, stops)
+    lines += ["To take the step back:", "", markdown.block(_back(swarm, steps, number))]
+    lines += [f"Then delete `$inventory/step-{number}.yml`.", ""]
+    if any(move.copies for move in step.moves):
+        lines[-2] += " What was written in Warren meanwhile stays in its volumes."
+    return "\n".join(lines)
+
+
+def has_secrets(swarm: Swarm, stacks: Iterable[Stack]) -> bool:
+    keys = (key for stack in stacks for key in stack.services)
+    return any(container_of(swarm.services[key]).get("Secrets") for key in keys)
+
+
+def published(stacks: Iterable[Stack], mode: str = "") -> list[str]:
+    """Returns the published ports, such as `80/tcp`, of one mode or of all."""
+    return [
+        f"{port['published']}/{port['protocol']}"
+        for stack in stacks
+        for service in stack.project.services.values()
+        for port in service.get("ports", ())
+        if port.get("published") and mode in ("", port["mode"])
+    ]
+
+
+def _long_pauses(steps: Sequence[Step], number: int) -> Iterator[str]:
+    stopped = {stack.name for stack in steps[number - 1].stopped}
+    for later, step in enumerate(steps[number:], number + 1):
+        if stacks := [stack for stack in _started([step]) if stack.name in stopped]:
+            yield f"**The pause of {_names(stacks)} lasts until [step {later}](#step-{later})**,"
+            yield f"because Warren cannot run all tasks before {step.node.hostname} has joined.\n"
+
+
+def _clients(steps: Sequence[Step], number: int) -> Iterator[str]:
+    """Any host of a Swarm answers on its ingress ports, and this one will no longer."""
+    stopped = {stack.name for step in steps[:number] for stack in step.stopped}
+    running = (stack for stack in _started(steps[number - 1 :]) if stack.name not in stopped)
+    if ports := set(published(running)):
+        hosts = ", ".join(step.node.address for step in steps[number:])
+        yield f"Lead clients of {', '.join(sorted(ports))} that come by this host to another:"
+        yield f"{hosts}."
+        yield ""
+
+
+def _leave(node: Node, manager: Node) -> Iterator[str]:
+    name = shlex.quote(node.hostname)
+    if node is not manager:
+        yield _on(manager, f"docker node update --availability drain {name}")
+        yield _wait_until_stopped(manager, f"docker node ps {name}")
+        if node.manager:
+            yield _on(manager, f"docker node demote {name}")
+    yield _on(node, "systemctl disable --now docker.socket docker.service")
+    yield _on(node, "iptables -P FORWARD ACCEPT")
+
+
+def _decisions(stack: Stack, made: Manifests) -> Iterator[str]:
+    if made.undecided:
+        place = f"{stack.name}/{manifests.UNDECIDED}"
+        yield f"**First decide about {', '.join(made.undecided)}:**\n"
+        yield markdown.table(("where", "what"), ((each.path, each.text) for each in made.refusals))
+        yield f"Change `{place}`, and put it beside the stack's other files:\n"
+        yield markdown.block([f"mv -i {place} {stack.name}/"])
+
+
+def _move(move: Move, made: Made, joined: Sequence[Node], stops: Sequence[str]) -> Iterator[str]:
+    """`stops` is empty if the stacks are already stopped in the Swarm."""
+    has_data = any(stack.volumes for stack in move.stacks)  # An NFS volume needs one writer, too.
+    if stops and has_data:
+        yield "Stop it in the Swarm, so that its data rests:\n"
+        yield markdown.block(stops)
+    if move.copies:
+        names = (copy.volume.new for copy in move.copies)
+        links = ", ".join(f"[{name}]({moving_data.NAME}#{name})" for name in names)
+        yield f"Copy its volumes: {links}. Then start it in Warren:\n"
+    yield markdown.block(_start(move.stacks, made, joined[0]))
+    if ports := published(move.stacks, "ingress"):
+        hosts = ", ".join(node.address for node in joined)
+        yield f"Lead clients of {', '.join(ports)} (DNS, load balancer) to Warren: {hosts}.\n"
+    if ports := published(move.stacks, "host"):
+        yield f"Lead clients of {', '.join(ports)} to the hosts on which the tasks now run.\n"
+    if stops and not has_data:
+        yield "When it does its work there, stop it in the Swarm:\n"
+        yield markdown.block(stops)
+
+
+def _start(stacks: Sequence[Stack], made: Made, host: Node) -> Iterator[str]:
+    for stack in stacks if len(stacks) > 1 else ():  # They may use each other's volumes.
+        if manifests.VOLUMES in made[stack.name].files:
+            yield f"warren apply -f {stack.name}/{manifests.VOLUMES} --owner {stack.name}"
+    for stack in stacks:
+        yield f"warren apply -f {stack.name} --owner {stack.name}"
+        yield f"warren stack ps {stack.name}"
+    for port in published(stacks, "ingress"):
+        if port.endswith("/tcp"):
+            yield f"nc -vz {host.address} {port.removesuffix('/tcp')}"
+
+
+def _stop(swarm: Swarm, manager: Node, stacks: Iterable[Stack]) -> Iterator[str]:
+    """Global services stay: each host takes its own task along when it leaves."""
+    if names := list(_replicas(swarm, stacks)):
+        yield _scale(manager, dict.fromkeys(names, 0))
+        yield _wait_until_stopped(manager, f"docker service ps {shlex.join(names)}")
+
+
+def _wait_until_stopped(manager: Node, listing: str) -> str:
+    """`docker service scale` and a drain return while containers are still shutting down."""
+    columns = '--format "{{.Name}} {{.Node}} {{.CurrentState}}"'
+    running = f'{listing} {columns} | grep -E " (Starting|Running) "'
+    return _on(manager, f"while {running}; do sleep 2; done")
+
+
+def _back(swarm: Swarm, steps: Sequence[Step], number: int) -> Iterator[str]:
+    """In the reverse order."""
+    step, manager = steps[number - 1], steps[-1].node
+    for stack in reversed(_started([step])):
+        yield f"warren stack rm {stack.name}"
+    if number == 1:  # with this host, the cluster ends
+        yield _playbook("reset.yml -e warren_reset_confirm=yes")
+    else:
+        promoted = inventories.new_managers([each.node for each in steps[:number]])
+        if others := [node.name for node in promoted if node is not step.node]:
+            yield f"warren node demote {' '.join(others)}"
+        options = "-e warren_reset_confirm=yes -e remove_keep_volumes=yes"
+        yield _playbook(f"remove-node.yml --limit {step.node.name} {options}")
+    yield _on(step.node, "systemctl enable --now docker.service")
+    if step.node is not manager:
+        name = shlex.quote(step.node.hostname)
+        if step.node.manager:
+            yield _on(manager, f"docker node promote {name}")
+        yield _on(manager, f"docker node update --availability active {name}")
+    stopped = [*step.stopped, *(stack for move in step.after for stack in move.stacks)]
+    if replicas := _replicas(swarm, stopped):
+        yield _scale(manager, replicas)
+
+
+def _replicas(swarm: Swarm, stacks: Iterable[Stack]) -> dict[str, int]:
+    """Returns the replicas of the replicated services that have any, by name in the Swarm."""
+    services = (swarm.services[key] for stack in stacks for key in stack.services)
+    found = {each["Spec"]["Name"]: replicas_of(each) for each in services}
+    return {name: count for name, count in sorted(found.items()) if count}
+
+
+def _scale(manager: Node, replicas: dict[str, int]) -> str:
+    words = (f"{name}={count}" for name, count in replicas.items())
+    return _on(manager, f"docker service scale --detach {shlex.join(words)}")
+
+
+def _on(node: Node, command: str) -> str:
+    return f"{remote(node)} {shlex.quote(command)}"
+
+
+def _playbook(arguments: str) -> str:
+    """Ansible reads the checkout's ansible.cfg only when it is started there."""
+    return f'(cd "$checkout" && ansible-playbook -i "$inventory" {arguments})'
+
+
+def _started(steps: Iterable[Step]) -> list[Stack]:
+    return [stack for step in steps for move in step.moves for stack in move.stacks]
+
+
+def _names(stacks: Iterable[Stack]) -> str:
+    return ", ".join(stack.name for stack in stacks)
