@@ -14,8 +14,13 @@ author:
 description:
   - Answers a mapping with each variable that is named, of the type of its default.
   - A variable that is not there, null or blank has its default.
-  - Text is read as YAML or JSON, so the answers of an AWX survey, values of an INI inventory and
-    C(-e name=value) mean what the same words would in a file.
+  - The answers of an AWX survey, values of an INI inventory and C(-e name=value) may be YAML or
+    JSON.
+  - Elements of a list stay text, unless the default is a list of numbers. So do the values of
+    C(NAME=value) pairs, which may have commas or lines between them.
+  - A variable whose name ends with C(_env), C(_labels), C(_args), C(_command), C(_user), C(_before)
+    or C(_after) holds only text, so C(1.10) and C(no) stay as typed in YAML too. The same is true
+    of C(env), C(labels), C(args), C(command) and C(user) in a manifest.
   - Where a list is wanted, text may have commas or lines between the elements, a single value is a
     list of it, and a mapping of mappings is a list of them with the keys as C(name).
   - What cannot be read so is an error that names the variable.
@@ -44,11 +49,14 @@ from typing import Any
 import yaml
 from ansible.errors import AnsibleLookupError
 from ansible.plugins.lookup import LookupBase
+from ansible_collections.warren.core.plugins.plugin_utils import answer_text, typed
 
 WORDS = {
     **dict.fromkeys(("true", "yes", "on", "y", "t", "1", "1.0"), True),
     **dict.fromkeys(("false", "no", "off", "n", "f", "0", "0.0"), False),
 }
+VERBATIM = (*typed.TEXT, "before", "after")
+"""The last word in the name of a variable that holds nothing but text, such as `run_env`."""
 
 
 class LookupModule(LookupBase):
@@ -68,22 +76,23 @@ def read(name: str, value: Any, default: Any) -> Any:
     """The value, as something of the default's type."""
     if value is None or (isinstance(value, str) and not value.strip()):
         return default
+    verbatim = name.rpartition("_")[2] in VERBATIM
     try:
         match default:
             case bool():
                 return WORDS[str(value).strip().lower()]
             case int() | float():
                 return _number(value)
+            case [int() | float(), *_]:
+                return [_number(each) for each in _list(value, verbatim=False)]
             case list():
-                return _list(value)
+                return _list(value, verbatim=verbatim)
             case Mapping():
-                return _mapping(value)
+                return _mapping(value, verbatim=verbatim)
             case _:
                 return value
     except (KeyError, TypeError, ValueError, yaml.YAMLError):
-        kinds = {bool: "true or false", list: "a list", Mapping: "a mapping"}
-        what = next((name for kind, name in kinds.items() if isinstance(default, kind)), "a number")
-        raise AnsibleLookupError(f"{name}: {str(value)!r} is not {what}") from None
+        raise AnsibleLookupError(f"{name}: {str(value)!r} is not {_expected(default)}") from None
 
 
 def _number(value: Any) -> int | float:
@@ -93,23 +102,31 @@ def _number(value: Any) -> int | float:
     return int(number) if number.is_integer() else number
 
 
-def _list(value: Any) -> list[Any]:
+def _list(value: Any, *, verbatim: bool) -> list[Any]:
     if isinstance(value, str):
-        read_as = yaml.safe_load(value)
-        if isinstance(read_as, str):
-            parts = value.replace("\n", ",").split(",")
-            return [yaml.safe_load(part) for part in parts if part.strip()]
-        value = read_as
+        value = answer_text.parse_list(value, verbatim=verbatim)
     if isinstance(value, Mapping):
         return [{"name": name, **_mapping(entry or {})} for name, entry in value.items()]
     return list(value) if isinstance(value, list | tuple) else [value]
 
 
-def _mapping(value: Any) -> Mapping[str, Any]:
-    read_as = yaml.safe_load(value) if isinstance(value, str) else value
-    if isinstance(read_as, str) and "=" in read_as:
-        pairs = (part.split("=", 1) for part in read_as.replace("\n", ",").split(",") if part)
-        read_as = {key.strip(): text.strip() for key, text in pairs}
-    if not isinstance(read_as, Mapping):
+def _mapping(value: Any, *, verbatim: bool = False) -> Mapping[str, Any]:
+    if isinstance(value, str):
+        value = answer_text.parse_mapping(value, verbatim=verbatim)
+    if not isinstance(value, Mapping):
         raise TypeError(value)
-    return read_as
+    return value
+
+
+def _expected(default: Any) -> str:
+    match default:
+        case bool():
+            return "true or false"
+        case [int() | float(), *_]:
+            return "a list of numbers"
+        case list():
+            return "a list"
+        case Mapping():
+            return "a mapping"
+        case _:
+            return "a number"
