@@ -54,6 +54,7 @@ keyed_groups:
     prefix: zone
 """
 
+import re
 from typing import Any
 
 from ansible.errors import AnsibleParserError
@@ -68,6 +69,8 @@ try:
     from warren.model.errors import WarrenError
 except ImportError as error:
     imports.failed(error)
+
+PLAIN = re.compile(r"[\w .,:/@+=-]*")
 
 
 class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):
@@ -149,12 +152,15 @@ def groups(node: dict[str, Any]) -> list[str]:
 
 
 def trusted(value: Any) -> Any:
-    """Plain text is as good as that of a file, and is listed as such. What could be a template
-    stays text: users of the cluster may have written it."""
+    """Mark plain text as trusted, so that `ansible-inventory` lists it without a wrapper.
+
+    All other text stays untrusted, because users of the cluster may have written it. A template
+    needs no braces: a `#jinja2:` header chooses other delimiters, and an expression has none.
+    """
     if isinstance(value, dict):
         return {trusted(key): trusted(item) for key, item in value.items()}
     if isinstance(value, list):
         return [trusted(item) for item in value]
-    if isinstance(value, str) and "{" not in value:
+    if isinstance(value, str) and PLAIN.fullmatch(value):
         return trust_as_template(value)
     return value
