@@ -12,8 +12,10 @@ security_fixes:
 bugfixes:
   - The GitHub action updates its own comment, one for each cluster, file and owner, instead of the last comment of any
     workflow. It does not need C(gh) on the runner.
-  - 'The GitHub workflow in docs/releases.md has a concurrency group for each ref. If you copied C(concurrency: deploy), change it,
-    because a push to a pull request could cancel a waiting deployment.'
+  - 'The GitHub workflow in docs/releases.md has a concurrency group for each ref. If you copied C(concurrency: deploy),
+    change it, because a push to a pull request could cancel a waiting deployment.'
   - Survey answers and C(-e name=value) stay as typed in arguments, variables, labels and names. C(1.10) became C(1.1), C(no)
     became C(False), and two lines of C(run_env) became one variable. The lookup C(warren.core.answers) returns the elements of
     a list as text, unless its default is a list of numbers.
+  - extensions/awx/configure.yml sets up a second organization without touching the first. Outside of C(Default), the execution
+    environment is named C(Warren (ORGANIZATION)); select it in your own job templates.

@@ -10,7 +10,11 @@
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
     awx_of: "{{ awx_organization | default('Default') }}"
     awx_found: "{{ lookup('ansible.builtin.file', awx_access | realpath) | from_yaml }}"
-    awx_machine: "{{ [awx_machine_credential] if awx_machine_credential | default('') else [] }}"
+    # The name of an execution environment is unique across all organizations.
+    awx_environment: "{{ 'Warren' if awx_of == 'Default' else 'Warren (' ~ awx_of ~ ')' }}"
+    awx_credentials:
+      - {name: Warren, type: Warren cluster}
+      - {name: "{{ awx_machine_credential | default('', true) }}", type: Machine}
   tasks:
     - name: Credential type
       awx.awx.credential_type:
@@ -37,7 +41,7 @@
 
     - name: Execution environment
       awx.awx.execution_environment:
-        name: Warren
+        name: "{{ awx_environment }}"
         organization: "{{ awx_of }}"
         image: "{{ awx_image }}"
 
@@ -48,13 +52,14 @@
         scm_type: git
         scm_url: "{{ awx_scm_url | default('https://github.com/cuemby/warren-ansible') }}"
         scm_branch: "{{ awx_scm_branch | default('main') }}"
-        default_environment: Warren
+        default_environment: "{{ awx_environment }}"
         wait: true
 
     - name: Inventory
       awx.awx.inventory:
         name: Warren
         organization: "{{ awx_of }}"
+      register: awx_inventory
 
     - name: Hosts of the inventory, from a file of the project
       awx.awx.inventory_source:
@@ -68,14 +73,36 @@
         update_on_launch: true
       when: awx_inventory_path | default('') | length > 0
 
+    # job_template looks up the names of inventories and credentials in all organizations, so it gets ids.
+    - name: Look up the credentials of the organization
+      awx.awx.credential:
+        name: "{{ item.name }}"
+        organization: "{{ awx_of }}"
+        credential_type: "{{ item.type }}"
+        state: exists
+      loop: "{{ awx_credentials | selectattr('name') }}"
+      check_mode: true  # Otherwise the module creates a credential that is missing.
+      changed_when: false
+      register: awx_credential_lookups
+
+    - name: Require the credential Warren
+      ansible.builtin.assert:
+        that: awx_credential_lookups.results[0].id is defined
+        fail_msg: "the organization {{ awx_of }} has no credential Warren: set awx_access"
+        quiet: true
+
     - name: Job templates
       awx.awx.job_template:
         name: "{{ item.name }}"
         organization: "{{ awx_of }}"
         project: Warren
-        inventory: Warren
-        execution_environment: Warren
-        credentials: "{{ ['Warren'] + awx_machine }}"
+        inventory: "{{ awx_inventory.id | string }}"
+        execution_environment: "{{ awx_environment }}"
+        # A machine credential may also belong to a user or to another organization.
+        credentials: >-
+          {{ [awx_credential_lookups.results[0].id | string]
+             + awx_credential_lookups.results[1:] | map(attribute='id', default=awx_credentials[1].name)
+               | map('string') | list }}
         playbook: "{{ item.playbook }}"
         extra_vars: "{{ item.extra_vars | default({}) }}"
         ask_variables_on_launch: true

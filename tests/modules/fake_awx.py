@@ -94,6 +94,8 @@ class FakeAwx:
         self.surveys: dict[str, Any] = {}
         self.changes: list[str] = []
         self.create("organizations", {"name": "Default"})
+        machine = {"inputs": {"fields": [], "required": []}, "injectors": {"file": {}, "env": {}}}
+        self.create("credential_types", {"name": "Machine", **machine})
         self.changes.clear()
 
     def named(self, kind: str) -> dict[str, dict[str, Any]]:
@@ -262,8 +264,12 @@ def _check_survey(survey: dict[str, Any]) -> None:
 
 
 def _matches(thing: dict[str, Any], wanted: dict[str, str]) -> bool:
-    """As the filters of a query say."""
-    return all(str(thing.get(name)) == value for name, value in wanted.items())
+    """Return whether all filters match. Of those with the prefix `or__`, one is enough."""
+    found = {
+        name: str(thing.get(name.removeprefix("or__"))) == value for name, value in wanted.items()
+    }
+    alternatives = [found.pop(name) for name in wanted if name.startswith("or__")]
+    return all(found.values()) and (not alternatives or any(alternatives))
 
 
 def _page(found: list[dict[str, Any]]) -> dict[str, Any]:

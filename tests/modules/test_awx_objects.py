@@ -1,5 +1,6 @@
 """extensions/awx/configure.yml with the modules of awx.awx, against AWX's API in memory."""
 
+import copy
 import json
 from collections.abc import Iterator
 from pathlib import Path
@@ -60,6 +61,41 @@ def test_all_objects_are_made_once_and_a_new_credential_alone(
         each["node"]: (set(each["success"]), set(each["failure"]))
         for each in OBJECTS["awx_workflow"]
     }
+
+
+def test_a_second_organization_gets_its_own_objects_and_leaves_the_first_alone(
+    server: FakeAwx, playbook: Play, tmp_path: Path
+) -> None:
+    access = tmp_path / "awx.yml"
+    access.write_text(yaml.safe_dump({**ACCESS, "client_cert": "A", "client_key": "KEY"}))
+    default = server.named("organizations")["Default"]["id"]
+    staging = server.create("organizations", {"name": "Staging"})["id"]
+    machine = {"name": "ssh", "credential_type": server.named("credential_types")["Machine"]["id"]}
+    for organization in (default, staging):
+        server.create("credentials", {**machine, "organization": organization, "inputs": {}})
+    given = {
+        "awx_access": str(access),
+        "awx_image": "ee:1",
+        "awx_machine_credential": "ssh",
+        # One job template and one node are enough, and each further one takes a second.
+        "awx_job_templates": [TEMPLATES["Warren drift"]],
+        "awx_workflow": [{"node": "a", "template": "Warren drift", "success": [], "failure": []}],
+    }
+    first = playbook(CONFIGURE, "-e", json.dumps(given))
+    before = copy.deepcopy(server.objects)
+
+    second = playbook(CONFIGURE, "-e", json.dumps({**given, "awx_organization": "Staging"}))
+
+    assert (first.code, second.code) == (0, 0), first.output + second.output
+    assert {number: server.objects[number] for number in before} == before
+    template = server.named("job_templates")["Warren drift"]
+    used = [
+        *(template[field] for field in ("project", "inventory", "execution_environment")),
+        *server.links[f"{template['url']}credentials/"],
+        server.objects[template["project"]]["default_environment"],
+        server.named("workflow_job_template_nodes")["a"]["unified_job_template"],
+    ]
+    assert [server.objects[each]["organization"] for each in used] == [staging] * 7
 
 
 def workflow(server: FakeAwx) -> dict[str, tuple[set[str], set[str]]]:
