@@ -59,6 +59,9 @@ def made_of(swarm: Swarm, stack: Stack, placed: Placements, places: Mapping[str,
     services = [
         _service(swarm, each, keys[each["name"]], placed) for each in converted.sections["services"]
     ]
+    for service in services:
+        if stack.project.services[stack.keys[keys[service["name"]]]].get("network_mode") == "host":
+            service.pop("allow_from", None)  # It would block the clients of the ports to be added.
     ready, waiting = _parted(services, unclear_services)
     known, unknown = _parted(volumes, unclear_volumes)
     configs = [

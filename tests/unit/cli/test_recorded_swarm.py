@@ -42,9 +42,10 @@ def test_a_service_on_the_host_network_is_undecided(
     if source == "the API without tasks":
         docker.answers["/tasks"] = (200, [])
 
-    imported(warren, *(("--from", ".") if source == "saved files" else ()))
+    services = imported(warren, *(("--from", ".") if source == "saved files" else ()))
 
     assert "name: swarm-exporter" in text("swarm/undecided/other-services.yml")
+    assert "allow_from" not in services["swarm-exporter"]
     assert "| services.exporter.network_mode | host: " in text("PLAN.md")
 
 
