@@ -47,7 +47,6 @@ class Interceptor(grpc.GenericRpcHandler):  # type: ignore[type-arg]
         self._calls = calls
         self._settle = settle
         self._passed: set[object] = set()
-        self._answers: dict[object, asyncio.Task[bytes]] = {}
 
     def service(self, handler_call_details: grpc.HandlerCallDetails) -> Any:
         handler: Any = self._router.service(handler_call_details)
@@ -65,7 +64,7 @@ class Interceptor(grpc.GenericRpcHandler):  # type: ignore[type-arg]
     def _unary(self, name: str, handler: Any) -> Any:
         async def serve(request: bytes, context: Context) -> bytes:
             await self._begin(name, context)
-            answer = await self._answer_once(handler, request, context)
+            answer = await handler(request, context)
             if self._faults.leader:
                 context.set_trailing_metadata(((status.LEADER_KEY, self._faults.leader),))
             return answer
@@ -83,17 +82,6 @@ class Interceptor(grpc.GenericRpcHandler):  # type: ignore[type-arg]
                         return
 
         return serve
-
-    async def _answer_once(self, handler: Any, request: bytes, context: Context) -> bytes:
-        """If the client repeats a call because the machine is slow, it gets the first answer."""
-        call = _call_id(context)
-        first = self._answers.get(call) if call is not None else None
-        if first is not None:
-            await asyncio.wait([first])
-            if first.exception() is None:
-                return first.result()
-        self._answers[call] = asyncio.create_task(handler(request, context))
-        return await asyncio.shield(self._answers[call])
 
     async def _begin(self, name: str, context: Context) -> None:
         call = _call_id(context)

@@ -12,6 +12,8 @@ from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, 
 from contextlib import aclosing, suppress
 from dataclasses import dataclass, replace
 from datetime import timedelta
+from functools import partial
+from hashlib import sha256
 from typing import Any, NoReturn
 
 import grpc
@@ -22,6 +24,7 @@ from warren.api.methods import Method
 from warren.manager import authorization, repeating
 from warren.manager.access_marks import AccessMark
 from warren.manager.authorization import Caller
+from warren.manager.call_results import CallResults
 from warren.manager.cluster import ManagerContext
 from warren.manager.forwarding import Forwarder
 from warren.manager.gate import Gate
@@ -71,6 +74,7 @@ class Router(grpc.GenericRpcHandler):  # type: ignore[type-arg]
         self._gate = Gate(context)
         self._mark = AccessMark(context)
         self._routes = routes
+        self._results = CallResults()
         self._handlers = {method: self._handler(route) for method, route in routes.items()}
 
     def service(
@@ -200,13 +204,15 @@ class Router(grpc.GenericRpcHandler):  # type: ignore[type-arg]
         return await self._forwarder.call(call.route.method.path, call.data, call.caller, remaining)
 
     async def _answer(self, route: RpcRoute, data: bytes, caller: Caller) -> bytes:
-        assert route.unary is not None
         caller = await self._gate.let_in(route.method, caller)
-        request = route.request.FromString(data)
         if not route.method.changes:
-            return (await route.unary(request, caller)).SerializeToString()
+            return await _handle(route, data, caller)
         with self._context.planning.answering():
-            return (await route.unary(request, caller)).SerializeToString()
+            if not route.method.repeatable:
+                return await _handle(route, data, caller)
+            # The client chooses the call's name, so the name alone must not reveal a result.
+            key = route.method, caller.name, caller.access, caller.call, sha256(data).digest()
+            return await self._results.once(key, partial(_handle, route, data, caller))
 
     def _streaming(self, route: RpcRoute) -> Any:
         async def serve(data: bytes, context: Context) -> AsyncIterator[bytes]:
@@ -352,6 +358,11 @@ class _Call:
     caller: Caller
     time_remaining: Callable[[], float | None]
     """Seconds that the caller waits yet; None: for ever."""
+
+
+async def _handle(route: RpcRoute, data: bytes, caller: Caller) -> bytes:
+    assert route.unary is not None
+    return (await route.unary(route.request.FromString(data), caller)).SerializeToString()
 
 
 async def refuse(

@@ -16,7 +16,7 @@ from collections import OrderedDict
 from collections.abc import Iterable, Iterator
 
 from warren.store import store_pb2
-from warren.store.log import StateMachine
+from warren.store.log import KeyObserver, StateMachine
 
 REMEMBERED = 10_000
 FORMAT = 1
@@ -39,6 +39,7 @@ class Remembering:
     def __init__(self, machine: StateMachine, version: int = 1) -> None:
         """`version`: the newest command set that `machine` knows."""
         self._machine = machine
+        self._observer = machine if isinstance(machine, KeyObserver) else None
         self._version = version
         self.applied_version = 1
         """The newest command set of which there was a command."""
@@ -54,6 +55,8 @@ class Remembering:
             return self._machine.apply(message.command)
         outcome = self._outcomes.get(message.key)
         if outcome is None:
+            if self._observer is not None:
+                self._observer.observe_key(message.key)
             outcome = self._outcomes[message.key] = self._machine.apply(message.command)
             if len(self._outcomes) > REMEMBERED:
                 self._outcomes.popitem(last=False)

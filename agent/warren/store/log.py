@@ -10,7 +10,7 @@ callbacks and futures come back to it.
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from datetime import timedelta
-from typing import Protocol
+from typing import Protocol, runtime_checkable
 
 
 class StateMachine(Protocol):
@@ -28,6 +28,14 @@ class StateMachine(Protocol):
 
     def restore(self, snapshot: bytes) -> None:
         """Become the state whose pieces, joined, are `snapshot`; b"": before any command."""
+
+
+@runtime_checkable
+class KeyObserver(Protocol):
+    """A state machine that wants to know the idempotency keys of its commands."""
+
+    def observe_key(self, key: str) -> None:
+        """The log calls this right before it applies the first command that has this key."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -20,6 +20,7 @@ from warren.state.cluster import ClusterState
 from warren.state.commands import Applied, Command, Outcome, Rejected
 from warren.store.audit_file import AuditFile
 from warren.store.log import LogMember, LogMetrics, LogStatus, ReplicatedLog
+from warren.store.recent_states import RecentStates
 from warren.store.watch import Watch
 
 logger = logging.getLogger(__name__)
@@ -86,6 +87,16 @@ class Store:
     def changes(self) -> Watch[int]:
         """Set at each change of `state` or `status`; its value is the newest index."""
         return self._changes
+
+    def state_before(self, key: str) -> ClusterState | None:
+        """Return the state that the command with this key was applied to, if that was recently."""
+        found = self._replica.recent.get(key)
+        return found.aside() if found is not None else None
+
+    @property
+    def commands_version(self) -> int:
+        """The newest version of the command set that all managers know."""
+        return min(self._log.known_version, versions.COMMANDS_VERSION)
 
     def knows(self, version: int) -> bool:
         """All managers know this version of the command set."""
@@ -178,8 +189,13 @@ class _Replica:
         self._audit = audit
         self.tell: Callable[[], None] = lambda: None
         self.told = False
+        self.recent = RecentStates()
+
+    def observe_key(self, key: str) -> None:
+        self.recent.add(key, self.state)
 
     def apply(self, command: bytes) -> bytes:
+        self.recent.expire()
         before = self.state.audit
         try:
             self.state, outcome = apply.apply(self.state, convert.command_from_bytes(command))
@@ -210,6 +226,7 @@ class _Replica:
         # Now, and not in the way of the first write.
         large: dict[str, Any] = {name: maps.large(getattr(state, name)) for name in _MAPS}
         self.state = replace(state, **large)
+        self.recent.clear()
         self._write_audit()
         self._tell()
 

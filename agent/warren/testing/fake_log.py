@@ -15,7 +15,14 @@ from warren.model.errors import (
     Unavailable,
     WarrenError,
 )
-from warren.store.log import LogMember, LogMetrics, LogStatus, MemberMetrics, StateMachine
+from warren.store.log import (
+    KeyObserver,
+    LogMember,
+    LogMetrics,
+    LogStatus,
+    MemberMetrics,
+    StateMachine,
+)
 from warren.store.raft.members import (
     ChangeRejected,
     ChangeType,
@@ -82,6 +89,8 @@ class FakeLog:
         if key and key in self._outcomes:
             return self._outcomes[key]
         self.entries.append(command)
+        if key and isinstance(machine, KeyObserver):
+            machine.observe_key(key)
         outcome = machine.apply(command)
         if key:
             self._outcomes[key] = outcome

@@ -4,6 +4,9 @@
 state that is here, without a question to the other managers, because the write that follows is one:
 it is committed only while this manager leads, and then it was decided on the newest state. Every
 other answer, a refusal, a dry run, nothing to do, waits for a barrier first.
+
+If an earlier attempt of the call has made the change, `decide` gets the state that the change was
+applied to. The log returns the first outcome for the call's key, so the answer is the same.
 """
 
 import asyncio
@@ -103,14 +106,14 @@ Decide = Callable[[ClusterState, WriteOptions], Intent[A]]
 async def carry_out(context: ManagerContext, options: WriteOptions, decide: Decide[A]) -> A:
     """The answer to the request. Repeated by the caller, the change is made once."""
     for attempt in range(1, ATTEMPTS + 1):
-        intent = await _decided(context, options, decide, barrier=attempt > 1)
+        intent = await _decided(context, options, decide, attempt)
         if options.dry_run:
             return intent.answer(intent.needed, intent.version)
         try:
             if intent.command is not None:
                 return await _make(context, options, intent, intent.command, attempt)
-            if await _was_made(context, options, intent, attempt):
-                return intent.answer(True, intent.version)
+            if index := await _made_at(context, options, intent, attempt):
+                return intent.answer(True, index)
             intent = decide(context.store.state, options.as_first())
             return intent.answer(False, intent.version)
         except Conflict:
@@ -119,15 +122,35 @@ async def carry_out(context: ManagerContext, options: WriteOptions, decide: Deci
     raise AssertionError("the last attempt answers or raises")
 
 
+async def state_for(context: ManagerContext, options: WriteOptions) -> ClusterState:
+    """Return the state to decide a call on: the newest, or the one that it has already changed."""
+    newest = await context.store.barrier()
+    return _earlier_state(context, options, 1) or newest
+
+
+def _earlier_state(
+    context: ManagerContext, options: WriteOptions, attempt: int
+) -> ClusterState | None:
+    if options.dry_run or options.caller.attempt == 1:
+        return None
+    return context.store.state_before(options.caller.key(attempt))
+
+
 async def _decided(
-    context: ManagerContext, options: WriteOptions, decide: Decide[A], *, barrier: bool
+    context: ManagerContext, options: WriteOptions, decide: Decide[A], attempt: int
 ) -> Intent[A]:
-    if not (barrier or options.dry_run):
+    def decide_on(state: ClusterState) -> Intent[A]:
+        earlier = _earlier_state(context, options, attempt)
+        if earlier is None:
+            return decide(state, options)
+        return replace(decide(earlier, options), prepare=_nothing_to_do)
+
+    if attempt == 1 and not options.dry_run:
         with suppress(WarrenError):  # of an old state, perhaps: the newest is asked below
-            intent = decide(context.store.state, options)
+            intent = decide_on(context.store.state)
             if intent.needed:
                 return intent
-    return decide(await context.store.barrier(), options)
+    return decide_on(await context.store.barrier())
 
 
 async def _make(
@@ -179,17 +202,20 @@ def transaction(
     )
 
 
-async def _was_made(
+async def _made_at(
     context: ManagerContext, options: WriteOptions, intent: Intent[A], attempt: int
-) -> bool:
-    """Whether what is stored is so by an earlier attempt of this call: its key has the outcome."""
+) -> int:
+    """Return the log index at which an earlier attempt of this call made the change, or 0.
+
+    The log remembers the outcome of a key for much longer than the store keeps the earlier state.
+    """
     if options.caller.attempt == 1:
-        return False
+        return 0
     try:
         applied = await context.store.commit(_NOTHING, key=options.caller.key(attempt))
     except NotFound:
-        return False
-    return applied.index <= intent.version
+        return 0
+    return applied.index if applied.index <= intent.version else 0
 
 
 def storing(edit: Edit[Any], command: Command, noun: str, answer: Callable[..., A]) -> Intent[A]:

@@ -66,7 +66,11 @@ class ClusterApi:
             term=self._context.store.status.term,
             warren=warren.__version__,
         )
-        view = replace(view, ca_rotation=ca_rotation.view(state, self._ca_followed()))
+        view = replace(
+            view,
+            ca_rotation=ca_rotation.view(state, self._ca_followed()),
+            commands_version=self._context.store.commands_version,
+        )
         if request.members:
             found = await members_of(self._context, self._ask_member)
             managers = (replace(each, member=found.get(each.node.id)) for each in view.managers)

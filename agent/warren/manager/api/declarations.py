@@ -226,7 +226,7 @@ class _Answers:
     def each(self) -> Iterator[tuple[_Part, Any]]:
         """The parts with their own answers."""
         for part, intent in zip(self.parts, self.intents, strict=True):
-            made = self.changed and intent.needed
+            made = self.changed and (intent.needed or intent.version == self.version)
             yield part, intent.answer(made, self.version if made else intent.version)
 
 

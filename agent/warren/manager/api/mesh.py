@@ -8,6 +8,7 @@ from datetime import timedelta
 from warren.api import convert, warren_pb2
 from warren.core.cluster import mesh
 from warren.manager.api import changing
+from warren.manager.api.changing import WriteOptions
 from warren.manager.authorization import Caller
 from warren.manager.cluster import ManagerContext, cluster_of
 from warren.manager.workers.sessions import Sessions
@@ -54,7 +55,8 @@ class MeshApi:
     ) -> warren_pb2.RotateKeysResponse:
         """Asks only; the cluster does it, one node after another. Under way already: not asked
         again, but named."""
-        state = await self._context.store.barrier()
+        options = WriteOptions(caller=caller, dry_run=request.dry_run)
+        state = await changing.state_for(self._context, options)
         cluster_of(state)
         older_than, now = request.older_than.ToTimedelta(), self._context.now()
         nodes = [_find(state, name) for name in request.names] or list(state.nodes.values())

@@ -8,6 +8,7 @@ from warren.core import moves
 from warren.core.placement import rebalancing
 from warren.manager import planning
 from warren.manager.api import changing
+from warren.manager.api.changing import WriteOptions
 from warren.manager.authorization import Caller
 from warren.manager.cluster import ManagerContext
 from warren.model.errors import InvalidInput
@@ -29,7 +30,8 @@ class RebalancingApi:
     ) -> warren_pb2.Rebalanced:
         if request.budget < 0:
             raise InvalidInput("must not be below 0", path="budget")
-        state, now = await self._context.store.barrier(), self._context.now()
+        options = WriteOptions(caller=caller, dry_run=request.dry_run)
+        state, now = await changing.state_for(self._context, options), self._context.now()
         budget = request.budget or rebalancing.budget_of(state)
         aside = planning.aside(state)
         found = await self._context.planning.make(

@@ -8,6 +8,7 @@ from warren.api import convert, warren_pb2
 from warren.core.certificates import acts, needs, views
 from warren.core.specs import route_secrets
 from warren.manager.api import changing
+from warren.manager.api.changing import WriteOptions
 from warren.manager.authorization import Caller
 from warren.manager.cluster import ManagerContext, cluster_of
 from warren.manager.workers.task_files import Opener
@@ -46,7 +47,8 @@ class RouteCertificatesApi:
     ) -> warren_pb2.OrderCertificatesResponse:
         """Asks only; the leader's `issuer.py` does it. Under way already: not asked again, but
         named."""
-        state, now = await self._context.store.barrier(), self._context.now()
+        options = WriteOptions(caller=caller, dry_run=request.dry_run)
+        state, now = await changing.state_for(self._context, options), self._context.now()
         cluster_of(state)
         if self._context.keyring.is_locked(state.secret_keys):
             raise FailedPrecondition("the leader is locked: warren cluster unlock opens it")

@@ -8,6 +8,7 @@ import logging
 from warren.api import convert, warren_pb2
 from warren.core import secrets
 from warren.manager.api import changing
+from warren.manager.api.changing import WriteOptions
 from warren.manager.authorization import Caller
 from warren.manager.cluster import ManagerContext, cluster_of
 from warren.model.errors import AlreadyExists
@@ -47,7 +48,8 @@ class SecretKeysApi:
     ) -> warren_pb2.RotateSecretKeysResponse:
         """Asks only. A cluster without secrets has no key that could be old; one under way is
         gone on with, whoever asked for it."""
-        state, now = await self._context.store.barrier(), self._context.now()
+        options = WriteOptions(caller=caller, dry_run=request.dry_run)
+        state, now = await changing.state_for(self._context, options), self._context.now()
         if state.secret_keys is None:
             return warren_pb2.RotateSecretKeysResponse(changed=False)
         newest = state.secret_keys.keys[-1]

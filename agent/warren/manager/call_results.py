@@ -1,0 +1,80 @@
+"""Runs each call that changes something once, however often its client retries it.
+
+A client gives its first attempt one second, so it retries every call that takes longer. A retry
+waits for the execution that is in progress, or gets the stored result. This table is in the memory
+of one manager. After a leader change, `api/changing.py` computes the same result again.
+"""
+
+import asyncio
+from collections.abc import Callable, Coroutine, Hashable
+from dataclasses import dataclass
+from typing import Any
+
+RETRY_GRACE = 2.0
+"""Seconds that an execution continues while no attempt waits for it. It must not continue for long:
+the change of a user who gave up could overwrite that user's next change."""
+RESULT_LIFETIME = 120.0
+"""Seconds for which a result is stored. This is twice the longest timeout of a client."""
+RESULTS_MAX = 1000
+BYTES_MAX = 16 * 2**20
+
+
+@dataclass(slots=True)
+class _Execution:
+    task: asyncio.Task[bytes]
+    waiters: int = 0
+    cancellation: asyncio.TimerHandle | None = None
+
+
+class CallResults:
+    """The executions in progress, and the results of recent successful ones."""
+
+    def __init__(self) -> None:
+        self._running: dict[Hashable, _Execution] = {}
+        self._results: dict[Hashable, tuple[bytes, asyncio.TimerHandle]] = {}
+        self._bytes = 0
+
+    async def once(self, key: Hashable, work: Callable[[], Coroutine[Any, Any, bytes]]) -> bytes:
+        """Return the result of `work`, which runs again for the same key only after a failure."""
+        if key in self._results:
+            return self._results[key][0]
+        execution = self._running.get(key) or self._start(key, work)
+        if execution.cancellation is not None:
+            execution.cancellation.cancel()
+        execution.waiters += 1
+        try:
+            return await asyncio.shield(execution.task)
+        finally:
+            execution.waiters -= 1
+            if not execution.waiters and not execution.task.done():
+                loop = asyncio.get_running_loop()
+                execution.cancellation = loop.call_later(RETRY_GRACE, self._cancel, key, execution)
+
+    def _start(self, key: Hashable, work: Callable[[], Coroutine[Any, Any, bytes]]) -> _Execution:
+        execution = self._running[key] = _Execution(asyncio.create_task(work()))
+        execution.task.add_done_callback(lambda _: self._finish(key, execution))
+        return execution
+
+    def _cancel(self, key: Hashable, execution: _Execution) -> None:
+        if execution.task.cancel():
+            del self._running[key]
+
+    def _finish(self, key: Hashable, execution: _Execution) -> None:
+        task = execution.task
+        succeeded = not task.cancelled() and task.exception() is None
+        if self._running.get(key) is execution:
+            del self._running[key]
+            if succeeded:
+                self._store(key, task.result())
+
+    def _store(self, key: Hashable, result: bytes) -> None:
+        expiry = asyncio.get_running_loop().call_later(RESULT_LIFETIME, self._drop, key)
+        self._results[key] = result, expiry
+        self._bytes += len(result)
+        while len(self._results) > RESULTS_MAX or self._bytes > BYTES_MAX:
+            self._drop(next(iter(self._results)))
+
+    def _drop(self, key: Hashable) -> None:
+        result, expiry = self._results.pop(key)
+        expiry.cancel()
+        self._bytes -= len(result)
