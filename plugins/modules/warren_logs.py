@@ -82,6 +82,11 @@ lines:
       description: Id of the task. One that took its place has the same name, and another id.
       type: str
       returned: always
+    revision:
+      description: Revision of the task, which tells a canary from the task beside it.
+      type: int
+      returned: always
+      version_added: 0.2.0
     stream:
       description: V(stdout) or V(stderr).
       type: str
@@ -94,6 +99,7 @@ lines:
     - at: "2026-06-01T12:00:00.250Z"
       task: web.3
       id: web-3-k3x7q
+      revision: 2
       stream: stdout
       line: listening on port 8080
 duration:

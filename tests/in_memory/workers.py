@@ -146,7 +146,9 @@ class SimulatedWorker:
         """Return the name of the field in `WorkerMessage`, and its value."""
         match kind:
             case "logs":
-                return "logs", warren_pb2.LogChunk(lines=self._logs(request), end=True)
+                return "logs", warren_pb2.LogChunk(
+                    lines=self._logs(request), end=not request.follow
+                )
             case "exec":
                 return "exec", warren_pb2.ExecResult(response=self._execute(request.command))
             case "measure":

@@ -11560,6 +11560,7 @@ class LogsRequest(_message.Message):
     TAIL_FIELD_NUMBER: _builtins.int
     PERIOD_FIELD_NUMBER: _builtins.int
     RUN_FIELD_NUMBER: _builtins.int
+    NOTICES_FIELD_NUMBER: _builtins.int
     service: _builtins.str
     task: _builtins.str
     follow: _builtins.bool
@@ -11567,6 +11568,8 @@ class LogsRequest(_message.Message):
     """last N lines of each task; 0: all"""
     run: _builtins.int
     """of a job; 0: the newest that had tasks"""
+    notices: _builtins.bool
+    """with follow: send a notice when a task's node is not connected"""
     @_builtins.property
     def period(self) -> Global___LogPeriod: ...
     def __init__(
@@ -11578,10 +11581,11 @@ class LogsRequest(_message.Message):
         tail: _builtins.int = ...,
         period: Global___LogPeriod | None = ...,
         run: _builtins.int = ...,
+        notices: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["period", b"period"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["follow", b"follow", "period", b"period", "run", b"run", "service", b"service", "tail", b"tail", "task", b"task"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["follow", b"follow", "notices", b"notices", "period", b"period", "run", b"run", "service", b"service", "tail", b"tail", "task", b"task"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -11596,12 +11600,15 @@ class LogLine(_message.Message):
     STDERR_FIELD_NUMBER: _builtins.int
     LINE_FIELD_NUMBER: _builtins.int
     REVISION_FIELD_NUMBER: _builtins.int
+    NOTICE_FIELD_NUMBER: _builtins.int
     task_id: _builtins.str
     stderr: _builtins.bool
     line: _builtins.bytes
     """without the newline"""
     revision: _builtins.int
     """of the task; set by the manager"""
+    notice: _builtins.str
+    """a message from the manager instead of a line; see LogsRequest.notices"""
     @_builtins.property
     def time(self) -> _timestamp_pb2.Timestamp: ...
     def __init__(
@@ -11612,10 +11619,11 @@ class LogLine(_message.Message):
         stderr: _builtins.bool = ...,
         line: _builtins.bytes = ...,
         revision: _builtins.int = ...,
+        notice: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["time", b"time"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["line", b"line", "revision", b"revision", "stderr", b"stderr", "task_id", b"task_id", "time", b"time"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["line", b"line", "notice", b"notice", "revision", b"revision", "stderr", b"stderr", "task_id", b"task_id", "time", b"time"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -52,6 +52,7 @@ def _lines_of(options: argparse.Namespace, client: "Client", source: Source) -> 
             tail=options.tail,
             since=options.since,
             until=options.until,
+            on_notice=common.say,
         )
     except NotFound:
         if source.service:

@@ -6,11 +6,13 @@ import os
 import sys
 from collections.abc import Mapping
 from datetime import UTC, datetime
+from itertools import cycle
 from typing import TYPE_CHECKING, TextIO
 
 from warren.cli import common, log_streams
 from warren.cli.common import Nouns, Options
 from warren.cli.log_streams import Source
+from warren.core import log_sources
 from warren.model.errors import InvalidInput, NotFound
 from warren.model.units import parse_duration
 
@@ -64,16 +66,18 @@ def logs(options: Options) -> int:
     check(options)
     names: dict[str, str] = {}
     sources = []
+    is_mixed = False
     with common.client(options) as client:
         for name in options.service:
             view = _service(client, name)
             if view is not None:
                 names |= {task.id: task.name for task in view.tasks}
+                is_mixed |= len({task.revision for task in log_sources.current(view.tasks)}) > 1
                 sources.append(Source(service=name))
             else:
                 names[name] = name if "." in name else _task_name(name)
                 sources.append(Source(task=name))
-        show(options, client, names, *sources)
+        show(options, client, names, *sources, revisions=is_mixed)
     return 0
 
 
@@ -91,10 +95,15 @@ def _service(client: "Client", name: str) -> "ServiceView | None":
         return None
 
 
-def show(options: Options, client: "Client", names: Mapping[str, str], *sources: Source) -> None:
-    """Print their lines. `names`: of the tasks that may have written, by id; if there is only one,
-    its lines stand alone."""
-    printer = _Printer(names if len(names) > 1 else {}, timestamps=options.timestamps)
+def show(
+    options: Options,
+    client: "Client",
+    names: Mapping[str, str],
+    *sources: Source,
+    revisions: bool = False,
+) -> None:
+    """Print the sources' lines. `names` has the names of the known tasks by ID."""
+    printer = _Printer(names, timestamps=options.timestamps, revisions=revisions)
     for line in log_streams.lines(options, client, sources):
         name = names.get(line.task_id) or _task_name(line.task_id)
         if options.output == "table":
@@ -116,23 +125,32 @@ def _print_object(line: "LogLine", task: str) -> None:
 
 
 class _Printer:
-    """Prints lines for people. Those of several tasks begin with the name of their task."""
+    """Prints lines for people.
 
-    def __init__(self, names: Mapping[str, str], *, timestamps: bool) -> None:
-        """`names`: of these tasks, by id; none, if all lines are of one."""
+    Lines begin with their task's name once there are several tasks, and also with its revision once
+    a service has tasks of several revisions.
+    """
+
+    def __init__(self, names: Mapping[str, str], *, timestamps: bool, revisions: bool) -> None:
         self._timestamps = timestamps
+        self._shows_revisions = revisions
+        self._shows_names = len(names) > 1
         self._width = max(map(len, names.values()), default=0)
-        self._colours = {
-            name: COLOURS[number % len(COLOURS)]
-            for number, name in enumerate(dict.fromkeys(names.values()))
-        }
+        self._colours = dict(zip(dict.fromkeys(names.values()), cycle(COLOURS)))
+        self._first_task = ""
+        self._first_revisions: dict[str, int] = {}
+        """The revision of the first line, by service."""
 
     def print(self, line: "LogLine", task: str) -> None:
         """Standard error stays that."""
         from warren.client import reports
 
         stream = sys.stderr if line.stderr else sys.stdout
-        before = self._head(task, stream) if self._width else ""
+        self._first_task = self._first_task or line.task_id
+        first_revision = self._first_revisions.setdefault(task.partition(".")[0], line.revision)
+        self._shows_names |= line.task_id != self._first_task
+        self._shows_revisions |= line.revision != first_revision
+        before = self._head(task, line.revision, stream) if self._shows_names else ""
         if self._timestamps:
             before += f"{reports.time_text(line.time)} "
         if stream.isatty():
@@ -141,9 +159,12 @@ class _Printer:
             stream.buffer.write(before.encode() + line.line + b"\n")
             stream.flush()
 
-    def _head(self, task: str, stream: TextIO) -> str:
+    def _head(self, task: str, revision: int, stream: TextIO) -> str:
         """In colour on a terminal, unless the user wants none: see https://no-color.org."""
-        head = f"{task.ljust(self._width)} | "
-        if task not in self._colours or not stream.isatty() or os.environ.get("NO_COLOR"):
+        self._width = max(self._width, len(task))
+        suffix = f" r{revision}" if self._shows_revisions and revision else ""
+        head = f"{task.ljust(self._width)}{suffix} | "
+        if not stream.isatty() or os.environ.get("NO_COLOR"):
             return head
-        return f"\x1b[{self._colours[task]}m{head}\x1b[0m"
+        colour = self._colours.setdefault(task, COLOURS[len(self._colours) % len(COLOURS)])
+        return f"\x1b[{colour}m{head}\x1b[0m"

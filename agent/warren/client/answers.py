@@ -110,6 +110,8 @@ class LogLine:
     line: bytes
     revision: int = 0
     """The task's revision, or 0 if the manager is of an older release."""
+    notice: str = ""
+    """If set, this is a message from the manager, and not a line of a task."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

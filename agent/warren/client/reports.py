@@ -371,6 +371,7 @@ def log_line(line: LogLine, task: str) -> dict[str, Any]:
         "at": time_text(line.time),
         "task": task,
         "id": line.task_id,
+        "revision": line.revision,
         "stream": "stderr" if line.stderr else "stdout",
         "line": line.line.decode(errors="replace"),
     }

@@ -1,7 +1,7 @@
 """The client's calls for single tasks, and what they wrote. Part of `Client`."""
 
 from abc import abstractmethod
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from datetime import datetime
 from typing import Any
 
@@ -29,18 +29,24 @@ class TaskCalls:
         since: datetime | None = None,
         until: datetime | None = None,
         timeout: float | None = None,
+        on_notice: Callable[[str], None] | None = None,
     ) -> Iterator[answers.LogLine]:
         """Lines of a service's tasks or of one task, by time; `tail` 0 means all that are kept.
-        `run`: of a job, instead of its newest."""
+        `run`: of a job, instead of its newest. `on_notice` is called when a followed task's node
+        is not connected."""
         request = warren_pb2.LogsRequest(
             service=service, task=task, run=run, follow=follow, tail=tail
         )
+        request.notices = on_notice is not None
         if since is not None:
             request.period.since.FromDatetime(since)
         if until is not None:
             request.period.until.FromDatetime(until)
         for message in self._stream("Logs", request, timeout):
             line = convert.from_message(message, answers.LogLine)
+            if line.notice and on_notice is not None:
+                on_notice(line.notice)
+                continue
             # Managers and nodes of older releases do not look at the time.
             if (since is None or line.time >= since) and (until is None or line.time <= until):
                 yield line

@@ -8,6 +8,7 @@ import pytest
 from warren.api import warren_pb2
 from warren.cli import logs
 from warren.cli.main import main
+from warren.model.rollouts import CanaryStep, Strategy, UpdatePolicy
 from warren.model.services import ServiceSpec
 
 from tests.in_memory.manager import InMemoryManager
@@ -39,6 +40,15 @@ def test_lines_of_a_time_are_shown(warren: Run, options: list[str], shown: str) 
     assert warren("logs", "web", *options) == Ran(0, shown, "")
 
 
+def test_a_canary_is_told_apart_from_the_task_beside_it(warren, manager):
+    canary = UpdatePolicy(strategy=Strategy.CANARY, steps=(CanaryStep(weight=10, manual=True),))
+    manager.put(ServiceSpec(name="web", image="web:2", replicas=2, update=canary))
+
+    lines = warren("logs", "web").out.splitlines()
+
+    assert sorted(lines) == ["web.1 r1 | one", "web.1 r2 | one", "web.2 r1 | two"]
+
+
 @pytest.fixture
 def two_services(manager: InMemoryManager) -> None:
     """`web` has written at 10:00 and 12:00, `db` at 11:00."""
@@ -56,8 +66,11 @@ def test_lines_of_several_services_are_one_text_by_time(warren: Run) -> None:
 
 
 @pytest.mark.usefixtures("two_services")
-def test_several_services_are_followed_together(warren: Run) -> None:
-    ran = warren("logs", "-f", "web", "db")
+def test_several_services_are_followed_together(warren: Run, monkeypatch) -> None:
+    monkeypatch.setattr("warren.manager.api.log_lines.LATE", timedelta(seconds=0.5))
+    soon = datetime.now(UTC) + timedelta(seconds=1)
+
+    ran = warren("logs", "-f", "web", "db", "--until", soon.isoformat())
 
     shown = ["db.1  | between", "web.1 | one", "web.2 | two"]
     assert (ran.code, sorted(ran.out.splitlines()), ran.err) == (0, shown, "")

@@ -116,10 +116,11 @@ async def test_the_worker_is_told_of_which_time_lines_are_wanted(kit: Kit) -> No
     assert (await reader, command.period, command.tail) == ([], period, 3)
 
 
-@pytest.mark.parametrize(("until", "follows"), [(-5, False), (5, True)])
+@pytest.mark.parametrize(("until", "follows"), [(-5, False), (0.01, True)])
 async def test_lines_are_followed_as_long_as_their_time_lasts(
-    kit: Kit, until: int, follows: bool
+    kit: Kit, until: float, follows: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    monkeypatch.setattr("warren.manager.api.log_lines.LATE", timedelta(seconds=0.01))
     sessions, worker = Sessions(), Session("w1", "w1")
     sessions.add(worker)
     period = warren_pb2.LogPeriod()

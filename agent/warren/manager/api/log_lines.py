@@ -6,8 +6,9 @@ other node has said what it has. Where more may come for ever, it waits only for
 
 import asyncio
 import heapq
+import itertools
 from collections import deque
-from collections.abc import AsyncGenerator, Sequence
+from collections.abc import AsyncGenerator, Coroutine, Sequence
 from contextlib import aclosing, suppress
 from datetime import timedelta
 
@@ -25,23 +26,29 @@ Lines = AsyncGenerator[warren_pb2.LogLine, None]
 
 
 async def merged(
-    streams: Sequence[Lines], *, follow: bool, lasts: timedelta | None = None
+    streams: Sequence[Lines],
+    *,
+    follow: bool,
+    lasts: timedelta | None = None,
+    later: AsyncGenerator[Lines, None] | None = None,
 ) -> Lines:
-    """All lines; with `lasts`, those that come in that time. An error of any stream ends it, after
-    what has come until then."""
+    """Yield all lines, or with `lasts` those that come in that time.
+
+    `later` yields more streams as they begin. An error of any stream ends the merge, after the
+    lines that came before it.
+    """
     merge = _Merge(len(streams), lasts)
-    pumps = [
-        asyncio.create_task(merge.take_in(number, stream)) for number, stream in enumerate(streams)
-    ]
+    for stream in streams:
+        merge.add(stream)
+    if later is not None:
+        merge.add_later(later)
     try:
         while await merge.wait_next(PATIENCE.total_seconds() if follow else None):
             yield merge.next_line()
         if merge.error is not None:
             raise merge.error
     finally:
-        for pump in pumps:
-            pump.cancel()
-        await asyncio.gather(*pumps, return_exceptions=True)
+        await merge.close()
 
 
 class _Merge:
@@ -52,19 +59,55 @@ class _Merge:
         self._heard = asyncio.get_running_loop().time()
         """The last line."""
         self._end = None if lasts is None else self._heard + lasts.total_seconds()
-        self._lines: list[deque[warren_pb2.LogLine]] = [deque() for _ in range(streams)]
-        self._room = [asyncio.Semaphore(LINES_MAX // streams + 1) for _ in range(streams)]
+        self._numbers = itertools.count()
+        self._pumps: set[asyncio.Task[None]] = set()
+        self._lines: dict[int, deque[warren_pb2.LogLine]] = {}
+        self._room: dict[int, asyncio.Semaphore] = {}
+        self._lines_each = LINES_MAX // max(streams, 1) + 1
         self._heads: list[tuple[int, int, int]] = []
         """Time and number of each stream that has lines: a heap."""
-        self._silent = set(range(streams))
+        self._silent: set[int] = set()
         """Those that have none, and may get some."""
         self._over: set[int] = set()
+        self._expects_streams = False
         self._changed = asyncio.Event()
         self._deadline: float | None = None
         """Of waiting for the silent ones, while there are lines."""
 
-    async def take_in(self, number: int, stream: Lines) -> None:
-        """All that a stream says."""
+    def add(self, stream: Lines) -> None:
+        """Start reading a stream."""
+        number = next(self._numbers)
+        self._lines[number], self._room[number] = deque(), asyncio.Semaphore(self._lines_each)
+        self._silent.add(number)
+        self._start(self._take_in(number, stream))
+
+    def add_later(self, streams: AsyncGenerator[Lines, None]) -> None:
+        """Start reading each stream when it is yielded."""
+        self._expects_streams = True
+        self._start(self._take_streams(streams))
+
+    async def close(self) -> None:
+        """Stop reading."""
+        for pump in self._pumps:
+            pump.cancel()
+        await asyncio.gather(*self._pumps, return_exceptions=True)
+
+    def _start(self, work: Coroutine[None, None, None]) -> None:
+        pump = asyncio.create_task(work)
+        self._pumps.add(pump)
+        pump.add_done_callback(self._pumps.discard)
+
+    async def _take_streams(self, streams: AsyncGenerator[Lines, None]) -> None:
+        try:
+            async with aclosing(streams):
+                async for stream in streams:
+                    self.add(stream)
+        except Exception as error:  # noqa: BLE001 - raised again by `merged`
+            self.error = self.error or error
+        self._expects_streams = False
+        self._changed.set()
+
+    async def _take_in(self, number: int, stream: Lines) -> None:
         lines = self._lines[number]
         try:
             async with aclosing(stream):
@@ -78,12 +121,18 @@ class _Merge:
             self.error = self.error or error
         self._silent.discard(number)
         self._over.add(number)
+        if not lines:
+            self._forget(number)
         self._changed.set()
+
+    def _forget(self, number: int) -> None:
+        del self._lines[number], self._room[number]
+        self._over.remove(number)
 
     async def wait_next(self, patience: float | None) -> bool:
         """Until the next line is known; False: there is none."""
         loop = asyncio.get_running_loop()
-        while self._silent and self.error is None:
+        while (self._silent or (self._expects_streams and not self._heads)) and self.error is None:
             if not self._heads:
                 self._deadline = None
             elif patience is not None:
@@ -111,7 +160,9 @@ class _Merge:
         self._room[number].release()
         if self._lines[number]:
             self._push(number)
-        elif number not in self._over:
+        elif number in self._over:
+            self._forget(number)
+        else:
             self._silent.add(number)
         return line
 

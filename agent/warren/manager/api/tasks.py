@@ -1,17 +1,19 @@
 """Control, tasks: Logs, Exec, Stop. Finds the tasks, asks the workers that have them."""
 
 import logging
-from collections import defaultdict
-from collections.abc import AsyncGenerator, Iterable
+from collections.abc import AsyncGenerator, Sequence
 from contextlib import aclosing
 from datetime import UTC, timedelta
 
 from warren.api import warren_pb2
+from warren.core import log_sources
+from warren.core.log_sources import LogSelector
 from warren.manager.api import log_lines
 from warren.manager.api.changing import Intent, WriteOptions, carry_out
+from warren.manager.api.log_reader import LogReader, not_connected
 from warren.manager.authorization import Caller
 from warren.manager.cluster import ManagerContext
-from warren.manager.workers.sessions import Session, Sessions
+from warren.manager.workers.sessions import Sessions
 from warren.model.errors import FailedPrecondition, InvalidInput, NotFound, Unavailable
 from warren.model.tasks import Task, TaskState
 from warren.state.cluster import ClusterState
@@ -33,33 +35,26 @@ class TasksApi:
     async def logs(
         self, request: warren_pb2.LogsRequest, caller: Caller
     ) -> AsyncGenerator[warren_pb2.LogLine, None]:
-        """Lines of the tasks as they come, several workers' by time.
+        """Yield the lines of the tasks, merged by time.
 
-        What a worker that is away would have said is missed last, as an error.
+        Without `follow`, a worker that is not connected is an error after the other workers' lines.
         """
         lasts = self._time_left(request.period)
         follow = request.follow and lasts != timedelta()
         state = await self._context.store.barrier()
-        tasks = _tasks_of_request(state, request)
-        sessions, missing = self._by_session(tasks)
-        if sessions:
-            streams = [
-                session.logs(
-                    [task.id for task in found],
-                    follow=follow,
-                    tail=request.tail,
-                    period=request.period,
-                )
-                for session, found in sessions.items()
-            ]
-            merged = log_lines.merged(streams, follow=follow, lasts=lasts if follow else None)
+        selector, tasks = _log_sources(state, request)
+        reader = LogReader(self._context, self._sessions, request, tasks, follow=follow)
+        streams = reader.open_streams()
+        if streams or (follow and not reader.unread_tasks()):
+            later = reader.later_streams(selector, state) if follow else None
+            merged = log_lines.merged(
+                streams, follow=follow, lasts=lasts if follow else None, later=later
+            )
             async with aclosing(merged) as lines:
                 async for line in lines:
                     yield line
-        if missing:
-            node = state.nodes.get(missing[0].node_id)
-            where = node.spec.name if node is not None else missing[0].node_id
-            raise Unavailable(f"logs of {missing[0].name} are on {where}, which is not connected")
+        if missing := reader.unread_tasks():
+            raise Unavailable(not_connected(state, missing[0]))
 
     async def exec(
         self, request: warren_pb2.ExecRequest, caller: Caller
@@ -104,33 +99,24 @@ class TasksApi:
             return None
         return max(timedelta(), period.until.ToDatetime(tzinfo=UTC) - self._context.now())
 
-    def _by_session(self, tasks: Iterable[Task]) -> tuple[dict[Session, list[Task]], list[Task]]:
-        """Tasks by the session of their node, and those whose node has none."""
-        found: defaultdict[Session, list[Task]] = defaultdict(list)
-        missing = []
-        for task in tasks:
-            session = self._sessions.get(task.node_id)
-            if session is None:
-                missing.append(task)
-            else:
-                found[session].append(task)
-        return found, missing
 
-
-def _tasks_of_request(state: ClusterState, request: warren_pb2.LogsRequest) -> list[Task]:
-    """Those that have, or had, a node. Of a service: the newest of each slot; of a job:
-    those of the run that is asked for, or of the newest that had any."""
-    if request.task:
-        task = _named(state, request.task)
-        if not task.node_id:
-            why = f": {task.status.message}" if task.status.message else ""
-            raise FailedPrecondition(f"{task.name} has not run yet{why}")
-        return [task]
-    state.require_service(request.service)
-    placed = [task for task in state.tasks_of(request.service) if task.node_id]
-    run = request.run or max((task.run for task in placed), default=0)
-    newest = {task.slot: task for task in sorted(placed, key=_age) if task.run == run}
-    return [newest[slot] for slot in sorted(newest)]
+def _log_sources(
+    state: ClusterState, request: warren_pb2.LogsRequest
+) -> tuple[LogSelector, Sequence[Task]]:
+    """Return what the request asks for, and the tasks that it begins with."""
+    if not request.task:
+        state.require_service(request.service)
+        selector = LogSelector(service=request.service, run=request.run)
+        return selector, log_sources.current(selector.tasks(state))
+    task = _named(state, request.task)
+    if not task.node_id:
+        why = f": {task.status.message}" if task.status.message else ""
+        raise FailedPrecondition(f"{task.name} has not run yet{why}")
+    if request.task == task.id:
+        return LogSelector(service=task.service, task_id=task.id), [task]
+    selector = LogSelector(service=task.service, run=task.run, name=task.name)
+    running = [each for each in selector.tasks(state) if each.status.state is TaskState.RUNNING]
+    return selector, running or [task]
 
 
 def exec_timeout(request: warren_pb2.ExecRequest) -> timedelta:

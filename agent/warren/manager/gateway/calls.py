@@ -109,6 +109,8 @@ class Calls:
         stream = self.router.answers(row, message.SerializeToString(), caller)
 
         def write(line: LogLine) -> dict[str, Any]:
+            if line.notice:
+                return {"notice": line.notice}
             task = self.context.store.state.tasks.get(line.task_id)
             return reports.log_line(line, task.name if task is not None else line.task_id)
 

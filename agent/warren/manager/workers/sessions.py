@@ -9,7 +9,7 @@ import asyncio
 import itertools
 import logging
 from collections import deque
-from collections.abc import AsyncGenerator, Iterator, Sequence
+from collections.abc import AsyncGenerator, Callable, Iterator, Sequence
 from datetime import timedelta
 
 from warren.api import convert, warren_pb2
@@ -26,6 +26,8 @@ CHUNKS_MAX = 256
 """Of one answer, waiting for its reader."""
 STALL_MAX = timedelta(seconds=1)
 """How long a slow reader of logs may hold up its worker's stream, heartbeats included."""
+LAST_LINES_WAIT = timedelta(seconds=2)
+"""How long a followed log must be silent after its task has ended."""
 REPORT_MAX = timedelta(seconds=6)
 """How long a session waits for the worker's first report, before it assigns all the same."""
 EXEC_SLACK = timedelta(seconds=5)
@@ -145,15 +147,27 @@ class Session:
         follow: bool,
         tail: int,
         period: warren_pb2.LogPeriod | None = None,
+        have_ended: Callable[[], bool] = lambda: False,
     ) -> AsyncGenerator[warren_pb2.LogLine, None]:
-        """Lines of tasks on this node; without `follow`, until all were sent."""
+        """Yield the lines of tasks on this node.
+
+        A worker follows files for ever. So the stream ends here when the tasks `have_ended` and
+        their last lines have arrived.
+        """
         with _Request(self) as request:
             command = warren_pb2.LogsCommand(
                 request_id=request.id, task_ids=task_ids, follow=follow, tail=tail, period=period
             )
             self.send(warren_pb2.ManagerMessage(logs=command))
             while True:
-                chunk = await request.answer()
+                had_ended = have_ended()
+                try:
+                    async with asyncio.timeout(LAST_LINES_WAIT.total_seconds()):
+                        chunk = await request.answer()
+                except TimeoutError:
+                    if had_ended:
+                        return
+                    continue
                 assert isinstance(chunk, warren_pb2.LogChunk)
                 for line in chunk.lines:
                     yield line

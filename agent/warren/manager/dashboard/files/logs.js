@@ -49,6 +49,7 @@ function Written({service, values, change}) {
   const fits = line => (!values.task || line.task === values.task) && (!wanted || line.line.toLowerCase().includes(wanted));
   const all = kept.flat();
   const tasks = [...new Set(all.map(line => line.task).concat(values.task || []))].sort(byNumber);
+  const mixed = all.some(line => line.revision !== all[0].revision);
   const shown = all.reduce((sum, line) => sum + fits(line), 0);
   const scrolled = () => {
     const {scrollTop, scrollHeight, clientHeight} = end.current;
@@ -67,7 +68,7 @@ function Written({service, values, change}) {
       <span class="quiet" role="status">${count(shown, "line")}</span>
     </div>
     <div class="log" ref=${end} onScroll=${scrolled} tabindex="0" role="log" aria-live="off" aria-label=${`Log of ${service}`}>
-      ${kept.map((block, at) => html`<${Block} key=${block[0].number} block=${block} filter=${`${values.task} ${wanted}`} fits=${fits} />`)}
+      ${kept.map((block, at) => html`<${Block} key=${block[0].number} block=${block} filter=${`${values.task} ${mixed} ${wanted}`} fits=${fits} mixed=${mixed} />`)}
       ${!all.length && !ended && html`<p class="quiet">Nothing was written yet.</p>`}
     </div>
     ${ended && html`<p class="note" role="alert">${ended} <button type="button" onClick=${() => setAgain(again + 1)}>Read on</button></p>`}`;
@@ -81,9 +82,9 @@ class Block extends Component {
     return next.block !== this.props.block || next.filter !== this.props.filter;
   }
 
-  render({block, fits}) {
+  render({block, fits, mixed}) {
     return html`<div class="block">${block.filter(fits).map(line => html`
-      <p key=${line.number} class=${line.stream}><${Time} at=${line.at} /> <b>${line.task}</b> <span>${line.line}</span></p>`)}</div>`;
+      <p key=${line.number} class=${line.stream}><${Time} at=${line.at} /> <b>${line.task}${mixed && ` r${line.revision}`}</b> <span>${line.line}</span></p>`)}</div>`;
   }
 }
 
@@ -122,7 +123,7 @@ function follow(service, setKept, setEnded) {
 }
 
 function save(service, found) {
-  const text = found.map(line => `${line.at} ${line.task} ${line.line}\n`);
+  const text = found.map(line => `${line.at} ${line.task} r${line.revision} ${line.line}\n`);
   const link = document.createElement("a");
   link.href = URL.createObjectURL(new Blob(text, {type: "text/plain"}));
   link.download = `${service}.log`;

@@ -1,0 +1,52 @@
+"""Decides which tasks a request for logs is about, now and as tasks are replaced."""
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from warren.model.tasks import Task
+
+if TYPE_CHECKING:  # The CLI imports this module, and should not load the state.
+    from warren.state.cluster import ClusterState
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class LogSelector:
+    """Selects the tasks of a service, of one run of a job, of one slot, or a single task."""
+
+    service: str
+    run: int = 0
+    name: str = ""
+    """The name that the tasks of one slot share, such as `web.1`."""
+    task_id: str = ""
+
+    def tasks(self, state: "ClusterState") -> list[Task]:
+        """Return the selected tasks that have or had a node."""
+        return [
+            task
+            for task in state.tasks_of(self.service)
+            if task.node_id
+            and self.run in (0, task.run)
+            and self.name in ("", task.name)
+            and self.task_id in ("", task.id)
+        ]
+
+    def is_finished(self, state: "ClusterState") -> bool:
+        """Return whether no further task can be selected."""
+        service = state.services.get(self.service)
+        if service is None or self.task_id:
+            return True
+        return bool(self.run) and all(run.number != self.run for run in service.live_runs)
+
+
+def current(tasks: Iterable[Task]) -> list[Task]:
+    """Return the tasks whose logs are shown first, ordered by slot and age.
+
+    For a service, these are the tasks that have not ended and the newest task of each slot. For a
+    job, they are all tasks of the newest run.
+    """
+    placed = sorted((t for t in tasks if t.node_id), key=lambda t: (t.slot, t.created_at, t.id))
+    if run := max((task.run for task in placed), default=0):
+        return [task for task in placed if task.run == run]
+    newest = {task.slot: task.id for task in placed}
+    return [t for t in placed if newest[t.slot] == t.id or not t.status.state.terminal]
