@@ -7,8 +7,8 @@
 #   ansible-playbook rollback.yml -e service_name=web                                       # back
 #
 # Variables (all may be extra variables or an AWX survey):
-#   service                   the service's manifest: the options of warren.core.warren_service; what
-#                             its `update` says besides the strategy is kept
+#   service                   the service's manifest: the options of warren.core.warren_service. The
+#                             strategy applies to this rollout only; the rest of `update` is kept
 #   blue_green_smoke          check that the new set must pass: {http: {path: /ready}}
 #   blue_green_grace_period   how long the old set is kept ("1m")
 #   blue_green_checks         file with ordinary Ansible tasks that try the new set before it gets
@@ -59,7 +59,7 @@
          | combine({'grace_period': blue_green_answers.blue_green_grace_period}
                    if blue_green_answers.blue_green_grace_period else {}) }}
     blue_green_manifest: >-
-      {{ blue_green_answers.service | combine({'update': blue_green_update}, recursive=true) }}
+      {{ blue_green_answers.service | combine({'update_override': blue_green_update}, recursive=true) }}
     blue_green_found: >-
       {{ (hostvars['localhost'].blue_green_result | default({})).services | default([{}]) | first }}
     blue_green_rollout_id: "{{ blue_green_found.rollout_id | default('') }}"

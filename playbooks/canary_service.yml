@@ -6,8 +6,8 @@
 #   ansible-playbook canary-service.yml -e @examples/canary.yml --check --diff     # the plan
 #
 # Variables (all may be extra variables or an AWX survey):
-#   service               the service's manifest: the options of warren.core.warren_service; what its
-#                         `update` says besides strategy and steps is kept
+#   service               the service's manifest: the options of warren.core.warren_service. The
+#                         strategy and the steps apply to this rollout only; the rest of `update` is kept
 #   canary_weights        shares of the traffic, in percent, one after another ([10, 50])
 #   canary_soak           seconds that each share is left alone before it is judged (0)
 #   canary_url            what must answer with status 200 then, canary_requests times
@@ -54,7 +54,7 @@
         {{ dict(canary_answers.canary_weights | product([true]))
            | dict2items(key_name='weight', value_name='manual') }}
     canary_manifest: >-
-      {{ canary_answers.service | combine({'update': canary_update}, recursive=true) }}
+      {{ canary_answers.service | combine({'update_override': canary_update}, recursive=true) }}
     canary_found: >-
       {{ (hostvars['localhost'].canary_result | default({})).services | default([{}]) | first }}
     canary_rollout_id: "{{ canary_found.rollout_id | default('') }}"

@@ -16,8 +16,10 @@
 #                         several as a list
 #   deploy_owner          whose declaration it is (default: nobody's)
 #   deploy_prune          remove what deploy_owner has and declares no longer (false)
-#   deploy_update         mapping that is laid over the `update` of each of service and services:
-#                         {strategy: canary, …}
+#   deploy_prune_keys     reset the keys that deploy_owner declared earlier and omits now (false)
+#   deploy_forget_keys    keep the values of such keys, and stop reporting them (false)
+#   deploy_update         mapping that is merged into the `update` of each of service and services,
+#                         for this rollout only: {strategy: canary, …}
 #   deploy_wait           wait until they run (true)
 #   deploy_wait_timeout   seconds after which waiting has failed (300)
 #   warren_context        name of the cluster's context (default: WARREN_ENDPOINTS or WARREN_CONTEXT,
@@ -39,11 +41,12 @@
     deploy_context: "{{ '' if deploy_environment else warren_cluster_name | default('') }}"
     deploy_answers: >-
       {{ lookup('warren.core.answers', service={}, services=[], routes=[], compose=[], deploy_src=[],
-                deploy_prune=false, deploy_update={}, deploy_wait=true, deploy_wait_timeout=300) }}
+                deploy_prune=false, deploy_prune_keys=false, deploy_forget_keys=false,
+                deploy_update={}, deploy_wait=true, deploy_wait_timeout=300) }}
     deploy_given: >-
       {{ deploy_answers.services + ([deploy_answers.service] if deploy_answers.service else []) }}
     deploy_manifests: >-
-      {{ deploy_given | map('combine', {'update': deploy_answers.deploy_update}, recursive=true) | list
+      {{ deploy_given | map('combine', {'update_override': deploy_answers.deploy_update}, recursive=true) | list
          if deploy_answers.deploy_update else deploy_given }}
     deploy_rollouts: "{{ deploy_result.services | rejectattr('rollout_id', 'equalto', '') }}"
     deploy_rollout_ids: "{{ deploy_rollouts | map(attribute='rollout_id') }}"
@@ -58,6 +61,8 @@
             compose: "{{ deploy_answers.compose }}"
             owner: "{{ deploy_owner | default(omit, true) }}"
             prune: "{{ deploy_answers.deploy_prune or deploy_answers.compose | length > 0 }}"
+            prune_keys: "{{ deploy_answers.deploy_prune_keys }}"
+            forget_keys: "{{ deploy_answers.deploy_forget_keys }}"
             wait: "{{ deploy_answers.deploy_wait }}"
             wait_timeout: "{{ deploy_answers.deploy_wait_timeout }}"
             context: "{{ warren_context | default(deploy_context, true) | default(omit, true) }}"

@@ -44,7 +44,15 @@ SECTIONS = (
     "cluster",
 )
 """Options with manifests."""
-OWNERSHIP = ("owner", "prune", "prune_volumes", "allow_empty", "take_over")
+OWNERSHIP = (
+    "owner",
+    "prune",
+    "prune_volumes",
+    "allow_empty",
+    "take_over",
+    "prune_keys",
+    "forget_keys",
+)
 _SECRET_KEYS = ("value", "value_base64", "password", "key")
 
 
@@ -94,6 +102,12 @@ def results_of(
     module: WarrenModule, client: Client, applied: DeclarationApplied, owner: str
 ) -> dict[str, Any]:
     """Once all runs, and what was to go has gone, if that is to be waited for."""
+    advice = "; set prune_keys to reset them, or forget_keys to keep them"
+    undeclared = ends.undeclared_keys_lines(
+        applied, advice if "prune_keys" in module.params else ""
+    )
+    for line in undeclared:
+        module.warn(line)
     found = services.results_of(module, client, applied.services)
     pruned = applied.pruned
     goes_late = module.check_mode and any(each.later for each in pruned)
@@ -119,12 +133,17 @@ def results_of(
             {"object": str(each.key), "removed": not each.stays, "stays": each.stays}
             for each in pruned
         ],
+        "undeclared_keys": [
+            {"object": str(each.object), "keys": list(each.keys)}
+            for each in applied.undeclared_keys
+        ],
         "drift": ends.drift(applied) if module.check_mode else [],
         "summary": [
             *(_service_line(module, result) for result in found),
             *(_route_line(module, result) for result in of_routes),
             *(f"{each}: {did(module, changed=each.answer.changed)}" for each in others),
             *(_pruned_line(module, each) for each in pruned),
+            *undeclared,
         ],
         "diff": [
             *(result.pop("diff") for result in (*found, *of_routes)),

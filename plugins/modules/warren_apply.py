@@ -42,6 +42,8 @@ options:
       - Manifests, with the options of M(warren.core.warren_service) that describe a service. Jobs
         are services, too.
       - A key that is left out is left as it is. A key that is null goes back to its default.
+      - A manifest may also have C(update_override), which is merged into the service's C(update)
+        for the rollout that this task starts. It is not stored in the service.
       - A list, a mapping of manifests by name, or the text of a YAML file that C(warren apply -f)
         takes.
     type: raw
@@ -113,6 +115,19 @@ options:
     version_added: 0.2.0
   take_over:
     description: Take what belongs to another owner. It is O(owner)'s from then on.
+    type: bool
+    default: false
+    version_added: 0.2.0
+  prune_keys:
+    description:
+      - Reset the keys that O(owner) declared earlier and omits now, such as C(routes) or C(ports).
+      - Without this option, such keys keep their values and cause a warning.
+    type: bool
+    default: false
+    version_added: 0.2.0
+  forget_keys:
+    description:
+      - Keep the values of the keys that O(owner) no longer declares, and stop reporting them.
     type: bool
     default: false
     version_added: 0.2.0
@@ -204,6 +219,13 @@ pruned:
   type: list
   elements: dict
   sample: [{"object": "service old", "removed": true, "stays": ""}]
+undeclared_keys:
+  description: The keys that O(owner) declared earlier, that it omits now, and that are still set.
+  returned: success
+  type: list
+  elements: dict
+  sample: [{"object": "service web", "keys": ["ports", "routes"]}]
+  version_added: 0.2.0
 drift:
   description:
     - What differs from the manifests. C(changed_at), C(changed_by) and C(origin) are those of the
@@ -278,6 +300,8 @@ def main() -> None:
             "prune_volumes": {"type": "bool", "default": False},
             "allow_empty": {"type": "bool", "default": False},
             "take_over": {"type": "bool", "default": False},
+            "prune_keys": {"type": "bool", "default": False},
+            "forget_keys": {"type": "bool", "default": False},
             **WAIT_ARGUMENTS,
         },
         no_log=True,  # keeps passwords in the manifests out of the system's log

@@ -212,7 +212,33 @@ def test_drift_is_told_with_who_and_which_job(
         changed_at=provenance.changed_at if provenance else None,
         changed_by="root",
         origin="job 42 of https://awx.example",
+        declared_keys=provenance.declared_keys if provenance else (),
     )
+
+
+def test_deleted_keys_are_drift_and_a_warning_until_they_are_pruned(
+    playbook, call, manager, tmp_path
+):
+    file = tmp_path / "shop.yml"
+    shop = {"src": [str(file)], "owner": "shop"}
+    file.write_text("services: {shop: {image: shop:1, ports: [{target: 80, published: 8081}]}}")
+    call(task("warren_apply", shop))
+    file.write_text("services: {shop: {image: shop:1}}")
+
+    kept = call(task("warren_apply", shop)).result
+    drift = playbook("drift.yml", "-e", f"drift_src={file} drift_owner=shop")
+    pruned = playbook(
+        "deploy-service.yml", "-e", f"deploy_src={file} deploy_owner=shop deploy_prune_keys=yes"
+    )
+
+    assert (kept["changed"], kept["undeclared_keys"]) == (
+        False,
+        [{"object": "service shop", "keys": ["ports"]}],
+    )
+    assert "service shop: no longer declared but still set: ports" in kept["summary"][-1]
+    assert drift.code == 2
+    assert "has keys that are no longer declared" in drift.output
+    assert (pruned.code, manager.state.services["shop"].spec.ports) == (0, ())
 
 
 def test_ansible_masks_a_secret_wherever_a_result_shows_it(play: Play) -> None:

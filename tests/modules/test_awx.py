@@ -61,6 +61,8 @@ def test_a_canary_that_is_approved_is_promoted(server: Awx, manager: InMemoryMan
 
     assert ran == [("deploy", ""), ("judge", ""), ("approve", ""), ("promote", "")]
     assert rollouts(manager) == [(2, RolloutState.COMPLETE), (3, RolloutState.COMPLETE)]
+    shop = manager.state.services["shop"]
+    assert (shop.spec.update, shop.rollout.policy.parallelism) == (AT_ONCE, "100%")
 
 
 def test_a_canary_that_is_not_approved_is_taken_back(server: Awx, manager: InMemoryManager) -> None:

@@ -1,12 +1,20 @@
 """The playbooks that deliver new revisions, with their examples, as AWX would run them."""
 
 import json
+from dataclasses import replace
 from datetime import timedelta
 from pathlib import Path
 from typing import Any
 
 import pytest
-from warren.model.rollouts import CanaryStep, RolloutPhase, RolloutState, Strategy, UpdatePolicy
+from warren.model.rollouts import (
+    CanaryStep,
+    FailureAction,
+    RolloutPhase,
+    RolloutState,
+    Strategy,
+    UpdatePolicy,
+)
 from warren.model.services import ServiceSpec
 from warren.model.tasks import TaskState
 
@@ -49,15 +57,15 @@ def artifacts(environment: dict[str, str]) -> None:
 
 
 @pytest.mark.parametrize(
-    ("name", "example", "strategy"),
+    ("name", "example"),
     [
-        ("deploy-service.yml", "rolling.yml", "rolling"),
-        ("canary-service.yml", "canary.yml", "canary"),
-        ("blue-green-service.yml", "blue-green.yml", "blue_green"),
+        ("deploy-service.yml", "rolling.yml"),
+        ("canary-service.yml", "canary.yml"),
+        ("blue-green-service.yml", "blue-green.yml"),
     ],
 )
 def test_an_example_is_planned_then_created_then_found_unchanged(
-    playbook: Play, manager: InMemoryManager, name: str, example: str, strategy: str
+    playbook: Play, manager: InMemoryManager, name: str, example: str
 ) -> None:
     file = ("-e", f"@{ROOT / 'examples' / example}")
 
@@ -69,7 +77,28 @@ def test_an_example_is_planned_then_created_then_found_unchanged(
     assert [each.code for each in (checked, first, second)] == [0, 0, 0], first.output
     assert [changed(each.output) for each in (checked, first, second)] == [1, 1, 0]
     assert planned == {}
-    assert manager.state.services["shop"].spec.policy.strategy.value == strategy
+    assert manager.state.services["shop"].spec.policy.strategy is Strategy.ROLLING
+
+
+@pytest.mark.parametrize(
+    ("name", "more", "strategy"),
+    [
+        ("canary-service.yml", {}, Strategy.CANARY),
+        ("blue-green-service.yml", {"blue_green_grace_period": "0s"}, Strategy.BLUE_GREEN),
+    ],
+)
+def test_a_playbook_chooses_the_strategy_of_one_rollout_and_keeps_the_stored_update(
+    playbook, manager, name, more, strategy
+):
+    stored = replace(AT_ONCE, on_failure=FailureAction.PAUSE, keep_revisions=3)
+    shop(manager, stored, "shop:1")
+
+    played = playbook(name, *variables(service={"name": "shop", "image": "shop:2"}, **more))
+
+    used = rollout(manager).policy
+    assert played.code == 0, played.output
+    assert (used.strategy, used.on_failure) == (strategy, FailureAction.PAUSE)
+    assert manager.state.services["shop"].spec.update == stored
 
 
 @pytest.mark.usefixtures("artifacts")

@@ -32,6 +32,10 @@ def register(nouns: Nouns, shared: argparse.ArgumentParser) -> None:
     verb.add_argument("--allow-empty", action="store_true", help=more)
     more = "also have what belongs to another owner, from now on"
     verb.add_argument("--take-over", action="store_true", help=more)
+    more = "reset keys that the owner declared earlier and omits now, such as routes"
+    verb.add_argument("--prune-keys", action="store_true", help=more)
+    more = "keep the values of such keys, and stop reporting them"
+    verb.add_argument("--forget-keys", action="store_true", help=more)
     deploying.add_wait_options(verb)
 
 
@@ -48,6 +52,8 @@ def apply(options: Options) -> int:
         prune_volumes=options.prune_volumes,
         allow_empty=options.allow_empty,
         take_over=options.take_over,
+        prune_keys=options.prune_keys,
+        forget_keys=options.forget_keys,
     )
     with common.client(options) as client:
         applied = client.apply_declaration(declaration, ownership, dry_run=options.dry_run)
@@ -60,6 +66,8 @@ def follow(options: Options, client: "Client", applied: "DeclarationApplied") ->
     """Wait for what was applied, if asked to, and tell what came of it."""
     from warren.client import declarations, rollouts
 
+    for line in _undeclared_keys_lines(options, applied):
+        common.say(line)
     told = applied.services or options.output != "table"
     code = deploying.follow(options, client, applied.services) if told else 0
     deploying.say_route_problems(options, client, applied.routes)
@@ -85,7 +93,8 @@ def show_plan(options: Options, applied: "DeclarationApplied", *, redact: bool =
 
     found = [_redacted(each) if redact else each for each in declarations.outcomes(applied)]
     if options.output != "table":
-        data = [_data(each) for each in found]
+        undeclared = {str(each.object): list(each.keys) for each in applied.undeclared_keys}
+        data = [_data(each) | {"undeclared_keys": undeclared.get(str(each), [])} for each in found]
         data += [
             {"removed": str(each.key), "stays": each.stays, "last_change": last}
             for each in applied.pruned
@@ -99,8 +108,18 @@ def show_plan(options: Options, applied: "DeclarationApplied", *, redact: bool =
         print("".join(f"{line}\n" for line in (*([f"  {last}"] if last else []), *more)), end="")
         for warning in getattr(each.answer, "warnings", ()):
             common.say(warning)
+    for line in _undeclared_keys_lines(options, applied):
+        print(line)
     _print_ends(applied, applied.pruned, options)
     return 0
+
+
+def _undeclared_keys_lines(options: Options, applied: "DeclarationApplied") -> list[str]:
+    """`warren compose up` prints these lines too, and does not have the flags."""
+    from warren.client import declarations
+
+    advice = "; use --prune-keys to reset them, or --forget-keys to keep them"
+    return declarations.undeclared_keys_lines(applied, advice if "prune_keys" in options else "")
 
 
 def _print_ends(

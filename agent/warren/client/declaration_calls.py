@@ -2,18 +2,27 @@
 
 from abc import abstractmethod
 from collections.abc import Sequence
+from contextlib import suppress
+from dataclasses import replace
 from typing import Any
 
 from warren.api import convert, warren_pb2
 from warren.client.answers import DeclarationApplied
 from warren.client.foreseeing import dry_runs
+from warren.model import update_overrides
 from warren.model.declarations import Declaration, Declared, Ownership
-from warren.model.errors import Unsupported
+from warren.model.errors import FailedPrecondition, NotFound, Unsupported
 from warren.model.services import ServiceSpec
-from warren.model.views import ServiceApplied
+from warren.model.views import ClusterView, ServiceApplied, ServiceView
 
 APPLY_TIMEOUT = 60.0
 """Seconds that a large declaration may take: it asks many registries, and makes many plans."""
+OPTIONS_VERSION = 6
+"""The command set that `update_override`, `prune_keys` and `forget_keys` need."""
+_STORED_OVERRIDE = (
+    "the strategy is stored in the service's update and applies to later rollouts too, "
+    "because not all managers are upgraded yet"
+)
 
 
 class DeclarationCalls:
@@ -23,6 +32,12 @@ class DeclarationCalls:
 
     @abstractmethod
     def _call(self, method: str, request: Any, *, timeout: float | None = None) -> Any: ...
+
+    @abstractmethod
+    def get_cluster(self) -> ClusterView: ...
+
+    @abstractmethod
+    def get_service(self, name: str) -> ServiceView: ...
 
     @abstractmethod
     def apply_service(
@@ -45,16 +60,51 @@ class DeclarationCalls:
         foresee: bool = False,
     ) -> DeclarationApplied:
         """Have all of it be so, or nothing. `foresee`: see `apply_service`."""
+        has_overrides = any(each.update_override for each in declaration.services)
+        needs_upgrade = has_overrides or ownership.prune_keys or ownership.forget_keys
+        # An older leader would ignore these options without an error.
+        if needs_upgrade and self.get_cluster().commands_version < OPTIONS_VERSION:
+            return self._for_older_managers(
+                declaration, ownership, dry_run=dry_run, foresee=foresee
+            )
         request = request_of(declaration, ownership, dry_run=dry_run, foresee=foresee)
         try:
-            timeout = self._timeout * max(1, len(declaration.services))
-            timeout = max(self._timeout, min(APPLY_TIMEOUT, timeout))
+            timeout = max(self._timeout, min(APPLY_TIMEOUT, self._timeout * declaration.size))
             answer = self._call("ApplyDeclaration", request, timeout=timeout)
         except Unsupported:
             if ownership != Ownership() or not declaration.only_services:
                 raise
             return self._one_by_one(declaration.services, dry_run=dry_run, foresee=foresee)
         return convert.from_message(answer, DeclarationApplied)
+
+    def _for_older_managers(
+        self, declaration: Declaration, ownership: Ownership, *, dry_run: bool, foresee: bool
+    ) -> DeclarationApplied:
+        """Store each `update_override` in its service, which is all that older managers can do."""
+        if ownership.prune_keys or ownership.forget_keys:
+            raise FailedPrecondition("prune_keys and forget_keys need upgraded managers")
+        services = tuple(map(self._with_override_stored, declaration.services))
+        applied = self.apply_declaration(
+            replace(declaration, services=services), ownership, dry_run=dry_run, foresee=foresee
+        )
+        warned = (
+            replace(each, warnings=(*each.warnings, f"{each.after.name}: {_STORED_OVERRIDE}"))
+            if declared.update_override and each.changed
+            else each
+            for declared, each in zip(declaration.services, applied.services, strict=True)
+        )
+        return replace(applied, services=tuple(warned))
+
+    def _with_override_stored(self, declared: Declared[ServiceSpec]) -> Declared[ServiceSpec]:
+        if not declared.update_override:
+            return declared
+        name, policy = declared.spec.name, declared.spec.policy
+        if "update" not in declared.fields:
+            with suppress(NotFound):
+                policy = self.get_service(name).service.spec.policy
+        override = update_overrides.decode(declared.update_override, name)
+        spec = replace(declared.spec, update=update_overrides.overridden(policy, override, name))
+        return Declared(spec=spec, fields=tuple(dict.fromkeys((*declared.fields, "update"))))
 
     def _one_by_one(
         self, services: Sequence[Declared[ServiceSpec]], *, dry_run: bool, foresee: bool
@@ -89,6 +139,8 @@ def request_of(
         prune_volumes=ownership.prune_volumes,
         allow_empty=ownership.allow_empty,
         take_over=ownership.take_over,
+        prune_keys=ownership.prune_keys,
+        forget_keys=ownership.forget_keys,
         dry_run=dry_run,
     )
     if declaration.cluster is not None:
@@ -101,4 +153,6 @@ def _request(kind: Any, declared: Declared[Any], **more: Any) -> Any:
     """Of a request that has a spec, the fields that were given, and perhaps a value."""
     if declared.value is not None:
         more["value"] = declared.value
+    if declared.update_override:
+        more["update_override"] = declared.update_override
     return kind(spec=convert.to_message(declared.spec), fields=declared.fields, **more)

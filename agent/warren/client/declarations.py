@@ -85,7 +85,7 @@ def adopted(applied: DeclarationApplied, owner: str) -> dict[str, str]:
 def drift(applied: DeclarationApplied) -> list[dict[str, Any]]:
     """What differs from the declaration, and who last changed it, when, and by which job. Of a dry
     run."""
-    found = [
+    found: list[dict[str, Any]] = [
         {
             "object": str(each),
             "problem": "is not there" if each.answer.before is None else "differs",
@@ -94,6 +94,16 @@ def drift(applied: DeclarationApplied) -> list[dict[str, Any]]:
         }
         for each in outcomes(applied)
         if each.answer.changed
+    ]
+    found += [
+        {
+            "object": str(each.object),
+            "problem": "has keys that are no longer declared",
+            "keys": list(each.keys),
+            "changes": [],
+            **provenance(applied.provenances.get(str(each.object))),
+        }
+        for each in applied.undeclared_keys
     ]
     return found + [
         {
@@ -136,6 +146,14 @@ def pruned_line(each: PrunedObject, *, dry_run: bool = False) -> str:
     if each.later:
         return f"{each.key}: is removed by the next apply, once nobody uses it"
     return f"{each.key}: removed"
+
+
+def undeclared_keys_lines(applied: DeclarationApplied, advice: str) -> list[str]:
+    """Name the keys that the owner has dropped. `advice` is appended to each line."""
+    return [
+        f"{each.object}: no longer declared but still set: {', '.join(each.keys)}{advice}"
+        for each in applied.undeclared_keys
+    ]
 
 
 def remove_late(

@@ -27,7 +27,7 @@ from warren.model.clusters import ClusterSpec
 from warren.model.edges import EdgeRoute, EdgeTable
 from warren.model.errors import InvalidInput, NotFound
 from warren.model.nodes import Node, NodeState
-from warren.model.services import Service
+from warren.model.services import Port, Service
 from warren.model.tasks import DesiredState, Health, Task, TaskState
 from warren.model.volumes import Volume
 from warren.state import maps
@@ -158,6 +158,13 @@ def _with_traffic(
     return maps.put(services, name, traffic)
 
 
+def _ports(service: Service) -> tuple[Port, ...]:
+    """A service that is being removed publishes nothing, because another may have its ports."""
+    if service.removing:
+        return tuple(replace(port, published=0) for port in service.spec.ports)
+    return service.spec.ports
+
+
 def _traffic(
     state: ClusterState, service: Service, tasks: Iterable[Task], named: callers.Named
 ) -> ServiceTraffic:
@@ -175,7 +182,7 @@ def _traffic(
     return ServiceTraffic(
         name=service.spec.name,
         vip=service.vip,
-        ports=service.spec.ports,
+        ports=_ports(service),
         affinity=service.spec.affinity,
         endpoints=tuple(
             endpoint(

@@ -38,9 +38,11 @@ def check(ownership: Ownership, declared: Collection[ObjectKey]) -> None:
     if len(ownership.owner) > OWNER_MAX or not (ownership.owner or "-").isprintable():
         message = f"must be one line of at most {OWNER_MAX} characters"
         raise InvalidInput(message, path="owner")
-    for option in ("prune", "take_over"):
+    for option in ("prune", "take_over", "prune_keys", "forget_keys"):
         if getattr(ownership, option) and not ownership.owner:
             raise InvalidInput(f"{option} needs it: whose objects are meant", path="owner")
+    if ownership.prune_keys and ownership.forget_keys:
+        raise InvalidInput("cannot be combined with prune_keys", path="forget_keys")
     if ownership.prune_volumes and not ownership.prune:
         raise InvalidInput("only with prune", path="prune_volumes")
     if ownership.prune and not declared and not ownership.allow_empty:

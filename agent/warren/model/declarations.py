@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, fields
 from typing import Annotated, Any, Generic, TypeVar
 
-from warren.model import manifest
+from warren.model import manifest, update_overrides
 from warren.model.clusters import ClusterSpec
 from warren.model.constraints import DNS_LABEL, ONE_LINE
 from warren.model.errors import InvalidInput
@@ -37,6 +37,8 @@ class Declared(Generic[S]):
     fields: tuple[str, ...]
     value: bytes | None = None
     """What is in a secret or config; None: as it is."""
+    update_override: str = ""
+    """A JSON object that is merged into a service's `update` for one rollout."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -50,6 +52,12 @@ class Declaration:
     volumes: tuple[Declared[VolumeSpec], ...] = ()
     nodes: tuple[Declared[NodeSpec], ...] = ()
     cluster: Declared[ClusterSpec] | None = None
+
+    @property
+    def size(self) -> int:
+        """The number of declared objects."""
+        lists = (self.services, self.routes, self.secrets, self.configs, self.volumes, self.nodes)
+        return sum(map(len, lists)) + (self.cluster is not None)
 
     @property
     def only_services(self) -> bool:
@@ -71,6 +79,10 @@ class Ownership:
     """Even if nothing at all is declared."""
     take_over: bool = False
     """Also what belongs to another owner is changed, and is this one's from then on."""
+    prune_keys: bool = False
+    """Keys that the owner declared earlier and omits now are reset to their defaults."""
+    forget_keys: bool = False
+    """Such keys keep their values, and are not reported again."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -144,7 +156,7 @@ def parse(sections: Sections, read: Read) -> Declaration:
     if len(found["cluster"]) > 1:
         raise InvalidInput("stands there twice", path="cluster")
     declaration = Declaration(
-        services=_each(found["services"], lambda data: manifest.parse_service(data, partial=True)),
+        services=tuple(map(_service, found["services"])),
         routes=_each(found["routes"], manifest.parse_route),
         secrets=tuple(secrets),
         configs=tuple(_config(each, read) for each in found["configs"]),
@@ -170,6 +182,16 @@ def _each(
 ) -> tuple[Declared[S], ...]:
     parsed = map(read, found)
     return tuple(Declared(spec=spec, fields=given) for spec, given in parsed)
+
+
+def _service(data: Any) -> Declared[ServiceSpec]:
+    override = None
+    if isinstance(data, Mapping):
+        data = dict(data)
+        override = data.pop(update_overrides.KEY, None)
+    spec, given = manifest.parse_service(data, partial=True)
+    encoded = update_overrides.encode(override, spec.name)
+    return Declared(spec=spec, fields=given, update_override=encoded)
 
 
 def _secret(data: Any, read: Read) -> Declared[SecretSpec]:

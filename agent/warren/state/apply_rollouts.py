@@ -107,7 +107,8 @@ def _kept(service: Service) -> dict[int, Revision]:
 
 
 def _new_rollout(before: Service, command: c.StartRollout, number: int, index: int) -> Rollout:
-    policy = command.spec.policy
+    override = command.policy or _inherited_override(before, command)
+    policy = override or command.spec.policy
     if command.rollback:
         policy = going_back(policy)
     origin = _last_good(before)
@@ -119,6 +120,7 @@ def _new_rollout(before: Service, command: c.StartRollout, number: int, index: i
         from_revision=origin,
         to_revision=number,
         policy=policy,
+        policy_overridden=override is not None,
         phase=phase,
         step=1 if phase is RolloutPhase.STEP else 0,
         weight=None if phase is RolloutPhase.REPLACE else 0,
@@ -130,6 +132,18 @@ def _new_rollout(before: Service, command: c.StartRollout, number: int, index: i
         progress_at=command.now,
         version=index,
     )
+
+
+def _inherited_override(before: Service, command: c.StartRollout) -> UpdatePolicy | None:
+    """Return the override of a superseded rollout whose image is still on trial.
+
+    Otherwise a secret that is rotated during a canary would give all traffic to the unproven image.
+    """
+    live = before.live_rollout
+    if live is None or not live.policy_overridden or live.backwards or live.switched:
+        return None
+    is_same_trial = command.spec.image == before.spec.image and not command.rollback
+    return live.policy if is_same_trial and command.spec.update == before.spec.update else None
 
 
 def going_back(policy: UpdatePolicy) -> UpdatePolicy:

@@ -88,6 +88,9 @@ def noted(before: ClusterState, after: ClusterState, transaction: c.Transaction)
         if stored(after, key) is not None:
             known = of(after, key) or Provenance()
             after = _with(after, key, replace(known, owner=transaction.owner))
+    for each in transaction.declared:
+        if (found := of(after, each.object)) is not None:
+            after = _with(after, each.object, replace(found, declared_keys=each.keys))
     return after
 
 

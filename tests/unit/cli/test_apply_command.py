@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 from warren.manager.cluster import cluster_of
 from warren.model.certificates import AcmeSettings
+from warren.model.rollouts import Strategy, UpdatePolicy
 from warren.testing.builders import a_spec
 
 from tests.in_memory.manager import InMemoryManager
@@ -117,3 +118,47 @@ def test_acme_is_turned_on_in_an_existing_cluster(
     assert (dry.code, dry.err, after_dry_run) == (0, "", AcmeSettings())
     assert (real.code, real.err) == (0, "")
     assert cluster_of(manager.state).spec.acme == AcmeSettings(email="ops@shop.example")
+
+
+def test_deleted_keys_are_named_until_they_are_pruned(warren, manager, tmp_path):
+    file = tmp_path / "shop.yml"
+    words = ("apply", "-f", str(file), "--owner", "shop")
+    file.write_text("services: {web: {image: web:1, ports: [{target: 80, published: 8081}]}}")
+    warren(*words)
+    file.write_text("services: {web: {image: web:1}}")
+
+    planned, applied = warren(*words, "--dry-run"), warren(*words)
+    (data,) = json.loads(warren(*words, "--dry-run", "-o", "json").out)
+    pruned = warren(*words, "--prune-keys")
+
+    line = "service web: no longer declared but still set: ports; use --prune-keys"
+    assert (line in planned.out, line in applied.err, line in pruned.err) == (True, True, False)
+    assert data["undeclared_keys"] == ["ports"]
+    assert manager.state.services["web"].spec.ports == ()
+
+
+def test_older_managers_store_an_override_with_the_rest_of_update(warren, manager, tmp_path):
+    manager.put(a_spec(update=UpdatePolicy(keep_revisions=3)))
+    manager._log.known_version = 5
+    file = tmp_path / "web.yml"
+    file.write_text("services: {web: {image: web:9, update_override: {strategy: blue_green}}}")
+
+    ran = warren("apply", "-f", str(file), "--detach")
+    refused = warren("apply", "-f", str(file), "--owner", "shop", "--prune-keys")
+
+    stored = manager.state.services["web"].spec.update
+    assert stored == UpdatePolicy(strategy=Strategy.BLUE_GREEN, keep_revisions=3)
+    assert "applies to later rollouts too" in ran.err
+    assert (refused.code, "need upgraded managers" in refused.err) == (1, True)
+
+
+def test_an_apply_that_is_slower_than_the_first_attempt_reports_what_it_created(
+    warren, tmp_path, monkeypatch
+):
+    monkeypatch.setattr("warren.client.attempts.FIRST_PATIENCE", 0.01)
+    file = tmp_path / "many.yml"
+    file.write_text(json.dumps({"configs": {f"k{n}": {"content": "x"} for n in range(300)}}))
+
+    ran = warren("apply", "-f", str(file))
+
+    assert ran.out.splitlines() == [f"config k{n}: created" for n in range(300)]

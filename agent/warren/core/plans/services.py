@@ -27,7 +27,7 @@ from warren.core.specs import (
     update_specs,
 )
 from warren.core.traffic import vips
-from warren.model import manifest, signals, units
+from warren.model import manifest, signals, units, update_overrides
 from warren.model.errors import FailedPrecondition, InvalidInput
 from warren.model.rollouts import UpdatePolicy
 from warren.model.services import (
@@ -67,8 +67,7 @@ def merge(before: ServiceSpec | None, spec: ServiceSpec, fields: Iterable[str]) 
         message = "is for mode replicated: a job has job.completions and job.parallelism"
         raise InvalidInput(message, path=f"{spec.name}.replicas")
     merged = replace(merged, stop_signal=_stop_signal(before, merged))
-    if merged.update == UpdatePolicy() and (before is None or before.update is None):
-        merged = replace(merged, update=None)  # all that it says is so without it
+    merged = _without_empty_update(before, merged)
     if merged.registry_secret and "registry_auth" not in given:
         merged = replace(merged, registry_auth=None)
     auth = merged.registry_auth
@@ -79,6 +78,25 @@ def merge(before: ServiceSpec | None, spec: ServiceSpec, fields: Iterable[str]) 
         path = f"{spec.name}.registry_auth.password"
         raise InvalidInput(f"{HIDDEN} stands for a stored password, and there is none", path=path)
     return replace(merged, registry_auth=replace(auth, password=stored.password))
+
+
+def split_override(
+    before: ServiceSpec | None, spec: ServiceSpec, override: update_overrides.Override
+) -> tuple[ServiceSpec, UpdatePolicy | None]:
+    """Return the spec to store, and the policy for this one rollout if there is an override."""
+    if not override or spec.is_job:
+        return spec, None
+    policy = update_overrides.overridden(spec.policy, override, spec.name)
+    if spec.update is not None:
+        spec = replace(spec, update=update_overrides.standalone(spec.update))
+    return _without_empty_update(before, spec), policy
+
+
+def _without_empty_update(before: ServiceSpec | None, spec: ServiceSpec) -> ServiceSpec:
+    """An `update` that has only defaults is no change to a service that has none."""
+    if spec.update == UpdatePolicy() and (before is None or before.update is None):
+        return replace(spec, update=None)
+    return spec
 
 
 def _stop_signal(before: ServiceSpec | None, spec: ServiceSpec) -> str:
@@ -129,11 +147,12 @@ def check(spec: ServiceSpec, state: ClusterState) -> None:
 
 
 def _sharing(name: str, published: frozenset[int], state: ClusterState) -> Iterator[str]:
-    """Other services that publish one of the ports."""
+    """Yield other services that publish one of the ports. A removed service has released them."""
     for other in state.services.values():
         if (
             any(port.published in published for port in other.spec.ports)
             and other.spec.name != name
+            and not other.removing
         ):
             yield other.spec.name
 

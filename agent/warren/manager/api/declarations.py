@@ -1,20 +1,22 @@
 """Control, declarations: all that somebody declares, as one change.
 
-Each part is decided as by its own method, on the state that the parts before it would leave. The
-result is one transaction, and its dry run one difference.
+Each part is decided by the API of its own kind, in the order that `declaration_draft.py` finds. The
+result is one transaction, and a dry run reports one difference.
 """
 
 import asyncio
+import copy
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace
 from typing import Any
 
-from warren.api import convert, status, warren_pb2
-from warren.core import declarations
+from warren.api import convert, warren_pb2
+from warren.core import declarations, declared_keys, handovers
 from warren.manager.api import changing, secret_keys
 from warren.manager.api.changing import Decide, Intent, WriteOptions, carry_out
 from warren.manager.api.cluster import ClusterApi
 from warren.manager.api.configs import ConfigsApi
+from warren.manager.api.declaration_draft import Draft, Part
 from warren.manager.api.nodes import NodesApi
 from warren.manager.api.routes import RoutesApi
 from warren.manager.api.secrets import SecretsApi
@@ -24,11 +26,10 @@ from warren.manager.authorization import Caller
 from warren.manager.cluster import ManagerContext
 from warren.model.declarations import Ownership, PrunedObject
 from warren.model.errors import FailedPrecondition, InvalidInput
-from warren.model.provenance import ObjectKey, ObjectKind, Provenance
+from warren.model.provenance import ManifestKeys, ObjectKey, ObjectKind, Provenance
 from warren.state import provenances, versions
-from warren.state.apply import apply
 from warren.state.cluster import ClusterState
-from warren.state.commands import Command, Rejected, Transaction
+from warren.state.commands import Transaction
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -60,10 +61,21 @@ class DeclarationsApi:
             prune_volumes=request.prune_volumes,
             allow_empty=request.allow_empty,
             take_over=request.take_over,
+            prune_keys=request.prune_keys,
+            forget_keys=request.forget_keys,
         )
         if ownership.owner and not self._context.store.knows(versions.SINCE[Provenance]):
             message = "owners are kept once all managers are of this release: upgrade the others"
             raise FailedPrecondition(message)
+        options = WriteOptions(caller=caller, dry_run=request.dry_run)
+        declared = [
+            ManifestKeys(object=key, keys=tuple(each.fields)) for key, each in _owned(request)
+        ]
+        if ownership.prune_keys or ownership.forget_keys:
+            if not self._tracks_keys():
+                raise FailedPrecondition("prune_keys and forget_keys need upgraded managers")
+            if ownership.prune_keys:
+                request = _with_resets(request, await changing.state_for(self._context, options))
         parts = await self._read(request)
         keys = [ObjectKey(kind=part.kind, name=part.name) for part in parts]
         _check_each_once(keys)
@@ -72,13 +84,12 @@ class DeclarationsApi:
             await secret_keys.ensure(self._context)
 
         def decide(state: ClusterState, options: WriteOptions) -> Intent[_Answers]:
-            return self._together(state, options, parts, ownership)
+            return self._together(state, options, parts, ownership, declared)
 
-        options = WriteOptions(caller=caller, dry_run=request.dry_run)
         answers = await carry_out(self._context, options, decide)
         return await self._explained(answers)
 
-    async def _read(self, request: warren_pb2.ApplyDeclarationRequest) -> "list[_Part]":
+    async def _read(self, request: warren_pb2.ApplyDeclarationRequest) -> list[Part]:
         """The parts, in the order in which one may need another."""
         found = self._parts
         for each in request.nodes:
@@ -88,13 +99,13 @@ class DeclarationsApi:
             *_each(ObjectKind.CONFIG, request.configs, found.configs.decider),
             *_each(ObjectKind.VOLUME, request.volumes, found.volumes.decider),
             *(
-                _Part(ObjectKind.NODE, each.name, each, found.nodes.decider(each))
+                Part(ObjectKind.NODE, each.name, each, found.nodes.decider(each))
                 for each in request.nodes
             ),
         ]
         if request.HasField("cluster"):
             decider = found.cluster.decider(request.cluster)
-            parts.append(_Part(ObjectKind.CLUSTER, "", request.cluster, decider))
+            parts.append(Part(ObjectKind.CLUSTER, "", request.cluster, decider))
         # Each asks a registry, so all do so at once.
         secrets = {each.spec.name: each.value for each in request.secrets if each.HasField("value")}
         services = (found.services.decider(each, secrets) for each in request.services)
@@ -107,21 +118,23 @@ class DeclarationsApi:
         self,
         state: ClusterState,
         options: WriteOptions,
-        parts: "list[_Part]",
+        parts: list[Part],
         ownership: Ownership,
+        declared: list[ManifestKeys],
     ) -> "Intent[_Answers]":
         """What the parts come to, one after another, and what goes then."""
         keys = {_stored_key(state, part) for part in parts}
         adopted = declarations.adopted(state, ownership, sorted(keys, key=str))
         going = declarations.undeclared(state, ownership.owner, keys) if ownership.prune else ()
-        draft, now = _Draft(state), self._context.now()
+        now, is_atomic = self._context.now(), self._context.store.knows(versions.SINCE[Transaction])
+        draft = Draft(state, now, is_atomic=is_atomic)
         gone = [PrunedObject(key=key) for key in going if key.kind in _USERS]
+        makes_edges = any(each.kind is ObjectKind.NODE and each.request.spec.edge for each in parts)
         for each in gone:
+            if makes_edges and each.key.kind is ObjectKind.SERVICE:
+                draft.add(handovers.release_edge_ports(state, each.key.name, now))
             draft.add(declarations.removal(each.key, now))
-        intents = []
-        for place, part in enumerate(parts):
-            intents.append(part.decide(draft.state, part.options(options, place)))
-            draft.add(intents[-1].command)
+        intents = draft.decide(parts, options)
         for key in going:
             if key.kind in _USERS:
                 continue
@@ -129,6 +142,7 @@ class DeclarationsApi:
             gone.append(found)
             if not found.later and not found.stays:
                 draft.add(declarations.removal(key, now))
+        records, undeclared = self._keys(draft.state, declared, ownership)
         command = changing.transaction(
             self._context,
             options.caller,
@@ -136,20 +150,49 @@ class DeclarationsApi:
             based_on=state.index,
             owner=ownership.owner,
             owned=adopted,
+            declared=records,
         )
+        # Recording the keys is bookkeeping. An unchanged playbook must still report `ok`.
+        only_records = bool(records) and not draft.commands and not adopted
         return Intent(
-            command=command if draft.commands or adopted else None,
+            command=command if draft.commands or adopted or records else None,
             version=state.index,
             answer=lambda changed, version: _Answers(
-                changed, version, parts, intents, tuple(gone), _known(state, (*keys, *going))
+                changed and not only_records,
+                version,
+                parts,
+                intents,
+                tuple(gone),
+                _known(state, (*keys, *going)),
+                undeclared,
             ),
             summary=_summary(command),
             meanwhile=lambda: asyncio.gather(*(each.meanwhile() for each in intents)),
         )
 
+    def _tracks_keys(self) -> bool:
+        return self._context.store.knows(versions.FIELDS_SINCE[Transaction, "declared"])
+
+    def _keys(
+        self, after: ClusterState, declared: list[ManifestKeys], ownership: Ownership
+    ) -> tuple[tuple[ManifestKeys, ...], tuple[ManifestKeys, ...]]:
+        """Return the records of keys that change, and the dropped keys that keep their values."""
+        if not ownership.owner or not self._tracks_keys():
+            return (), ()
+        records, undeclared = [], []
+        for each in declared:
+            still_set = () if ownership.forget_keys else tuple(declared_keys.dropped(after, each))
+            if still_set:
+                undeclared.append(ManifestKeys(object=each.object, keys=still_set))
+            if record := declared_keys.to_record(after, each, still_set):
+                records.append(record)
+        return tuple(records), tuple(undeclared)
+
     async def _explained(self, answers: "_Answers") -> warren_pb2.DeclarationApplied:
         made = warren_pb2.DeclarationApplied(
-            changed=answers.changed, pruned=map(convert.to_message, answers.pruned)
+            changed=answers.changed,
+            pruned=map(convert.to_message, answers.pruned),
+            undeclared_keys=map(convert.to_message, answers.undeclared_keys),
         )
         for key, provenance in answers.provenances.items():
             made.provenances[key].CopyFrom(convert.to_message(provenance))
@@ -170,46 +213,31 @@ _USERS = (ObjectKind.SERVICE, ObjectKind.ROUTE)
 """They go first: what they had, such as a port, may be another's, and what they used may go."""
 
 
-@dataclass(frozen=True, slots=True)
-class _Part:
-    """One object of the declaration, and what its own API makes of it."""
+def _owned(request: warren_pb2.ApplyDeclarationRequest) -> Iterator[tuple[ObjectKey, Any]]:
+    """Yield the requests for objects that can have an owner."""
+    for kind in declarations.OWNED:
+        for each in getattr(request, provenances.MAPS[kind]):
+            yield ObjectKey(kind=kind, name=each.spec.name), each
 
-    kind: ObjectKind
-    name: str
-    request: Any
-    decide: Decide[Any]
 
-    def options(self, options: WriteOptions, place: int) -> WriteOptions:
-        """Of the whole, for this part. What it makes has a name of its own."""
-        caller = options.caller
-        if caller.call:
-            caller = replace(caller, call=f"{caller.call}/{place}")
-        expected = self.request.expected_version
-        return replace(options, caller=caller, expected_version=expected)
+def _with_resets(
+    request: warren_pb2.ApplyDeclarationRequest, state: ClusterState
+) -> warren_pb2.ApplyDeclarationRequest:
+    """Return a request that also declares the default of every key that the owner has dropped."""
+    request = copy.deepcopy(request)
+    for key, each in _owned(request):
+        defaults = declared_keys.dropped(state, ManifestKeys(object=key, keys=tuple(each.fields)))
+        if defaults:
+            given = convert.from_message(each.spec, type(provenances.stored(state, key).spec))
+            each.spec.CopyFrom(convert.to_message(replace(given, **defaults)))
+            each.fields.extend(defaults)
+    return request
 
 
 def _each(
     kind: ObjectKind, requests: Iterable[Any], decider: Callable[[Any], Decide[Any]]
-) -> list[_Part]:
-    return [_Part(kind, each.spec.name, each, decider(each)) for each in requests]
-
-
-class _Draft:
-    """The state as the commands so far would leave it."""
-
-    def __init__(self, state: ClusterState) -> None:
-        self.state = state.aside()
-        self.commands: list[Command] = []
-        self._index = state.index
-
-    def add(self, command: Command | None) -> None:
-        """Refused as the log would refuse it."""
-        if command is None:
-            return
-        self.commands.append(command)
-        self.state, outcome = apply(replace(self.state, index=self._index), command)
-        if isinstance(outcome, Rejected):
-            raise status.error_named(outcome.reason, outcome.message)
+) -> list[Part]:
+    return [Part(kind, each.spec.name, each, decider(each)) for each in requests]
 
 
 @dataclass(frozen=True, slots=True)
@@ -218,12 +246,13 @@ class _Answers:
 
     changed: bool
     version: int
-    parts: list[_Part]
+    parts: list[Part]
     intents: list[Intent[Any]]
     pruned: tuple[PrunedObject, ...]
     provenances: dict[str, Provenance]
+    undeclared_keys: tuple[ManifestKeys, ...]
 
-    def each(self) -> Iterator[tuple[_Part, Any]]:
+    def each(self) -> Iterator[tuple[Part, Any]]:
         """The parts with their own answers."""
         for part, intent in zip(self.parts, self.intents, strict=True):
             made = self.changed and (intent.needed or intent.version == self.version)
@@ -245,7 +274,7 @@ def _check_node(request: warren_pb2.ApplyNodeRequest) -> None:
         raise InvalidInput(message, path=f"{request.name}.roles")
 
 
-def _stored_key(state: ClusterState, part: _Part) -> ObjectKey:
+def _stored_key(state: ClusterState, part: Part) -> ObjectKey:
     """Nodes are stored by id."""
     if part.kind is not ObjectKind.NODE:
         return ObjectKey(kind=part.kind, name=part.name)

@@ -26,8 +26,10 @@ from warren.manager.cluster import ManagerContext
 from warren.manager.image_examiner import ImageExaminer
 from warren.manager.workers.following import Following
 from warren.manager.workers.task_files import NO_SECRETS, Opener
+from warren.model import update_overrides
 from warren.model.errors import WarrenError
 from warren.model.nodes import Node
+from warren.model.rollouts import UpdatePolicy
 from warren.model.services import Service, ServiceSpec
 from warren.model.views import RolloutPlan, ServiceApplied
 from warren.state import apply_rollouts, routes, versions
@@ -84,12 +86,14 @@ class ServicesApi:
         given = convert.from_message(request.spec, ServiceSpec)
         found = await self._examine(given, request.fields, secrets)
         before_it = [convert.from_message(each, ServiceSpec) for each in request.foreseen]
+        override = update_overrides.decode(request.update_override, given.name)
 
         def decide(state: ClusterState, options: WriteOptions) -> Intent[Applied]:
             stored = state.services.get(given.name)
             version = options.require_stored(stored, f"service {given.name}")
             before = stored.spec if stored is not None else None
             merged = services.merge(before, given, request.fields)
+            merged, policy = services.split_override(before, merged, override)
             merged = examined_images.resolve(merged, before, request.fields, found)
             if options.dry_run and before_it:
                 state = foreseen.with_services(state, before_it, self._context.now())
@@ -101,6 +105,8 @@ class ServicesApi:
             )
             after = file_references.resolve(merged, before, request.fields, seen)
             services.check(after, seen)
+            if policy is not None:
+                services.check(replace(after, update=policy), seen)
             opens = after.registry_secret in state.secrets
             if opens and registry_credentials.speaks_of_pulls(before, after):
                 value = self._opener.newest(state, after.registry_secret)
@@ -109,7 +115,7 @@ class ServicesApi:
             route_certificates.check(self._opener, state, routes.of_service(after), known)
             edit = Edit(before=before, after=after, version=version)
             noted = (*missing, *examined_images.warnings(after, found))
-            return self._put(seen, edit, options, noted)
+            return self._put(seen, edit, options, noted, policy)
 
         return decide
 
@@ -140,6 +146,7 @@ class ServicesApi:
         edit: Edit[ServiceSpec],
         options: WriteOptions,
         warnings: tuple[str, ...],
+        policy: UpdatePolicy | None,
     ) -> Intent["Applied"]:
         change = starts.change(
             state.services.get(edit.after.name),
@@ -149,6 +156,8 @@ class ServicesApi:
             by=options.caller.name,
             now=self._context.now(),
         )
+        if isinstance(change, StartRollout):
+            change = replace(change, policy=policy)
         plan = _Plan(lambda: self._plan(state, change))
         return Intent(
             command=change if edit.needed else None,

@@ -25,7 +25,7 @@ SECTION_ITEMS_MAX = 1000
 """The leader decides a declaration on its event loop, in time that grows faster than its size."""
 
 _BOOLEANS = {"true": True, "false": False}
-_OWNERSHIP = ("owner", "prune", "prune_volumes", "allow_empty", "take_over")
+_OWNERSHIP = tuple(each.name for each in fields(Ownership))
 
 
 def fill(
@@ -60,6 +60,8 @@ def declare(message: Any, endpoint: Endpoint, name: str, data: object, *, whole:
     message.fields.extend(given)
     if found.value is not None:
         message.value = found.value
+    if found.update_override:
+        message.update_override = found.update_override
 
 
 def _all_fields(found: Declared[Any]) -> tuple[str, ...]:

@@ -1,0 +1,71 @@
+"""Lets the objects of one declaration exchange their routes, published ports and aliases.
+
+The log checks each command of a transaction by itself, so two services cannot swap a host name in
+two commands. A first command releases what an object gives up. Nobody sees the state in between,
+because a transaction is applied as a whole.
+"""
+
+from collections.abc import Collection
+from dataclasses import replace
+from datetime import datetime
+
+from warren.model.routes import NamedRoute
+from warren.model.services import ServiceSpec
+from warren.state import maps, routes
+from warren.state.cluster import ClusterState
+from warren.state.commands import PutRoute, PutService
+
+_EXCLUSIVE = ("routes", "ports", "aliases")
+"""The keys of a service whose items no other service can have at the same time."""
+
+
+def release(
+    state: ClusterState, given: ServiceSpec | NamedRoute, keys: Collection[str], now: datetime
+) -> PutService | PutRoute | None:
+    """Return the command that releases what the object gives up, or None if that is nothing.
+
+    The object's own change must follow in the same transaction.
+    """
+    if isinstance(given, NamedRoute):
+        return _release_route(state, given, keys, now)
+    stored = state.services.get(given.name)
+    if stored is None or stored.removing:
+        return None
+    kept = {
+        key: tuple(item for item in getattr(stored.spec, key) if item in getattr(given, key))
+        for key in _EXCLUSIVE
+        if key in keys
+    }
+    spec = replace(stored.spec, **kept)  # type: ignore[arg-type]
+    if spec == stored.spec:
+        return None
+    return PutService(spec=spec, expected_version=stored.version, now=now)
+
+
+def release_edge_ports(state: ClusterState, name: str, now: datetime) -> PutService | None:
+    """Release ports 80 and 443 of a service that is removed, so that edge nodes can take them."""
+    spec = state.services[name].spec
+    if not any(port.published in routes.EDGE_PORTS for port in spec.ports):
+        return None
+    return PutService(
+        spec=replace(spec, ports=()), expected_version=state.services[name].version, now=now
+    )
+
+
+def restored(state: ClusterState, spec: ServiceSpec | NamedRoute) -> ClusterState:
+    """Return the state to decide a released object's change on, so that its diff is complete."""
+    if isinstance(spec, NamedRoute):
+        route = replace(state.routes[spec.name], spec=spec)
+        return replace(state, routes=maps.put(state.routes, spec.name, route)).aside()
+    service = replace(state.services[spec.name], spec=spec)
+    return replace(state, services=maps.put(state.services, spec.name, service)).aside()
+
+
+def _release_route(
+    state: ClusterState, given: NamedRoute, keys: Collection[str], now: datetime
+) -> PutRoute | None:
+    stored = state.routes.get(given.name)
+    if stored is None or all(getattr(given, key) == getattr(stored.spec, key) for key in keys):
+        return None
+    spec = replace(stored.spec, host=f"{given.name}.invalid", default_certificate=False)
+    return PutRoute(spec=spec, expected_version=stored.version, now=now)

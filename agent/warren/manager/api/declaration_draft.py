@@ -1,0 +1,111 @@
+"""Decides the objects of a declaration one by one, on the state that the earlier ones would leave.
+
+The order in a file has no meaning. An object that is refused is decided again after the others,
+which may give up what it needs: a port, a route, an alias or a volume.
+"""
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from datetime import datetime
+from typing import Any
+
+from warren.api import convert, status
+from warren.core import handovers
+from warren.manager.api.changing import Decide, Intent, WriteOptions
+from warren.model.errors import WarrenError
+from warren.model.provenance import ObjectKey, ObjectKind
+from warren.model.routes import NamedRoute
+from warren.model.services import ServiceSpec
+from warren.state import provenances
+from warren.state.apply import apply
+from warren.state.cluster import ClusterState
+from warren.state.commands import Command, Rejected
+
+_CAN_RELEASE: dict[ObjectKind, Any] = {
+    ObjectKind.SERVICE: ServiceSpec,
+    ObjectKind.ROUTE: NamedRoute,
+}
+
+
+@dataclass(frozen=True, slots=True)
+class Part:
+    """One object of a declaration, and the function of its own API that decides it."""
+
+    kind: ObjectKind
+    name: str
+    request: Any
+    decide: Decide[Any]
+
+    def options(self, options: WriteOptions, place: int) -> WriteOptions:
+        """Return the declaration's options for this part, with a call name of its own."""
+        caller = options.caller
+        if caller.call:
+            caller = replace(caller, call=f"{caller.call}/{place}")
+        expected = self.request.expected_version
+        return replace(options, caller=caller, expected_version=expected)
+
+
+class Draft:
+    """The commands that are decided so far, and the state that they would leave."""
+
+    def __init__(self, state: ClusterState, now: datetime, *, is_atomic: bool) -> None:
+        """`is_atomic` is false while older managers make the leader commit each command alone."""
+        self.state = state.aside()
+        self.commands: list[Command] = []
+        self._index = state.index
+        self._now = now
+        self._is_atomic = is_atomic
+        self._released: dict[int, ServiceSpec | NamedRoute] = {}
+        """The specs that parts had before their release, by the place of the part."""
+
+    def add(self, command: Command | None) -> None:
+        """Append a command, or raise the error that the log would reject it with."""
+        if command is None:
+            return
+        state, outcome = apply(replace(self.state, index=self._index), command)
+        if isinstance(outcome, Rejected):
+            raise status.error_named(outcome.reason, outcome.message)
+        self.state = state
+        self.commands.append(command)
+
+    def decide(self, parts: Sequence[Part], options: WriteOptions) -> list[Intent[Any]]:
+        """Add the parts' commands and return their intents, or raise the first part's refusal."""
+        intents: dict[int, Intent[Any]] = {}
+        pending = dict(enumerate(parts))
+        may_release = self._is_atomic
+        while pending:
+            refusals: dict[int, WarrenError] = {}
+            for place, part in pending.items():
+                try:
+                    intents[place] = self._decide(place, part, options)
+                except WarrenError as error:
+                    refusals[place] = error
+            has_progressed = len(refusals) < len(pending)
+            # Reversing resolves a chain in two rounds, whichever way it runs through the file.
+            pending = {place: parts[place] for place in reversed(refusals)}
+            if may_release:
+                may_release = False
+                has_progressed |= sum(map(self._release, pending, pending.values())) > 0
+            if not has_progressed:
+                raise refusals[min(refusals)]
+        return [intents[place] for place in range(len(parts))]
+
+    def _decide(self, place: int, part: Part, options: WriteOptions) -> Intent[Any]:
+        released = self._released.get(place)
+        state = self.state if released is None else handovers.restored(self.state, released)
+        intent = part.decide(state, part.options(options, place))
+        self.add(intent.command)
+        return intent
+
+    def _release(self, place: int, part: Part) -> bool:
+        """A release changes the object's version, so a part that expects one is not released."""
+        if part.kind not in _CAN_RELEASE or part.request.expected_version:
+            return False
+        given = convert.from_message(part.request.spec, _CAN_RELEASE[part.kind])
+        command = handovers.release(self.state, given, part.request.fields, self._now)
+        if command is None:
+            return False
+        key = ObjectKey(kind=part.kind, name=part.name)
+        self._released[place] = provenances.stored(self.state, key).spec
+        self.add(command)
+        return True
