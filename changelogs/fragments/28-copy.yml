@@ -7,7 +7,3 @@ minor_changes:
   - >-
     ``warren exec --user``, the option ``user`` of ``warren_exec`` and of the REST API's ``exec``, and
     ``ansible_warren_user`` for the connection ``warren.core.task`` run a command as another user.
-breaking_changes:
-  - >-
-    The connection ``warren.core.task`` runs commands as the ``remote_user`` of a play or task. Set
-    ``ansible_warren_user`` to an empty string where that keyword is meant for SSH only.

@@ -19,7 +19,7 @@ description:
   - Runs modules inside of a running container. The control node needs access to the cluster, and no
     access to its hosts.
   - Modules need Python in the container. M(ansible.builtin.raw) needs only C(sh).
-  - What runs has the rights and limits of the task, and its user unless O(remote_user) is set. A
+  - What runs has the rights and limits of the task, and its user unless O(task_user) is set. A
     container has no C(sudo) as a rule, so set C(ansible_become) to V(false) where the inventory
     sets it for all hosts. Passwords of C(become) are not passed on.
   - What is changed in a container is gone when it is replaced. Only volumes stay.
@@ -38,18 +38,15 @@ options:
       - name: inventory_hostname
       - name: ansible_host
       - name: ansible_warren_task
-  remote_user:
+  task_user:
     description:
       - The user that runs commands, as C(USER) or C(USER:GROUP), by name or number. By default it
         is the user of the task.
-      - It is set by the keyword C(remote_user) of a play or a task, or by C(ansible_warren_user).
-      - C(ansible_user), C(-u) and C(ansible.cfg) are ignored, because they name the SSH account on
-        the nodes. So is a keyword that has the same value as C(-u) or C(ansible.cfg).
+      - The keyword C(remote_user), C(ansible_user) and C(-u) are ignored, because they name the SSH
+        account on the nodes.
     type: str
     vars:
       - name: ansible_warren_user
-    keyword:
-      - name: remote_user
   context:
     description:
       - Name of a context, as M(warren.core.warren_context) writes it. By default the cluster is
@@ -97,7 +94,6 @@ import io
 from pathlib import Path
 from typing import Any, BinaryIO
 
-from ansible import context
 from ansible.errors import AnsibleConnectionFailure, AnsibleError, AnsibleFileNotFound
 from ansible.plugins.connection import ConnectionBase, ensure_connect
 from ansible_collections.warren.core.plugins.module_utils import imports
@@ -189,18 +185,12 @@ class Connection(ConnectionBase):
                 self._task_id or self.get_option("remote_addr"),
                 words,
                 has_input=source is not None,
-                **user_option(self._user()),
+                **user_option(self.get_option("task_user") or ""),
             )
             self._task_id = running.task_id
             return commands.finish(running, source=source, target=target)
         except WarrenError as error:
             raise AnsibleConnectionFailure(str(error)) from error
-
-    def _user(self) -> str:
-        """The keyword `remote_user` defaults to the SSH account of `-u` or `ansible.cfg`."""
-        user, origin = self.get_option_and_origin("remote_user")
-        is_default = origin.startswith("keyword") and user == context.CLIARGS.get("remote_user")
-        return "" if is_default else user or ""
 
     def _require_success(self, done: Executed, what: str) -> None:
         if done.exit_code:

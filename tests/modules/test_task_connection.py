@@ -101,7 +101,7 @@ def test_what_stands_in_the_way_is_told(play: Play, manager: InMemoryManager) ->
     assert "the manager is of an older release" in result["msg"]
 
 
-def test_remote_user_applies_but_the_ssh_account_does_not(
+def test_the_task_user_applies_but_the_ssh_account_does_not(
     play: Play, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("ANSIBLE_REMOTE_USER", "admin")
@@ -112,4 +112,4 @@ def test_remote_user_applies_but_the_ssh_account_does_not(
         inside("raw", "id -u", vars={"ansible_user": "admin"}),
     ).results
 
-    assert [each["stdout_lines"] for each in results] == [["4321"], ["4322"], ["0"]]
+    assert [each["stdout_lines"] for each in results] == [["0"], ["4322"], ["0"]]

@@ -6,9 +6,9 @@ because a transaction is applied as a whole.
 """
 
 from collections.abc import Collection
-from dataclasses import replace
 from datetime import datetime
 
+from warren.model.records import replace
 from warren.model.routes import NamedRoute
 from warren.model.services import ServiceSpec
 from warren.state import maps, routes

@@ -92,6 +92,7 @@ def aside(state: ClusterState) -> ClusterState:
     """The state to make a plan of. It remembers what there is, and the manager's loops do not go on
     from what will never be."""
     loads.of(state)
+    state.avoiding()
     return state.aside()
 
 

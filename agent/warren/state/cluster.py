@@ -93,6 +93,10 @@ class ClusterState(Cached):
         """The service whose routes have this host and path; empty: none."""
         return self._service_index().by_route.get(address, "")
 
+    def publishers_of(self, port: int) -> frozenset[str]:
+        """Return the names of the services that publish this port, with any protocol or mode."""
+        return self._service_index().by_port.get(str(port), frozenset())
+
     def managers(self) -> tuple[Node, ...]:
         """Nodes with the manager role, by name."""
         found = (n for n in self.nodes.values() if NodeRole.MANAGER in n.spec.roles)

@@ -1,5 +1,5 @@
 """Services of a state by what they are looked for: their virtual address, a rollout under way,
-whose tasks they keep away from, and their routes.
+whose tasks they keep away from, their routes, and their published ports.
 
 Kept from state to state in its cache, as the groups of tasks are: that costs what changed between
 the two, however many services there are.
@@ -25,6 +25,8 @@ class ServiceIndex:
     """By service: names of those that say to be apart from it."""
     by_route: Mapping[str, str] = field(default_factory=dict)
     """Names by host and path of their routes."""
+    by_port: Mapping[str, frozenset[str]] = field(default_factory=dict)
+    """The names of the services that publish a port, by its number as text."""
 
 
 def advance(before: ServiceIndex, services: Mapping[str, Service]) -> ServiceIndex:
@@ -35,6 +37,7 @@ def advance(before: ServiceIndex, services: Mapping[str, Service]) -> ServiceInd
     come: dict[str, str | None] = {}
     rolling: dict[str, Service | None] = {}
     avoiding: dict[str, frozenset[str]] = {}
+    ports: dict[str, frozenset[str]] = {}
     given_up: dict[str, str | None] = {}
     taken: dict[str, str | None] = {}
     for name, was, service in maps.changes(before.services, services):
@@ -48,12 +51,15 @@ def advance(before: ServiceIndex, services: Mapping[str, Service]) -> ServiceInd
         for other in _apart_from(was) ^ _apart_from(service):
             names = avoiding.get(other, before.avoiding.get(other, frozenset()))
             avoiding[other] = names ^ {name}
+        for port in _published(was) ^ _published(service):
+            ports[port] = ports.get(port, before.by_port.get(port, frozenset())) ^ {name}
     return ServiceIndex(
         services=services,
         by_vip=maps.updated(before.by_vip, gone | come),
         rolling=maps.updated(before.rolling, rolling),
         avoiding=maps.updated(before.avoiding, {k: names or None for k, names in avoiding.items()}),
         by_route=maps.updated(before.by_route, given_up | taken),
+        by_port=maps.updated(before.by_port, {k: names or None for k, names in ports.items()}),
     )
 
 
@@ -62,6 +68,13 @@ def _routes(service: Service | None) -> tuple[str, ...]:
     if service is None or service.removing:
         return ()
     return tuple(route.address for route in service.spec.routes)
+
+
+def _published(service: Service | None) -> frozenset[str]:
+    """A service that is being removed has released its ports."""
+    if service is None or service.removing:
+        return frozenset()
+    return frozenset(str(port.published) for port in service.spec.ports if port.published)
 
 
 def _apart_from(service: Service | None) -> frozenset[str]:

@@ -140,21 +140,10 @@ def check(spec: ServiceSpec, state: ClusterState) -> None:
         vips.check_room(state)
     _check_ports_of_cluster(spec, state)
     route_specs.check_service(spec, state)
-    published = frozenset(port.published for port in spec.ports if port.published)
-    if published:
-        for name in sorted(_sharing(spec.name, published, state)):
-            _check_ports_of_other(spec, state.services[name].spec)
-
-
-def _sharing(name: str, published: frozenset[int], state: ClusterState) -> Iterator[str]:
-    """Yield other services that publish one of the ports. A removed service has released them."""
-    for other in state.services.values():
-        if (
-            any(port.published in published for port in other.spec.ports)
-            and other.spec.name != name
-            and not other.removing
-        ):
-            yield other.spec.name
+    ports = (port.published for port in spec.ports if port.published)
+    others = {name for port in ports for name in state.publishers_of(port)} - {spec.name}
+    for name in sorted(others):
+        _check_ports_of_other(spec, state.services[name].spec)
 
 
 def _check_values(before: ServiceSpec | None, spec: ServiceSpec) -> None:

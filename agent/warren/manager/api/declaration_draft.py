@@ -5,7 +5,7 @@ which may give up what it needs: a port, a route, an alias or a volume.
 """
 
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from datetime import datetime
 from typing import Any
 
@@ -14,6 +14,7 @@ from warren.core import handovers
 from warren.manager.api.changing import Decide, Intent, WriteOptions
 from warren.model.errors import WarrenError
 from warren.model.provenance import ObjectKey, ObjectKind
+from warren.model.records import replace
 from warren.model.routes import NamedRoute
 from warren.model.services import ServiceSpec
 from warren.state import provenances
