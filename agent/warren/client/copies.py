@@ -12,6 +12,7 @@ from collections.abc import Callable, Collection, Generator, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from dataclasses import dataclass, replace
+from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING
 
 from warren.api import convert, warren_pb2
@@ -77,6 +78,8 @@ def send(
     progress: Progress = lambda _: None,
 ) -> Copied:
     """Unpacks a tar archive at `order.path`."""
+    if order.dry_run and order.report and _is_unused_volume(client, remote):
+        return _plan_for_empty_directory(archive, order)
     first = next(archive, b"")  # A missing source is reported before a volume is pinned to a node.
     running = _start(client, remote, replace(order, unpack=True))
     with ThreadPoolExecutor(1, "copy") as thread, closing(running):
@@ -128,6 +131,22 @@ def is_directory(client: "Client", remote: Remote, path: str) -> bool:
     with closing(receive(client, remote, order)) as pieces:
         member, _ = next(archives.members(io.BufferedReader(archives.Pieces(pieces))))
         return member.isdir()
+
+
+def _is_unused_volume(client: "Client", remote: Remote) -> bool:
+    """A local volume is on no node until its first use, and a dry run must not place it."""
+    if not remote.volume:
+        return False
+    volume = client.get_volume(remote.volume, usage=False).volume
+    return volume.is_local and not volume.node_id
+
+
+def _plan_for_empty_directory(archive: Iterator[bytes], order: CopyOrder) -> Copied:
+    changes: list[FileChange] = []
+    with TemporaryDirectory() as empty, roots.open_root(empty) as root:
+        source = io.BufferedReader(archives.Pieces(archive))
+        unpacking.unpack(root, order, source, unpacking.Owners(), changes.append)
+    return Copied(task_id="", changes=tuple(changes))
 
 
 def _start(client: "Client", remote: Remote, order: CopyOrder) -> RunningCommand:

@@ -246,6 +246,18 @@ def test_an_unused_volume_goes_to_a_node_that_suits_its_service(
     assert elsewhere.err == "warren: volume data is on m2, not on m1\n"
 
 
+@pytest.mark.usefixtures("site")
+def test_a_dry_run_into_an_unused_volume_lists_the_files_and_pins_nothing(warren, manager):
+    warren("volume", "create", "data")
+
+    unused = warren("cp", "--dry-run", "site", "volume:data")
+    node = manager.state.volumes["data"].node_id
+    Path("empty").mkdir()
+    warren("cp", "empty/.", "volume:data")
+
+    assert (unused, node) == (warren("cp", "--dry-run", "site", "volume:data"), "")
+
+
 @pytest.mark.parametrize("words", [["cp", "site", "web:/srv"], ["exec", "-nu", "app", "web", "id"]])
 def test_older_workers_and_managers_refuse(
     warren: Run, manager: InMemoryManager, container: Path, words: list[str]
