@@ -33,6 +33,7 @@ def test_lines_of_several_services_come_in_order_of_time(call: Call) -> None:
         "at": "2026-06-01T12:03:00.000Z",
         "task": "web.1",
         "id": "web-1-00001",
+        "revision": 1,
         "stream": "stderr",
         "line": "three",
     }

@@ -29,7 +29,7 @@ _SERVER = "-addext subjectAltName=IP:127.0.0.1"
 
 
 class Server(http.server.BaseHTTPRequestHandler):
-    """Gives one answer that a registry, Prometheus and Docker could all give."""
+    """Answers as a registry, as Prometheus, and as a Docker daemon without objects."""
 
     def do_GET(self) -> None:
         moved = self.path.startswith("/moved/")
@@ -38,7 +38,11 @@ class Server(http.server.BaseHTTPRequestHandler):
         self.send_header("Location", self.path.replace("/moved/", "/private/"))
         self.end_headers()
         if self.command == "GET":
-            self.wfile.write(json.dumps(_ANSWER).encode())
+            self.wfile.write(json.dumps(self._answer()).encode())
+
+    def _answer(self) -> object:
+        lists = ("services", "tasks", "nodes", "networks", "secrets", "configs")
+        return [] if self.path.partition("?")[0].endswith(lists) else _ANSWER
 
     def do_HEAD(self) -> None:
         self.do_GET()
@@ -111,4 +115,4 @@ def test_docker_is_trusted_with_its_ca(address: str, ca: Path) -> None:
     with Engine(Address(scheme="tcp", host=host, port=int(port), certificates=files)) as engine:
         found = engine.read(lambda _section: None)
 
-    assert found["nodes"] == _ANSWER
+    assert found["nodes"] == []

@@ -20,6 +20,11 @@ class Ran:
 Run = Callable[..., Ran]
 
 
+def escaped(text: str) -> str:
+    """The last line of a failing simulated task has an escape character, which is shown as text."""
+    return text.replace("\x1b", "\\x1b")
+
+
 @pytest.fixture
 def warren(
     endpoint: str, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]

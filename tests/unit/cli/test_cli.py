@@ -30,7 +30,7 @@ from warren.model.services import (
 from warren.model.tasks import Health
 
 from tests.in_memory.manager import InMemoryManager
-from tests.unit.cli.command import Ran, Run
+from tests.unit.cli.command import Ran, Run, escaped
 
 WEB = ServiceSpec(
     name="web", image="web:1", replicas=2, ports=(Port(name="http", target=8080, published=80),)
@@ -63,7 +63,7 @@ def test_tasks_are_listed_with_their_last_line(warren: Run, manager: InMemoryMan
     assert ran.out == (
         "NAME   ID           NODE  REVISION  DESIRED  STATE          HEALTH  MESSAGE\n"
         "bad.1  bad-1-00001  m1    1         running  restarting 1s  -       "
-        "exit code 1; last log line: KeyError: DATABASE_URL\x1b[2J\n"
+        "exit code 1; last log line: KeyError: DATABASE_URL\\x1b[2J\n"
     )
 
 
@@ -193,7 +193,7 @@ def test_a_service_that_fails_ends_with_its_last_line(
     ran = warren("service", "create", "bad", "fails")
 
     assert (ran.code, ran.out) == (1, "")
-    assert ran.err.splitlines()[-1] == f"warren: bad: {manager.reason('bad')}"
+    assert ran.err.splitlines()[-1] == f"warren: bad: {escaped(manager.reason('bad'))}"
     assert "KeyError: DATABASE_URL" in ran.err
 
 
@@ -315,6 +315,7 @@ def test_lines_are_objects_for_who_wants_json(warren: Run, manager: InMemoryMana
         "at": "2026-06-01T12:00:00.500Z",
         "task": "web.1",
         "id": "web-1-00001",
+        "revision": 1,
         "stream": "stderr",
         "line": "one",
     }

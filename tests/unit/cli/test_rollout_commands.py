@@ -33,7 +33,7 @@ from warren.model.services import (
 from warren.testing.builders import NOON
 
 from tests.in_memory.manager import InMemoryManager
-from tests.unit.cli.command import Run
+from tests.unit.cli.command import Run, escaped
 
 AT_ONCE = UpdatePolicy(parallelism="100%", monitor=timedelta())
 CANARY = UpdatePolicy(
@@ -82,7 +82,7 @@ def test_an_update_that_is_rolled_back_fails_with_the_tasks_last_lines(
     assert rollout is not None
     assert (ran.code, ran.out) == (1, "")
     assert ran.err.endswith(
-        f"warren: web: rolled back to revision 1: {rollout.reason}\n"
+        f"warren: web: rolled back to revision 1: {escaped(rollout.reason)}\n"
         "web.1 on m1 wrote last:\n  reading\n  KeyError: DATABASE_URL\n"
     )
 
@@ -381,7 +381,7 @@ def test_watching_a_rollout_that_went_back_fails_with_its_reason(
 
     shown = json.loads(ran.out)
     assert (ran.code, shown["state"], shown["failing"][0]["name"]) == (1, "rolled_back", "web.1")
-    assert ran.err == f"warren: web: rolled back to revision 1: {shown['reason']}\n"
+    assert ran.err == f"warren: web: rolled back to revision 1: {escaped(shown['reason'])}\n"
 
 
 def test_a_picture_is_drawn_over_on_a_terminal_only(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -472,7 +472,7 @@ def test_the_history_lists_what_can_be_gone_back_to(warren: Run, manager: InMemo
     told = rollout.reason if len(rollout.reason) <= 100 else f"{rollout.reason[:99]}…"
     assert ran.out == (
         "REVISION  IMAGE  AGE  TASKS  STATUS       REASON\n"
-        f"3         fails  1s   0      rolled back  {told}\n"
+        f"3         fails  1s   0      rolled back  {escaped(told)}\n"
         "2         web:2  1s   3      current      -\n"
         "1         web:1  1s   0      kept         -\n"
     )

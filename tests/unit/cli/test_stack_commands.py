@@ -7,7 +7,7 @@ import pytest
 from warren.model.services import ServiceSpec
 
 from tests.in_memory.manager import InMemoryManager
-from tests.unit.cli.command import Ran, Run
+from tests.unit.cli.command import Ran, Run, escaped
 
 FILE = """
 services:
@@ -36,7 +36,7 @@ def test_stacks_are_listed_with_what_does_not_run(warren: Run, manager: InMemory
 
     assert listed.out == (
         "NAME  SERVICES  TASKS  STATUS\n"
-        f"blog  1         0/1    blog: {manager.reason('blog')}\n"
+        f"blog  1         0/1    blog: {escaped(manager.reason('blog'))}\n"
         "shop  2         2/2    running\n"
     )
     status = {"desired": 2, "running": 2, "converged": True, "reason": ""}
