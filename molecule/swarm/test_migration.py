@@ -130,7 +130,7 @@ def test_the_steps_can_be_taken_back() -> None:
 def deploy() -> None:
     """Starts the services, writes their data, and scales `shop_archive` to 0."""
     home = swarm_hosts.root_of("m1") / "root"
-    shutil.copy(Path(__file__).with_name("shop.yml"), home)
+    shutil.copy(Path(__file__).parent / "files/shop.yml", home)
     (home / "settings").write_text("currency = EUR\n")
     (home / "password").write_text("hidden")
     FLEET.ssh("w1", "mkdir /srv/uploads && echo uploads > /srv/uploads/index.html")
