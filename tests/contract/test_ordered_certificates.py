@@ -21,7 +21,7 @@ from warren.worker import edge_secrets
 
 from tests.contract import acme_servers, edge_network
 from tests.contract.edge_network import FIRST, VIP, Edge, ask
-from tests.unit.manager.manager_kit import M1, Kit, a_cluster_state, a_kit
+from tests.unit.manager.manager_kit import ABSENT_EDGE, M1, Kit, a_cluster_state, a_kit
 
 SHOP = "certificate-shop-example"
 
@@ -48,7 +48,11 @@ async def test_a_route_gets_a_certificate_that_edge_nodes_prove_and_serve(
         await edge.serve(table, edge_network.a_service(FIRST), secrets=secrets_of(kit))
 
     with acme_servers.running(tmp_path, edge_port=80) as server:
-        state = a_cluster_state(nodes=[M1], services=[service], acme=server.settings)
+        state = a_cluster_state(
+            nodes=[M1, ABSENT_EDGE],
+            services=[service],
+            acme=server.settings,
+        )
         async with edge_network.tasks(FIRST, VIP), a_kit(state) as made:
             # Certificates of a real authority are good from now on.
             kit = replace(made, context=replace(made.context, now=lambda: datetime.now(UTC)))

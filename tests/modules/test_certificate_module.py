@@ -19,6 +19,9 @@ def test_a_certificate_is_renewed_if_it_is_old(call: Call, manager: InMemoryMana
     manager.state = replace(
         manager.state,
         cluster=replace(cluster, spec=replace(cluster.spec, acme=acme)),
+        nodes={
+            n.id: replace(n, spec=replace(n.spec, edge=True)) for n in manager.state.nodes.values()
+        },
         certificates={ISSUED.secret: ISSUED},
         services={"web": a_service("web", routes=(Route(host="shop.example"),))},
     )

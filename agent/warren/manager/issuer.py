@@ -34,6 +34,7 @@ from warren.retrying import Retrying
 from warren.state import maps, versions
 from warren.state.cluster import ClusterState
 from warren.state.commands import Batch, PutCertificate, PutSecret
+from warren.state.routes import edge_nodes
 from warren.store.watch import Watch, wait_any_newer
 
 logger = logging.getLogger(__name__)
@@ -359,6 +360,8 @@ def _labels(certificate: Certificate) -> dict[str, str]:
 def _differ(one: ClusterState, other: ClusterState) -> bool:
     """In what tells which certificates are due. Services without routes do not."""
     parts = ("cluster", "routes", "certificates", "secrets")
+    if one.nodes is not other.nodes and edge_nodes(one) != edge_nodes(other):
+        return True
     return any(getattr(one, part) is not getattr(other, part) for part in parts) or any(
         service is not None and service.spec.routes
         for _, *both in maps.changes(one.services, other.services)

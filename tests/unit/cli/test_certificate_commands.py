@@ -42,6 +42,9 @@ def test_one_is_ordered_before_its_time(warren: Run, manager: InMemoryManager) -
     manager.state = replace(
         manager.state,
         cluster=replace(cluster, spec=replace(cluster.spec, acme=acme)),
+        nodes={
+            n.id: replace(n, spec=replace(n.spec, edge=True)) for n in manager.state.nodes.values()
+        },
         certificates={FAILED.secret: FAILED},
         services={"web": a_service("web", routes=(Route(host="shop.example"),))},
     )

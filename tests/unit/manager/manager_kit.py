@@ -21,7 +21,7 @@ from warren.manager.workers.dispatcher import Dispatcher
 from warren.manager.workers.sessions import Session
 from warren.model.assignments import Assignment, AssignmentDelta, ManagerAddress
 from warren.model.clusters import ClusterSpec
-from warren.model.nodes import NodeRole, NodeSpec
+from warren.model.nodes import NodeRole, NodeSpec, NodeState
 from warren.state.cluster import ClusterState
 from warren.store.store import Store
 from warren.testing.builders import NOON, a_node, a_state, counting_ids
@@ -32,6 +32,8 @@ BOTH = (NodeRole.MANAGER, NodeRole.WORKER)
 AUTHORITY = certificates.create_authority("c1", "warren", NOON)
 M1 = a_node("m1", roles=BOTH)
 RAFT = "10.86.0.1:7445"
+ABSENT_EDGE = a_node("e1", edge=True, state=NodeState.DOWN)
+"""An edge node whose acknowledgement the issuer does not wait for."""
 
 
 def a_cluster_state(**content: object) -> ClusterState:

@@ -26,7 +26,7 @@ from warren.testing.builders import NOON, a_service, a_state
 from warren.testing.fake_authority import FakeAuthority, a_chain
 
 from tests.certificate_files import a_bundle, a_leaf, a_pair
-from tests.unit.manager.manager_kit import M1, Kit, a_cluster_state, a_kit
+from tests.unit.manager.manager_kit import ABSENT_EDGE, M1, Kit, a_cluster_state, a_kit
 from tests.unit.manager.test_autolock import a_lock, lock, restarted, unlock
 from tests.unit.manager.test_secrets_api import an_apply, apply
 
@@ -86,7 +86,7 @@ class Cluster:
 
 @asynccontextmanager
 async def a_cluster(*routes: Route, acme: AcmeSettings = ACME) -> AsyncIterator[Cluster]:
-    state = a_cluster_state(nodes=[M1], acme=acme)
+    state = a_cluster_state(nodes=[M1, ABSENT_EDGE], acme=acme)
     async with a_kit(state) as kit:
         named = {f"web.routes[{place}]": route for place, route in enumerate(routes)}
         yield Cluster(kit=kit, authority=FakeAuthority(begin=NOON), routes=named)

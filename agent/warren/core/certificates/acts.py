@@ -43,7 +43,7 @@ def _obstacle(state: ClusterState, certificate: Certificate, needed: Collection[
         return f"is your own: warren secret rotate {certificate.secret} replaces it"
     if certificate.secret not in needed:
         return "no route needs this certificate any more"
-    return orders.obstacle(state.cluster.spec.acme, certificate.host)
+    return orders.obstacle_in(state, certificate.host)
 
 
 def _is_old(certificate: Certificate, older_than: timedelta, now: datetime) -> bool:

@@ -21,6 +21,7 @@ from warren.model.secrets import FileKind
 from warren.state import references
 from warren.state.cluster import ClusterState
 from warren.state.commands import ForgetCertificate, PutCertificate
+from warren.state.routes import edge_nodes
 
 REST = timedelta(hours=1)
 """After each certificate: an authority whose clock is wrong is not asked without end."""
@@ -77,13 +78,24 @@ def obstacle(settings: AcmeSettings, host: str) -> str:
     return ""
 
 
+def obstacle_in(state: ClusterState, host: str) -> str:
+    """The same for a cluster. Without an edge node the HTTP challenge fails, and CAs count that."""
+    assert state.cluster is not None
+    settings = state.cluster.spec.acme
+    if why := obstacle(settings, host):
+        return why
+    if not host.startswith("*.") and not edge_nodes(state):
+        return "no certificate: there is no edge node that could answer the CA's challenge"
+    return ""
+
+
 def next_step_at(state: ClusterState, certificate: Certificate) -> datetime | None:
     """When there is something to do for one that is needed. None: not before something changes."""
     assert state.cluster is not None
     newest = references.newest_number(state, FileKind.SECRET, certificate.secret)
     if certificate.state is CertificateState.OWN:
         return certificate.since if newest != certificate.number else None
-    if obstacle(state.cluster.spec.acme, certificate.host):
+    if obstacle_in(state, certificate.host):
         return None
     match certificate.state:
         case CertificateState.FAILED:

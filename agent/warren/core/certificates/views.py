@@ -28,7 +28,7 @@ def trouble(state: ClusterState, route: Route, now: datetime) -> str:
         return f"there is no secret {route.tls_secret}"
     reason = _reason(state, certificate) if certificate is not None else ""
     if certificate is None and not route.tls_secret:
-        reason = orders.obstacle(state.cluster.spec.acme, route.host)
+        reason = orders.obstacle_in(state, route.host)
     if facts is None or needs.served(state, route) is None:
         return reason or "no certificate yet"
     if route.tls_secret or facts.not_after <= now:
@@ -97,7 +97,7 @@ def _invalidity(facts: CertificateFacts, now: datetime) -> str:
 def _reason(state: ClusterState, certificate: Certificate) -> str:
     if certificate.state is CertificateState.OWN or state.cluster is None:
         return certificate.reason
-    return certificate.reason or orders.obstacle(state.cluster.spec.acme, certificate.host)
+    return certificate.reason or orders.obstacle_in(state, certificate.host)
 
 
 def _because(reason: str) -> str:

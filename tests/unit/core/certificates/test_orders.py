@@ -17,7 +17,14 @@ from warren.model.certificates import (
 from warren.model.routes import Route
 from warren.state.cluster import ClusterState
 from warren.state.commands import ForgetCertificate, PutCertificate
-from warren.testing.builders import NOON, a_certificate, a_secret, a_state, certificate_facts
+from warren.testing.builders import (
+    NOON,
+    a_certificate,
+    a_node,
+    a_secret,
+    a_state,
+    certificate_facts,
+)
 
 ACME = AcmeSettings(email="ops@shop.example")
 ROUTES = {"web.routes[0]": Route(host="shop.example")}
@@ -29,7 +36,8 @@ ISSUED = a_certificate(
 
 def a_cluster(*certificates: Certificate, acme: AcmeSettings = ACME) -> ClusterState:
     held = [a_secret(each.secret) for each in certificates if each.number]
-    return a_state(certificates=certificates, secrets=held, acme=acme)
+    nodes = [a_node(edge=True)]
+    return a_state(nodes=nodes, certificates=certificates, secrets=held, acme=acme)
 
 
 def days(number: float) -> datetime:
@@ -45,6 +53,13 @@ def test_a_new_host_is_noted_then_due() -> None:
 
 def test_nothing_is_ordered_without_an_account() -> None:
     assert plan(a_cluster(a_certificate(), acme=AcmeSettings()), ROUTES, NOON) == Plan()
+
+
+def test_nothing_is_ordered_without_an_edge_node() -> None:
+    state = replace(a_cluster(a_certificate()), nodes={})
+
+    assert plan(state, ROUTES, NOON) == Plan()
+    assert "there is no edge node" in orders.obstacle_in(state, "shop.example")
 
 
 def test_a_wildcard_waits_for_a_hook() -> None:

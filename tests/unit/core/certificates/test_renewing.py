@@ -9,7 +9,7 @@ from warren.model.certificates import AcmeSettings, Certificate, CertificateStat
 from warren.model.errors import FailedPrecondition, NotFound
 from warren.model.routes import Route
 from warren.state.cluster import ClusterState
-from warren.testing.builders import a_certificate, a_service, a_state, at, certificate_facts
+from warren.testing.builders import a_certificate, a_node, a_service, a_state, at, certificate_facts
 
 NOW = at(86_400 * 10)
 ISSUED = a_certificate(state=CertificateState.ISSUED, number=1, facts=certificate_facts(90))
@@ -28,7 +28,12 @@ ROUTES = (
 def a_cluster(email: str = "ops@shop.example") -> ClusterState:
     certificates = (ISSUED, FAILED, ORDERED, OWN, OLD)
     service = a_service("web", routes=ROUTES)
-    return a_state(services=[service], certificates=certificates, acme=AcmeSettings(email=email))
+    return a_state(
+        nodes=[a_node(edge=True)],
+        services=[service],
+        certificates=certificates,
+        acme=AcmeSettings(email=email),
+    )
 
 
 def wanted(certificate: Certificate) -> Certificate:
