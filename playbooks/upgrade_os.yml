@@ -12,7 +12,7 @@
 #   maintain_lease_timeout  seconds to wait while another play takes hosts down (1800)
 #   maintain_drain_timeout  seconds that a node has to give up its tasks (600)
 #   maintain_drain_deadline  after which its tasks stop, whether or not others have taken over, such
-#                           as 5m (default: never); a task with a local volume stops only then
+#                           as 5m (default: never)
 #   maintain_ready_timeout  seconds that it, and managers, have to be there again (300)
 #   maintain_break_because  take the lease from who has it, for this reason
 #   warren_context          name of the cluster's context (default: WARREN_ENDPOINTS or

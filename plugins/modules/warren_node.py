@@ -46,6 +46,8 @@ options:
     description:
       - With V(active) it takes tasks, with V(pause) it keeps those it has, with V(drain) it gives
         them up.
+      - A drain stops a task that a local volume, a constraint or a host port keeps on the node.
+        The module warns of it, and returns it in RV(pinned).
     type: str
     choices: [active, pause, drain]
   drain_deadline:
@@ -176,6 +178,14 @@ changes:
   returned: success with O(state=present)
   type: list
   elements: dict
+pinned:
+  description:
+    - The services whose tasks a drain stops because no other node can run them, each with
+      C(service), C(tasks) and C(reason). Check mode returns the same.
+  returned: success with O(state=present)
+  type: list
+  elements: dict
+  version_added: 0.2.0
 membership:
   description:
     - What this host knows of its membership. Empty in check mode on a host that is no member.
@@ -269,6 +279,8 @@ def present(module: WarrenModule) -> dict[str, Any]:
             lease=lease,
             drain_deadline=module.duration("drain_deadline") if has_deadline else None,
         )
+        for warning in drains.warnings(applied):
+            module.warn(warning)
         wait, conditions = module.params["wait"], module.params["wait_conditions"]
         if (wait or conditions) and not module.check_mode:
             timeout = timedelta(seconds=module.params["wait_timeout"])
@@ -282,6 +294,7 @@ def present(module: WarrenModule) -> dict[str, Any]:
         "changed": applied.changed,
         "node": {**reports.node(view), **to_dict(applied.after)},
         "changes": reports.changes(applied.changes),
+        "pinned": [to_dict(each) for each in applied.pinned],
         "diff": _diff(name, before, after),
     }
 

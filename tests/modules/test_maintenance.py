@@ -96,6 +96,20 @@ def test_a_drain_that_would_leave_too_few_tasks_is_undone(
     assert sum(task.ready for task in manager.state.tasks_of("web")) == 3
 
 
+def test_a_pinned_task_stops_with_a_warning_also_in_check_mode(
+    maintain: Run, manager: InMemoryManager
+) -> None:
+    placement = Placement(constraints=("node.name == m1",))
+    manager.put(ServiceSpec(name="db", image="db:1", placement=placement))
+    work = {"ansible.builtin.command": "/bin/true"}
+
+    for mode in (["--check"], []):
+        played = maintain(work, *mode, maintain_nodes="m1", maintain_drain_timeout=10)
+
+        assert played.code == 0, played.output
+        assert "db is without 1 task while m1 is drained" in played.output
+
+
 def test_it_waits_for_the_play_that_has_the_lease(
     maintain: Run, call: Call, manager: InMemoryManager
 ) -> None:

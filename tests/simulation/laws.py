@@ -10,7 +10,7 @@ from dataclasses import replace
 from datetime import datetime
 
 from warren.core import amounts
-from warren.core.placement import eligible, filters, loads
+from warren.core.placement import constraint_filters, eligible, filters, loads
 from warren.core.placement.room import Room
 from warren.core.placement.slots import is_final_word
 from warren.model.assignments import Assignment, ServiceTraffic
@@ -40,10 +40,21 @@ def needless_stops(before: ClusterState, after: ClusterState) -> Iterator[str]:
         ran = task.wanted and task.status.state is TaskState.RUNNING
         if not stopped or not ran or _has_successor(after, task):
             continue
-        if policy(service).order is UpdateOrder.STOP_FIRST:
+        if policy(service).order is UpdateOrder.STOP_FIRST or _is_evicted(after, task):
             continue
         if not filters.exclusive_filters(task.service, service.spec, service.spec.ports, after):
             yield f"{task.id} runs and was stopped, and nothing else runs in its slot"
+
+
+def _is_evicted(state: ClusterState, task: Task) -> bool:
+    """Its node is drained with a deadline, or is the only one that meets its constraints."""
+    node = state.nodes.get(task.node_id)
+    if node is None or node.spec.availability is not Availability.DRAIN:
+        return False
+    needs = [constraint_filters.of(text) for text in task.template.placement.constraints]
+    usage = filters.usage(state, ())
+    suited = [each.node for each in usage if filters.passes_all(needs, each)]
+    return node.drain_deadline is not None or (bool(needs) and suited == [node])
 
 
 def policy(service: Service) -> UpdatePolicy:
@@ -65,7 +76,7 @@ def capacity(before: ClusterState, after: ClusterState) -> Iterator[str]:
         if service.removing or name not in before.services:
             continue
         within = slots_of(after, service)
-        lost = {t.id for t in before.tasks_of(name) if _is_lost(after, t)}
+        lost = {t.id for t in before.tasks_of(name) if _is_lost(after, t) or _is_evicted(after, t)}
         had = _served(before, name, within, lost)
         has = _served(after, name, within, lost)
         if has >= had:

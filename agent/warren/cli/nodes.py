@@ -15,6 +15,7 @@ from warren.model.views import NodeView
 
 if TYPE_CHECKING:
     from warren.client import Client
+    from warren.client.answers import NodeApplied
 
 
 def register(nouns: Nouns, shared: argparse.ArgumentParser) -> None:
@@ -71,6 +72,7 @@ def register(nouns: Nouns, shared: argparse.ArgumentParser) -> None:
     verb.add_argument(
         "--keep-drained", action="store_true", help="also if tasks are left when time is up"
     )
+    verb.add_argument("--dry-run", action="store_true", help="show which tasks could not move")
     leases.add_lease(verb)
 
     verb = common.add_verb(verbs, shared, "promote", "make nodes managers", promote)
@@ -169,6 +171,7 @@ def update(options: Options) -> int:
         applied = client.apply_node(
             options.node, spec, fields, expected_version=before.version, lease=options.lease
         )
+    _warn_of_pinned(applied)
     print(f"{options.node}: {'changed' if applied.changed else 'unchanged'}")
     return 0
 
@@ -182,7 +185,19 @@ def drain(options: Options) -> int:
     if timeout is None:
         timeout = timedelta(minutes=10) + (deadline or timedelta())
     with common.client(options) as client:
-        before = drains.set_availability(client, name, Availability.DRAIN, options.lease, deadline)
+        applied = drains.apply_availability(
+            client,
+            name,
+            Availability.DRAIN,
+            lease=options.lease,
+            deadline=deadline,
+            dry_run=options.dry_run,
+        )
+        _warn_of_pinned(applied)
+        if options.dry_run:
+            print(f"{name}: would be drained")
+            return 0
+        before = applied.before.availability
         try:
             drains.wait_drained(
                 client,
@@ -193,11 +208,18 @@ def drain(options: Options) -> int:
             )
         except BaseException:  # also when the user interrupts it
             if before is not Availability.DRAIN and not options.keep_drained:
-                drains.set_availability(client, name, before, options.lease)
+                drains.set_availability(client, name, before, lease=options.lease)
                 common.say(f"{name}: is {before.value} again")
             raise
     print(f"{name}: drained")
     return 0
+
+
+def _warn_of_pinned(applied: "NodeApplied") -> None:
+    from warren.client import drains
+
+    for warning in drains.warnings(applied):
+        common.say(f"warning: {warning}")
 
 
 def promote(options: Options) -> int:

@@ -8,6 +8,7 @@ import time
 from collections.abc import Callable
 from datetime import timedelta
 
+from warren.client.answers import NodeApplied
 from warren.client.client import Client
 from warren.model.errors import DeadlineExceeded, Unavailable, WaitFailed
 from warren.model.leases import LeaseClaim
@@ -29,14 +30,38 @@ def set_availability(
     deadline: timedelta | None = None,
 ) -> Availability:
     """Answers what it was before. `deadline`: of DRAIN, after which tasks stop in any case."""
-    applied = client.apply_node(
+    return apply_availability(
+        client, name, wanted, lease=lease, deadline=deadline
+    ).before.availability
+
+
+def apply_availability(
+    client: Client,
+    name: str,
+    wanted: Availability,
+    *,
+    lease: LeaseClaim | None = None,
+    deadline: timedelta | None = None,
+    dry_run: bool = False,
+) -> NodeApplied:
+    """The same as `set_availability`, with the whole answer."""
+    return client.apply_node(
         name,
         NodeSpec(name=name, availability=wanted),
         ("availability",),
         lease=lease,
         drain_deadline=deadline,
+        dry_run=dry_run,
     )
-    return applied.before.availability
+
+
+def warnings(applied: NodeApplied) -> tuple[str, ...]:
+    """Returns a sentence for each service whose tasks the drain stops without a successor."""
+    return tuple(
+        f"{each.service} is without {each.tasks} task{'s' if each.tasks > 1 else ''} while "
+        f"{applied.after.name} is drained: {each.reason}"
+        for each in applied.pinned
+    )
 
 
 def wait_drained(

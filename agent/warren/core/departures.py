@@ -6,10 +6,10 @@ many slots stay served as the service needs. This only says how far that is, for
 
 from collections.abc import Sequence
 
-from warren.core import names
-from warren.core.placement import eligible, slots
+from warren.core import amounts, names
+from warren.core.placement import eligible, pinning, slots
 from warren.core.rollouts import capacity
-from warren.model.nodes import Node
+from warren.model.nodes import Node, PinnedService
 from warren.model.services import Service
 from warren.model.tasks import Task, TaskState
 from warren.model.views import Departure
@@ -30,6 +30,25 @@ def of_node(state: ClusterState, node: Node) -> tuple[Departure, ...]:
     )
 
 
+def pinned(state: ClusterState, node: Node) -> tuple[PinnedService, ...]:
+    """Returns the services whose tasks a drain of the node stops without a successor."""
+    found = []
+    for name in sorted({task.service for task in state.tasks_on(node.id) if task.wanted}):
+        service = state.services[name]
+        if service.spec.is_global or service.spec.is_job:
+            continue
+        tasks = [task for task in state.tasks_of(name) if task.wanted and task.node_id == node.id]
+        pin = pinning.of_task(state, service, tasks[0])
+        if pin is not None and not _is_kept_by_min_healthy(service):
+            found.append(PinnedService(service=name, tasks=len(tasks), reason=pin.reason))
+    return tuple(found)
+
+
+def _is_kept_by_min_healthy(service: Service) -> bool:
+    least = service.spec.policy.min_healthy
+    return bool(least) and amounts.of(least, service.spec.replicas) >= service.spec.replicas
+
+
 def _reason(state: ClusterState, tasks: Sequence[Task]) -> str:
     """Of the first task that nothing happens to yet, else of the first."""
     wanted = [task for task in tasks if task.wanted]
@@ -41,10 +60,15 @@ def _reason(state: ClusterState, tasks: Sequence[Task]) -> str:
         return ""
     if service.spec.is_global:
         return "leaves when the others are gone"
+    if service.spec.is_job:
+        return f"run {task.run} continues until it ends"
     successors = [each for each in state.tasks_of(task.service) if _succeeds(state, each, task)]
-    if successors:
-        return _progress(state, max(successors, key=lambda each: each.created_at))
-    return _floor(state, service)
+    if not successors:
+        return _floor(state, service)
+    successor = max(successors, key=lambda each: each.created_at)
+    if not successor.node_id and (pin := pinning.of_task(state, service, task)):
+        return f"{pin.reason}, and {_floor(state, service)}"
+    return _progress(state, successor)
 
 
 def _succeeds(state: ClusterState, other: Task, task: Task) -> bool:

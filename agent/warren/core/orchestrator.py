@@ -14,6 +14,7 @@ is *old*.
     the revision FAILED for good       -> nothing until there is another
     not in a slot, service removing    -> stop
     the deadline of its drain is over  -> stop
+    drained, and pinned to its node    -> stop, unless an explicit `min_healthy` forbids it
 
 An old task stops before its slot has another only if the update's order says so, or if the new one
 could have no place before, and only as long as `min_healthy` slots stay served. The order is about
@@ -32,13 +33,14 @@ from datetime import datetime
 from warren.core import index
 from warren.core.decisions import Decision, earliest, joined
 from warren.core.index import Services
-from warren.core.placement import eligible, slots
+from warren.core.placement import eligible, pinning, slots
 from warren.core.placement.room import Room
 from warren.core.placement.slots import Slot, is_steady, is_useless
 from warren.core.rollouts import capacity, desired_revisions
 from warren.core.rollouts.desired_revisions import DesiredRevision
 from warren.core.traffic import drain
-from warren.model.nodes import Node
+from warren.model.nodes import Availability, Node
+from warren.model.rollouts import UpdatePolicy
 from warren.model.services import Service, TaskTemplate
 from warren.model.tasks import Task, TaskState, TaskStatus
 from warren.state.cluster import ClusterState
@@ -201,8 +203,25 @@ class _Keeper:
             return
         moment = slots.trusted_at(fresh, self.unheard)
         self.wake_ups.append(moment if moment is not None and moment > self.now else None)
-        if fresh.status.state is TaskState.PENDING and self.room.frees(old):
+        if fresh.status.state is not TaskState.PENDING:
+            return
+        if self.room.frees(old):
             self._make_way(old)
+        else:
+            self._stop_if_pinned(old)
+
+    def _stop_if_pinned(self, old: Task) -> None:
+        """A drain does not wait for a successor that no other node can run."""
+        node = self.state.nodes.get(old.node_id)
+        if node is None or node.spec.availability is not Availability.DRAIN:
+            return
+        pinned = pinning.of_task(self.state, self.service, old)
+        if pinned is None:
+            return
+        if pinned.by_port or self._policy.min_healthy:
+            self._make_way(old)
+        else:
+            self.stop(old)
 
     def _stops_first(self, slot: Slot, old: Task | None, revision: int) -> bool:
         if old is None:
@@ -222,10 +241,13 @@ class _Keeper:
 
     def _may_stop(self) -> int:
         """How many of the served slots are more than must be."""
-        rollout = self.service.live_rollout
-        policy = rollout.policy if rollout is not None else self.service.spec.policy
-        floor = capacity.floor(policy, self.every, self.room)
+        floor = capacity.floor(self._policy, self.every, self.room)
         return capacity.served(self.every) - floor
+
+    @property
+    def _policy(self) -> UpdatePolicy:
+        rollout = self.service.live_rollout
+        return rollout.policy if rollout is not None else self.service.spec.policy
 
     def _sorted(self, slot: Slot, tasks: Sequence[Task], revision: int) -> "_Found":
         fresh: list[Task] = []

@@ -49,3 +49,19 @@ def test_a_node_that_cannot_be_drained_takes_tasks_again(
         Availability.ACTIVE,
         Availability.DRAIN,
     )
+
+
+def test_a_drain_says_which_task_it_stops_without_a_successor(
+    warren: Run, manager: InMemoryManager
+) -> None:
+    placement = Placement(constraints=("node.name == m3",))
+    manager.put(ServiceSpec(name="db", image="db:1", placement=placement))
+
+    planned = warren("node", "drain", "m3", "--dry-run")
+    unchanged = manager.state.nodes["m3"].spec.availability
+    drained = warren("node", "drain", "m3", "--wait-timeout", "10s")
+
+    said = "warning: db is without 1 task while m3 is drained: only m3 meets its placement rules\n"
+    assert (planned.out, planned.err) == ("m3: would be drained\n", said)
+    assert unchanged is Availability.ACTIVE
+    assert (drained.out, drained.err.startswith(said)) == ("m3: drained\n", True)

@@ -144,3 +144,16 @@ def test_two_never_hold_a_lease_at_once_and_tokens_grow(acts: list[tuple[str, in
             assert outcome.index > newest
             newest = outcome.index
             claims[who] = LeaseClaim(name="maintenance", token=newest)
+
+
+def test_a_lease_records_only_drained_nodes() -> None:
+    state = a_state(nodes=[a_node("w1")], leases=[ANNA])
+    node = state.nodes["w1"]
+    spec = replace(node.spec, availability=Availability.PAUSE)
+    pause = PutNodeSpec(node_id="w1", spec=spec, expected_version=node.version, lease=ANNA.claim)
+
+    paused, outcome = apply(state, pause)
+    after, _ = drained(paused, ANNA.claim)
+
+    assert outcome == Applied(index=101)
+    assert [each.leases["maintenance"].nodes for each in (paused, after)] == [(), ("w1",)]

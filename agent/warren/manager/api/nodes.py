@@ -9,7 +9,7 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 
 from warren.api import convert, warren_pb2
-from warren.core import views
+from warren.core import departures, views
 from warren.core.cluster import managers
 from warren.core.specs import merging
 from warren.core.specs.merging import Edit
@@ -87,11 +87,14 @@ class NodesApi:
                 put = RenameNode(node_id=node.id, name=after.name, expected_version=expected)
             needed = edit.needed or deadline != node.drain_deadline
             only_noted = _is_to_note(state, node, after, claim) and not needed
+            is_drained = after.availability is Availability.DRAIN
+            pinned = departures.pinned(state, node) if is_drained else ()
             return Intent(
                 command=put if needed or only_noted else None,
                 version=edit.version,
                 answer=lambda changed, _: warren_pb2.ApplyNodeResponse(
-                    **edit_fields(edit, changed=changed and not only_noted)
+                    **edit_fields(edit, changed=changed and not only_noted),
+                    pinned=[convert.to_message(each) for each in pinned],
                 ),
                 summary=f"node {node.spec.name} changed ({_texts(edit.changes())})",
                 prepare=lambda: self._demote(node, after),

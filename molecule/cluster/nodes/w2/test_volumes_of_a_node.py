@@ -77,12 +77,11 @@ def test_a_volume_keeps_its_task_on_its_node_and_says_so(client: Client, name: s
     client.apply_volume(VolumeSpec(name=name, node=NODE), ("node",))
     deploy(client, a_spec(name))
     node = node_of(client, name)
-    client.apply_service(a_spec(name, replicas=0), FIELDS)
-    wait_until(lambda: not running(client, name), seconds=60)
     spec = NodeSpec(name=node, availability=Availability.DRAIN)
-    client.apply_node(node, spec, ("availability",))
+    applied = client.apply_node(node, spec, ("availability",))
     try:
-        client.apply_service(a_spec(name, replicas=1), FIELDS)
+        assert name in [each.service for each in applied.pinned]
+        wait_until(lambda: not running(client, name), seconds=60)
         wanted = f"volume {name} is on {node}, which is draining"
         wait_until(lambda: wanted in messages(client, name), seconds=30)
     finally:
