@@ -47,6 +47,8 @@ services:
   description:
     - For each service C(service), C(tasks) and C(endpoints), as M(warren.core.warren_service)
       returns them.
+    - For a job, C(service.status.last_run) has C(number), C(state) and C(reason) of
+      the newest run that succeeded or failed, or is null. It does not affect C(converged).
     - Empty when there is no service of that name.
   returned: success
   type: list

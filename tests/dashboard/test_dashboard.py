@@ -1,17 +1,20 @@
 """The dashboard in a real browser, against a manager in memory."""
 
+from datetime import timedelta
 from pathlib import Path
 
 import pytest
 from playwright.async_api import Browser, Page, expect
 from warren.api import convert, warren_pb2
 from warren.model.clusters import ClusterSpec
+from warren.model.jobs import JobPolicy
+from warren.model.services import ServiceSpec
 
 from tests.dashboard import journeys
 from tests.dashboard.browser import Tab, picture, tab
 from tests.dashboard.conftest import HOSTILE
 from tests.dashboard.scenes import a_scene, sign_in
-from tests.unit.manager.gateway.gateway_kit import PORT, Site
+from tests.unit.manager.gateway.gateway_kit import PORT, Site, a_site
 
 pytestmark = pytest.mark.asyncio(loop_scope="session")
 
@@ -163,6 +166,18 @@ async def test_a_node_is_drained_and_taken_back(chrome: Browser, site: Site) -> 
             await expect(node).to_contain_text(told)
 
         await expect(node).not_to_contain_text("drains")
+
+
+async def test_a_job_whose_last_run_failed_is_shown(chrome: Browser) -> None:
+    job = ServiceSpec(name="backup", image="b:1", job=JobPolicy(deadline=timedelta(milliseconds=1)))
+    async with a_site() as site, tab(chrome, await sign_in(site)) as opened:
+        await site.apply(job, "mode", "job")
+        await site.control.RunJob(warren_pb2.RunJobRequest(service="backup"))
+
+        await expect(opened.page.locator(".health")).to_contain_text("1 job failed")
+        for path in ("/", "/services", "/services/backup"):
+            await opened.page.goto(site.base + path)
+            await expect(opened.page.get_by_text("run 1 failed: not done within")).to_be_visible()
 
 
 async def test_logs_are_followed_and_searched(chrome: Browser, site: Site) -> None:

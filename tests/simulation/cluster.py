@@ -304,6 +304,9 @@ class Simulation:
         self.say(f"{task_id} is {status.state.value}")
         self._apply(c.SetTaskStatus(task_id=task_id, status=status))
 
+    def note_job_status(self, task: Task, status: TaskStatus) -> None:
+        """Gets what really happens to a job's task, whether or not a leader hears of it."""
+
     def _find_leader(self, worker: Worker) -> None:
         """It takes a worker a moment, or a few tries, to find who leads."""
         self.after(self.delay(0.01, FINDS_LEADER_WITHIN), worker.open_session)
@@ -417,10 +420,16 @@ class Simulation:
         availability = self.random.choice(list(Availability))
         self._put_availability(node, availability)
 
-    def _put_availability(self, node: Node, availability: Availability) -> None:
+    def _put_availability(
+        self, node: Node, availability: Availability, deadline: datetime | None = None
+    ) -> None:
         self.say(f"user: {node.id} {availability.value}")
         spec = replace(node.spec, availability=availability)
-        self._apply(c.PutNodeSpec(node_id=node.id, spec=spec, expected_version=node.version))
+        self._apply(
+            c.PutNodeSpec(
+                node_id=node.id, spec=spec, expected_version=node.version, drain_deadline=deadline
+            )
+        )
 
     def _rebalance(self) -> None:
         """As if all nodes had been ready for long enough: few are, in so short a life."""

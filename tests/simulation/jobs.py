@@ -18,9 +18,10 @@ from warren.core.decisions import Decision
 from warren.core.jobs import runs, schedules
 from warren.core.jobs.schedules import Schedule
 from warren.model.jobs import Calendar, Concurrency, JobPolicy, LostAction, RunState
+from warren.model.nodes import Availability
 from warren.model.rollouts import FailureAction, UpdateJob, UpdateOrder, UpdatePolicy
 from warren.model.services import Run, Service, ServiceMode, ServiceSpec
-from warren.model.tasks import TaskState, TaskStatus
+from warren.model.tasks import Task, TaskState, TaskStatus
 from warren.state import commands as c
 from warren.state.cluster import ClusterState
 from warren.testing.builders import NOON
@@ -42,6 +43,8 @@ class RunLaws:
         self.counts: Counter[str] = Counter()
         self.completed: defaultdict[tuple[_Known, int], set[int]] = defaultdict(set)
         """By run: slots in which a process really did its work."""
+        self._unfinished: dict[tuple[_Known, int, int], str] = {}
+        """By run and slot: the task whose process has started and has not exited by itself."""
         self._ended: dict[tuple[_Known, int], Run] = {}
         self._scheduled: dict[tuple[_Known, datetime], int] = {}
         self._of_rollouts: dict[tuple[_Known, str], int] = {}
@@ -69,6 +72,21 @@ class RunLaws:
                     and task.slot not in has_it
                 ]
                 yield from (f"{task.id} came before the job of {rollout.id}" for task in early)
+
+    def started_twice(self, job: Service, task: Task, status: TaskStatus) -> Iterator[str]:
+        """With `on_lost: fail`, a slot starts again only after its process has failed."""
+        run = next((run for run in job.runs if run.number == task.run), None)
+        if run is None or run.policy.on_lost is not LostAction.FAIL:
+            return
+        slot = ((job.spec.name, job.created_at), task.run, task.slot)
+        if status.state is TaskState.RUNNING:
+            if slot in self._unfinished:
+                yield f"{task.id} started although {self._unfinished[slot]} may have done the work"
+            self._unfinished[slot] = task.id
+        elif status.state in (TaskState.RESTARTING, TaskState.FAILED):
+            self._unfinished.pop(slot, None)
+        elif status.state in (TaskState.STOPPED, TaskState.LOST):
+            self.counts["interrupted with on_lost: fail"] += slot in self._unfinished
 
     def _runs(self, job: Service) -> Iterator[str]:
         known = (job.spec.name, job.created_at)
@@ -156,6 +174,7 @@ class JobSimulation(Simulation):
             (0.5, self._remove_job),
             (4, self._run),
             (1, self._cancel),
+            (2, self._interrupt),
         ]
 
     # ---- the log
@@ -187,6 +206,12 @@ class JobSimulation(Simulation):
             known = (task.service, self.state.services[task.service].created_at)
             self.laws.completed[known, task.run].add(task.slot)
         super().report(task_id, status)
+
+    def note_job_status(self, task: Task, status: TaskStatus) -> None:
+        """Checks that no work starts twice."""
+        job = self.state.services.get(task.service)
+        if job is not None and task.id in self.state.tasks:
+            self._check(self.laws.started_twice(job, task, status))
 
     # ---- users
 
@@ -259,6 +284,21 @@ class JobSimulation(Simulation):
         tasks = [task for task in self.state.tasks_of(job.spec.name) if task.run == run.number]
         progress = runs.progress_of(tasks)
         self._apply(runs.ending(job, run, progress, RunState.CANCELLED, "by user", self.now))
+
+    def _interrupt(self) -> None:
+        """Stops a job's task, drains its node by force, or reboots that node."""
+        tasks = [t for t in self.state.tasks.values() if t.run and t.wanted and t.node_id]
+        if not tasks:
+            return
+        task = self.random.choice(sorted(tasks, key=lambda task: task.id))
+        how = self.random.choice(["stop", "drain", "reboot"])
+        self.say(f"user: {how} for {task.id}")
+        if how == "stop":
+            self._apply(c.ReplaceTask(task_id=task.id))
+        elif how == "drain":
+            self._put_availability(self.state.nodes[task.node_id], Availability.DRAIN, self.now)
+        else:
+            self._crash(self.workers[task.node_id])
 
     # ---- the end
 

@@ -14,18 +14,20 @@ from tests.simulation.jobs import JobSimulation, RunLaws
 SEEDS = 12
 FOUND = (116, 164, 223)
 """They showed that a worker without managers reaches the limit of failures alone."""
+INTERRUPTED = 12
+"""It stops a running task with `on_lost: fail`. Seed 5 reboots the node of one."""
 
 
 def test_no_law_breaks() -> None:
     counts: Counter[str] = Counter()
 
-    for seed in (*range(SEEDS), *FOUND):
+    for seed in (*range(SEEDS), *FOUND, INTERRUPTED):
         simulation = JobSimulation(seed)
         simulation.run()
         counts += simulation.laws.counts
 
     seen = ("succeeded", "failed", "cancelled", "left out", "leaders lost at a step")
-    for what in (*seen, "runs of rollouts"):
+    for what in (*seen, "runs of rollouts", "interrupted with on_lost: fail"):
         assert counts[what], what
 
 

@@ -125,6 +125,9 @@ class Truth:
         within = laws.slots_of(self.state, service)
         if not task.wanted or not task.ready or task.slot not in within:
             return
+        deadline = eligible.drain_deadline(self.state, task)
+        if deadline is not None and deadline <= self.now:
+            return  # A forced drain waits for no successor.
         others = [
             other
             for other in self.state.tasks_of(task.service)

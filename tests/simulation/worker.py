@@ -14,7 +14,7 @@ from typing import Protocol
 
 from warren.core import assignment
 from warren.core.assignment import Assignments
-from warren.core.tasks import endpoints
+from warren.core.tasks import endpoints, interruptions
 from warren.model.assignments import Assignment, AssignmentDelta, ServiceTraffic
 from warren.model.services import RestartCondition
 from warren.model.tasks import DesiredState, Health, Task, TaskState, TaskStatus
@@ -40,6 +40,7 @@ class World(Protocol):
     def say(self, text: str) -> None: ...
     def fail(self, message: str) -> None: ...
     def report(self, task_id: str, status: TaskStatus) -> None: ...
+    def note_job_status(self, task: Task, status: TaskStatus) -> None: ...
     def assignments(self) -> Assignments: ...
     def look(self) -> None: ...
     def carry(self, before: int, index: int) -> None: ...
@@ -67,6 +68,8 @@ class Worker:
         self.reported = False
         """The leader has heard in this session how its tasks are."""
         self.processes: dict[str, Process] = {}
+        self.job_statuses: dict[str, TaskStatus] = {}
+        """On disk: the last status of each task of a job."""
         self.known: Assignment | None = None
         """On disk."""
         self.rules: Mapping[str, ServiceTraffic] = {}
@@ -243,11 +246,21 @@ class Worker:
     def _become(self, process: Process, state: TaskState, **values: object) -> None:
         status = replace(process.status, state=state, since=self._world.now)
         process.status = replace(status, **values)  # type: ignore[arg-type]
+        if process.task.run:
+            self.job_statuses[process.task.id] = process.status
+            self._world.note_job_status(process.task, process.status)
         self._set_rules()
         self._report(process.task.id, process.status)
 
     def _take(self, task: Task) -> None:
-        process = self.processes[task.id] = Process(task=task, status=task.status)
+        kept = self.job_statuses.get(task.id, task.status)
+        process = self.processes[task.id] = Process(task=task, status=kept)
+        if kept.state.terminal:
+            self._report(task.id, kept)
+            return
+        if task.run and interruptions.is_interrupted(None, started=kept.state is TaskState.RUNNING):
+            self._become(process, TaskState.LOST, failures=kept.failures + 1, address="")
+            return
         self._become(process, TaskState.PREPARING)
         self._world.after(self._world.delay(0.05, 1), lambda: self._started(process))
 

@@ -1,13 +1,14 @@
 """`warren job …`: runs of jobs. What a job is, `warren apply` and `warren service` say."""
 
 import argparse
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from warren.cli import common, deploying, listing, logs
 from warren.cli.common import Nouns, Options
 from warren.cli.log_streams import Source
 from warren.cli.progress import ProgressLine
 from warren.model.jobs import RunState
+from warren.model.services import Service
 from warren.model.units import format_duration
 from warren.model.views import RunActed, RunView
 
@@ -115,7 +116,9 @@ def list_runs(options: Options) -> int:
 
     with common.client(options) as client:
         views = client.list_runs(options.job, stale=options.stale)
-    rows = [
+        lists_jobs = options.output == "table" and not (options.quiet or options.job)
+        services = client.list_services(stale=options.stale) if lists_jobs else ()
+    rows: list[tuple[str, ...]] = [
         (
             view.service,
             str(view.run.number),
@@ -130,7 +133,24 @@ def list_runs(options: Options) -> int:
         for view in views
     ]
     headers = ("JOB", "RUN", "STATE", "DONE", "FAILURES", "AGE", "TOOK", "BY", "MESSAGE")
-    return listing.show(options, [runs.report(view) for view in views], headers, rows)
+    entries = [(row, runs.report(view)) for row, view in zip(rows, views, strict=True)]
+    # Only the table has these: programs that read the JSON or --quiet expect runs.
+    entries += (
+        _never_run(view.service)
+        for view in services
+        if view.service.spec.is_job and not view.service.runs
+    )
+    entries.sort(key=lambda entry: entry[0][0])
+    return listing.show(options, [data for _, data in entries], headers, [r for r, _ in entries])
+
+
+def _never_run(job: Service) -> tuple[tuple[str, ...], dict[str, Any]]:
+    """Returns the row of a job without runs, and the fields that `--filter` can match."""
+    from warren.client import reports
+
+    name, state = job.spec.name, "never run"
+    when = reports.how_many(0, 0, 0, schedule=reports.schedule_of(job.spec))
+    return (name, "-", state, "-", "-", "-", "-", "-", when), {"job": name, "state": state}
 
 
 def show(options: Options) -> int:

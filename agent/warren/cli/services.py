@@ -12,7 +12,7 @@ from warren.model import manifest
 from warren.model.errors import AlreadyExists, InvalidInput, NotFound
 from warren.model.services import Port, PortMode, ServiceSpec
 from warren.model.tasks import Health, Task, TaskState
-from warren.model.views import RevisionView, ServiceStatus, ServiceView
+from warren.model.views import RevisionView, ServiceView
 
 MESSAGE_WIDTH = 100
 
@@ -99,7 +99,7 @@ def show(options: Options, views: Sequence[ServiceView]) -> int:
             f"{view.status.running}/{view.status.desired}",
             view.service.spec.image,
             _ports(view.service.spec),
-            _state(view.status) if view.status.converged else cut(view.status.reason),
+            _state(view) if view.status.converged else cut(view.status.reason),
         )
         for view in views
     ]
@@ -108,7 +108,14 @@ def show(options: Options, views: Sequence[ServiceView]) -> int:
     return listing.show(options, data, headers, rows)
 
 
-def _state(status: ServiceStatus) -> str:
+def _state(view: ServiceView) -> str:
+    from warren.client import job_results
+
+    service, status = view.service, view.status
+    if service.spec.is_job:
+        return cut(job_results.last_failure(service)) or (
+            "running" if service.live_runs else "idle"
+        )
     return "complete" if status.complete and not status.running else "running"
 
 

@@ -48,11 +48,18 @@ def ls(options: Options) -> int:
             each["name"],
             str(len(each["services"])),
             f"{each['status']['running']}/{each['status']['desired']}",
-            "running" if each["status"]["converged"] else services.cut(each["status"]["reason"]),
+            services.cut(each["status"]["reason"] or _failed_jobs(stack)) or "running",
         )
-        for each in data
+        for stack, each in zip(found, data, strict=True)
     ]
     return listing.show(options, data, HEADERS, rows)
+
+
+def _failed_jobs(stack: "Stack") -> str:
+    from warren.client import job_results
+
+    failures = ((v.service.spec.name, job_results.last_failure(v.service)) for v in stack.services)
+    return "; ".join(f"{name}: {failure}" for name, failure in failures if failure)
 
 
 def _data(stack: "Stack") -> dict[str, Any]:

@@ -6,7 +6,7 @@ Services and nodes read as their manifests do, with what is known of them beside
 from datetime import datetime, timedelta
 from typing import Any
 
-from warren.client import stacks
+from warren.client import job_results, stacks
 from warren.client.answers import LogLine
 from warren.client.mesh_reports import mesh as mesh
 from warren.client.mesh_reports import mesh_problems as mesh_problems
@@ -65,6 +65,7 @@ def service(view: ServiceView) -> dict[str, Any]:
             "converged": status.converged,
             "reason": status.reason,
             "warnings": list(status.warnings),
+            **job_results.fields(view.service),
         },
     }
 

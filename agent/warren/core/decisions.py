@@ -6,9 +6,12 @@ uneventful: the new one asks the same question of the same data.
 
 from collections.abc import Iterable
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import datetime, timedelta
 
 from warren.state.commands import Command
+
+CLOCK_SKEW = timedelta(minutes=1)
+"""The clocks of two leaders may differ by this much."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -35,3 +38,11 @@ def joined(decisions: Iterable[Decision]) -> Decision:
 def earliest(moments: Iterable[datetime | None]) -> datetime | None:
     """The first of the moments that are given."""
     return min((moment for moment in moments if moment is not None), default=None)
+
+
+def is_in_future(stored: datetime | None, now: datetime) -> bool:
+    """Tells whether the stored time of a past event came from a clock that was ahead of this one.
+
+    A wait that counts from such a time would last as long as the clock was wrong.
+    """
+    return stored is not None and stored > now + CLOCK_SKEW

@@ -30,6 +30,7 @@ from warren.state import maps
 from warren.state.apply import apply
 from warren.state.cluster import ClusterState
 from warren.state.commands import Batch, Command
+from warren.state.versions import COMMANDS_VERSION
 
 __all__ = ["Decision", "Reconciliation", "reconcile"]
 
@@ -62,6 +63,7 @@ class Reconciliation:
         carried: Mapping[str, int] | None = None,
         unheard: Collection[str] = (),
         fetching: Mapping[str, Fetching] | None = None,
+        commands_version: int = COMMANDS_VERSION,
     ) -> Decision:
         """All commands that the state calls for at `now`.
 
@@ -71,7 +73,8 @@ class Reconciliation:
 
         `carried`: up to which index each worker's rules are as it was told. `unheard`: nodes that
         this leader knows only from the log, because their workers have not reported to it yet.
-        `fetching`: rollouts that wait for their image, by id.
+        `fetching`: rollouts that wait for their image, by id. `commands_version`: the newest
+        version of the command set that all managers know.
         """
         if state.cluster is None:
             return Decision()
@@ -85,7 +88,7 @@ class Reconciliation:
             lambda state: vips.decide(state, among),
             lambda state: rollout.decide(state, now, carried or {}, unheard, among, fetching),
             lambda state: orchestrator.decide(state, now, new_id, unheard, among),
-            lambda state: calendars.decide(state, now, among),
+            lambda state: calendars.decide(state, now, among, commands_version),
             lambda state: runs.decide(state, now, new_id, among),
             lambda state: drain.decide(state, now, carried or {}, among),
             lambda state: mesh.decide(state, now, carried or {}),

@@ -70,6 +70,7 @@ class Reconciler:
             self._contacts.carried(),
             unheard=frozenset(ready) - self._contacts.reported(),
             fetching=self._prefetcher.under_way(state) if self._prefetcher is not None else None,
+            commands_version=self._context.store.commands_version,
         )
         self._contacts.awaited = decision.awaits
         return decision

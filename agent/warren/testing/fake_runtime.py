@@ -102,6 +102,7 @@ class FakeRuntime:
         """The task's sandboxes die with all that is in them, as after a reboot."""
         for key in [key for key in self._instances if key[0] == task_id]:
             self._dead.add(self._instances[key].sandbox_id)
+            self._instances[key] = replace(self._instances[key], address="")
             if self._instances[key].state is InstanceState.RUNNING:
                 self._instances[key] = replace(
                     self._instances[key], state=InstanceState.BROKEN, message="sandbox is dead"

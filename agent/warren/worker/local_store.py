@@ -1,7 +1,8 @@
 """What the worker remembers of its tasks, so that a restart of the agent changes nothing of them.
 
 `worker/tasks.json` is the progress of tasks that ended by themselves or wait for their next start:
-so a new agent resets no backoff and repeats no finished task, also after a reboot.
+so a new agent resets no backoff and repeats no finished task, also after a reboot. It also
+records that a job's task has started, so that a reboot does not start it a second time.
 `worker/verdicts.json` is what health checks said of running tasks: so a new agent takes no healthy
 one out of traffic; and the end of those that were stopped. A reboot ends the first, and the others
 stay stopped by their assignment, so it is not forced to the disk, which would hold up the starts
@@ -52,7 +53,7 @@ class ProgressFile:
         kept = law.kept(progress)
         if kept is None:
             return
-        lasting = kept.status.state in _LASTING
+        lasting = kept.started or kept.status.state in _LASTING
         (self._ends if lasting else self._verdicts).put(task_id, kept)
 
     def forget(self, task_id: str) -> None:
@@ -106,7 +107,7 @@ def _text(progress: TaskProgress) -> str:
 
 
 def _entry(progress: TaskProgress) -> Mapping[str, Any]:
-    status = progress.status
+    status, killed_at = progress.status, progress.out_of_memory_at
     return {
         "attempt": progress.attempt,
         "retry_at": progress.retry_at.isoformat() if progress.retry_at else None,
@@ -120,6 +121,8 @@ def _entry(progress: TaskProgress) -> Mapping[str, Any]:
         "image_digest": status.image_digest,
         "health_output": status.health_output,
         "checks": _checks_entry(progress.checks),
+        "started": progress.started,
+        "out_of_memory_at": killed_at.isoformat() if killed_at else None,
     }
 
 
@@ -136,6 +139,7 @@ def _checks_entry(checks: health.Record) -> Mapping[str, Any] | None:
 
 
 def _progress(entry: Mapping[str, Any]) -> TaskProgress:
+    killed_at = entry.get("out_of_memory_at")
     return TaskProgress(
         attempt=entry["attempt"],
         retry_at=datetime.fromisoformat(entry["retry_at"]) if entry["retry_at"] else None,
@@ -154,6 +158,8 @@ def _progress(entry: Mapping[str, Any]) -> TaskProgress:
             health_output=entry.get("health_output", ""),
         ),
         checks=_checks(entry.get("checks")),
+        started=entry.get("started", False),
+        out_of_memory_at=datetime.fromisoformat(killed_at) if killed_at else None,
     )
 
 

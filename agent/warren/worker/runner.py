@@ -130,6 +130,11 @@ class Runner:
             self._changed.set()
 
     @property
+    def progress(self) -> law.TaskProgress:
+        """How far this node is with the task."""
+        return self._progress
+
+    @property
     def running_instance(self) -> Instance | None:
         """The instance that runs now, as far as is known."""
         found = (i for i in self._instances if i.state is InstanceState.RUNNING)
@@ -310,7 +315,8 @@ class Runner:
             return
         if self._progress.status.state.terminal:  # its status is final, and cannot tell
             log.warning("task %s: %s", self._task_id, reason)
-        self._happened(law.Interrupted(reason=reason))
+        is_job = self._task is not None and bool(self._task.run)
+        self._happened(law.Interrupted(reason=reason, keeps_attempt=is_job))
         await self._retrying[type(action)].wait(self._changed.wait())
         await self._look_again()
 

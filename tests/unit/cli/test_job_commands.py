@@ -135,3 +135,43 @@ def test_an_update_whose_job_fails_leaves_the_service_as_it_was(
     assert ran.code == 1
     assert "web: rolled back to revision 1: run 1 of job migrate has failed: " in ran.err
     assert manager.state.services["web"].spec.image == "web:1"
+
+
+def test_lists_of_services_say_that_the_last_run_failed(
+    warren: Run, manager: InMemoryManager
+) -> None:
+    migrate(manager, "fails:1", backoff_limit=0)
+    before = warren("ls").out
+
+    warren("job", "run", "migrate")
+
+    status = json.loads(warren("ls", "-o", "json").out)[0]["status"]
+    assert (before.split()[-1], "run 1 failed: " in warren("ls").out) == ("idle", True)
+    assert (status["converged"], status["last_run"]["state"]) == (True, "failed")
+
+
+def test_the_list_has_jobs_that_have_not_run(warren: Run, manager: InMemoryManager) -> None:
+    migrate(manager, schedule="@yearly")
+
+    row = " ".join(warren("job", "list").out.splitlines()[-1].split())
+
+    assert row == "migrate - never run - - - - - runs at @yearly"
+    assert json.loads(warren("job", "list", "-o", "json").out) == []
+
+
+@pytest.mark.parametrize(
+    "line", ["*/90 * * * *", "0 */36 * * *", "0 0 */45 * *", "0 0 1 */18 *", "0 0 * * 1,0/14"]
+)
+def test_a_step_past_its_field_is_refused_unless_it_is_stored(
+    warren: Run, manager: InMemoryManager, tmp_path: Path, line: str
+) -> None:
+    migrate(manager, schedule=line)
+    file, results = tmp_path / "job.yml", []
+
+    for name, schedule in (("new", line), ("migrate", line), ("new", "*/60 */24 * * *")):
+        job = {"name": name, "image": "shop:3", "job": {"schedule": schedule}}
+        file.write_text(json.dumps({"service": job}))
+        results.append(warren("apply", "-f", str(file)))
+
+    assert [bool(each.code) for each in results] == [True, False, False]
+    assert f"new.job.schedule: {line!r} has a step of " in results[0].err

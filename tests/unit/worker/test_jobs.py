@@ -6,6 +6,9 @@ from pathlib import Path
 
 import pytest
 from warren.core.jobs import runs
+from warren.drivers.ports import StartOrder
+from warren.model.errors import Unavailable
+from warren.model.instances import Instance
 from warren.model.tasks import Task, TaskState
 from warren.state.apply import apply
 from warren.state.commands import AddRunTasks, AssignTask, Batch, StartRun
@@ -45,3 +48,55 @@ async def test_is_done_when_it_succeeds_and_gives_up_at_the_limit(
 
     assert (ended.status.state, ended.status.exit_code) == (state, exit_code)
     assert runs.failures_of(ended) == failures
+
+
+@pytest.mark.parametrize("left", ["nothing", "a broken container", "an exited container"])
+@in_virtual_time
+async def test_is_lost_and_not_started_again_after_a_reboot(tmp_path: Path, left: str) -> None:
+    task, runtime = a_run_task(2), FakeRuntime(now=now)
+    async with an_agent(tmp_path, runtime, [task]):
+        (instance,) = await runtime.instances()
+    if left == "nothing":
+        await runtime.remove(instance)
+    if left == "an exited container":
+        runtime.exit(task.id, 255, message="Unknown")
+    runtime.lose(task.id)
+
+    states = []
+    for _ in range(2):
+        async with an_agent(tmp_path, runtime, [task]) as agent:
+            await asyncio.sleep(60)
+            states.append((agent.status(task).state, agent.status(task).failures))
+
+    assert (states, len(runtime.orders)) == ([(TaskState.LOST, 1)] * 2, 1)
+
+
+@in_virtual_time
+async def test_keeps_running_when_only_the_agent_restarts(tmp_path: Path) -> None:
+    task, runtime = a_run_task(2), FakeRuntime(now=now)
+
+    for _ in range(2):
+        async with an_agent(tmp_path, runtime, [task]) as agent:
+            await asyncio.sleep(60)
+
+    assert (agent.status(task).state, len(runtime.orders)) == (TaskState.RUNNING, 1)
+
+
+class LosesFirstAnswer(FakeRuntime):
+    """Starts the first container, and fails as if the call had timed out."""
+
+    async def start(self, order: StartOrder) -> Instance:
+        instance = await super().start(order)
+        if len(self.orders) == 1:
+            raise Unavailable("the runtime does not answer")
+        return instance
+
+
+@in_virtual_time
+async def test_a_start_without_an_answer_is_not_repeated(tmp_path: Path) -> None:
+    task, runtime = a_run_task(2), LosesFirstAnswer(now=now)
+
+    async with an_agent(tmp_path, runtime, [task]) as agent:
+        await asyncio.sleep(60)
+
+    assert (agent.status(task).state, len(runtime.orders)) == (TaskState.RUNNING, 1)

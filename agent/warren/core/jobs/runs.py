@@ -6,15 +6,19 @@ The law, for a run that goes on, whose tasks are all kept:
     a newer run replaces it               -> CANCELLED
     the rollout that it is for goes back  -> CANCELLED
     each slot has a task that succeeded   -> SUCCEEDED
+    a task was lost or stopped on a node,
+      and `on_lost: fail`                 -> FAILED
     more failures than `backoff_limit`    -> FAILED
     the deadline is over                  -> FAILED
-    a task was lost, and `on_lost: fail`  -> FAILED
+    no task has found a node within
+      `starting_deadline`                 -> FAILED, if it is a scheduled run
     else                                  -> a task in each slot that has neither one that lives nor
                                              one that succeeded, up to `parallelism`
 
 What fails is started again by its worker, which waits longer each time; the failures of all tasks
 count together. A worker that hears no manager goes on alone, up to the limit for each of its tasks.
 A node that is drained keeps a task that runs until that ends, or the deadline of the drain is over.
+With `on_lost: fail` it also keeps a task that is about to run, which may have started by now.
 Of a run that has ended, every task that lives is stopped.
 """
 
@@ -24,7 +28,7 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from warren.core import names
-from warren.core.decisions import Decision, earliest, joined
+from warren.core.decisions import Decision, earliest, is_in_future, joined
 from warren.core.index import Services, every_service
 from warren.core.placement import eligible
 from warren.core.traffic import drain
@@ -41,6 +45,7 @@ _NOT_AT_WORK = (
     TaskState.STARTING,
     TaskState.RESTARTING,
 )
+_INTERRUPTED = (TaskState.LOST, TaskState.STOPPED)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -52,7 +57,13 @@ class Progress:
     alive: frozenset[int] = frozenset()
     """Slots with a task that has not ended, also one that is being stopped."""
     failures: int = 0
-    lost: Task | None = None
+    interrupted: Task | None = None
+    """The first task that was lost or stopped after it had been given to a node."""
+    oldest_status: datetime | None = None
+    placed: bool = False
+    """A task has or had a node."""
+    unplaced: Task | None = None
+    """The newest live task, if the scheduler has found no node for any of the live tasks."""
     failed: Task | None = None
     """The one that failed last, if any did."""
 
@@ -84,7 +95,7 @@ def decide_service(
         of_run[task.run].append(task)
     commands: list[Command] = []
     wake_ups: list[datetime] = []
-    going_on = set()
+    going_on: dict[int, Run] = {}
     for run in service.live_runs:
         found = of_run[run.number]
         progress = progress_of(found)
@@ -92,16 +103,18 @@ def decide_service(
         if ended is not None:
             commands.append(ended)
             continue
-        going_on.add(run.number)
+        going_on[run.number] = run
         commands += _wanted(service, run, progress, now, new_id)
-        if run.policy.deadline:
-            wake_ups.append(run.started_at + run.policy.deadline)
+        if (deadline := _deadline(run, progress, now)) is not None:
+            wake_ups.append(deadline)
+        if (start_by := _start_by(run, progress)) is not None and start_by > now:
+            wake_ups.append(start_by)
     for number, found in sorted(of_run.items()):
         wanted = (task for task in found if task.wanted)
         for task in sorted(wanted, key=lambda task: (task.slot, task.id)):
             deadline = eligible.drain_deadline(state, task)
             is_overdue = deadline is not None and deadline <= now
-            if number not in going_on or is_overdue or _must_go(state, task):
+            if number not in going_on or is_overdue or _must_go(state, going_on[number], task):
                 commands += drain.stop(service, task, now)
             elif deadline is not None:
                 wake_ups.append(deadline)
@@ -111,12 +124,17 @@ def decide_service(
 def progress_of(tasks: Collection[Task]) -> Progress:
     """Of a run that goes on, all of whose tasks these are."""
     failed = [task for task in tasks if failures_of(task)]
-    lost = (task for task in tasks if task.status.state is TaskState.LOST)
+    interrupted = (task for task in tasks if task.node_id and task.status.state in _INTERRUPTED)
+    live = [task for task in tasks if not task.status.state.terminal]
+    waiting = live if all(not task.node_id and task.status.message for task in live) else []
     return Progress(
         succeeded=frozenset(t.slot for t in tasks if t.status.state is TaskState.COMPLETE),
-        alive=frozenset(t.slot for t in tasks if not t.status.state.terminal),
+        alive=frozenset(task.slot for task in live),
         failures=sum(map(failures_of, tasks)),
-        lost=min(lost, key=lambda task: (task.status.since, task.id), default=None),
+        interrupted=min(interrupted, key=lambda task: (task.status.since, task.id), default=None),
+        oldest_status=min((task.status.since for task in tasks), default=None),
+        placed=any(task.node_id for task in tasks),
+        unplaced=max(waiting, key=lambda task: (task.created_at, task.id), default=None),
         failed=max(failed, key=lambda task: (task.status.since, task.id), default=None),
     )
 
@@ -180,17 +198,46 @@ def _of_no_use(state: ClusterState, run: Run) -> str:
 
 
 def _failed(state: ClusterState, run: Run, progress: Progress, now: datetime) -> str:
-    policy, lost = run.policy, progress.lost
+    policy = run.policy
+    if progress.interrupted is not None and policy.on_lost is LostAction.FAIL:
+        what = _interruption(state, progress.interrupted)
+        return f"{what}, and may have done its work (job.on_lost)"
     if progress.failures > policy.backoff_limit:
         why = progress.failed.status.message if progress.failed is not None else ""
         count = names.count(progress.failures, "failure")
         return f"{count}, and job.backoff_limit is {policy.backoff_limit}: {why}".removesuffix(": ")
-    if policy.deadline and now >= run.started_at + policy.deadline:
+    if (deadline := _deadline(run, progress, now)) is not None and now >= deadline:
         return f"not done within {format_duration(policy.deadline)} (job.deadline)"
-    if lost is not None and policy.on_lost is LostAction.FAIL:
-        node = names.node_name(state, lost)
-        return f"{lost.name} was lost with {node}, and may have done its work (job.on_lost)"
+    start_by = _start_by(run, progress)
+    if start_by is not None and now >= start_by and progress.unplaced is not None:
+        within, why = format_duration(policy.starting_deadline), progress.unplaced.status.message
+        return f"it found no node within {within} (job.starting_deadline): {why}"
     return ""
+
+
+def _interruption(state: ClusterState, task: Task) -> str:
+    node = names.node_name(state, task)
+    if task.status.state is TaskState.LOST:
+        return f"{task.name} was lost with {node}"
+    cause = "a user" if task.leaving else f"the drain of {node}"
+    return f"{task.name} was stopped by {cause}"
+
+
+def _deadline(run: Run, progress: Progress, now: datetime) -> datetime | None:
+    """A start in the future came from a wrong clock. The times that workers report count then."""
+    if not run.policy.deadline:
+        return None
+    started_at = run.started_at
+    if is_in_future(started_at, now):
+        started_at = min(started_at, progress.oldest_status or started_at)
+    return started_at + run.policy.deadline
+
+
+def _start_by(run: Run, progress: Progress) -> datetime | None:
+    """Returns the starting deadline of a scheduled run that has not had a node yet."""
+    if run.scheduled_at is None or not run.policy.starting_deadline or progress.placed:
+        return None
+    return run.scheduled_at + run.policy.starting_deadline
 
 
 def _wanted(
@@ -212,9 +259,9 @@ def _wanted(
         )
 
 
-def _must_go(state: ClusterState, task: Task) -> bool:
+def _must_go(state: ClusterState, run: Run, task: Task) -> bool:
     """A user stops it, or its node shall run no tasks any more and it is not at work."""
     if task.leaving:
         return True
-    idle = task.status.state in _NOT_AT_WORK
+    idle = task.status.state in _NOT_AT_WORK and run.policy.on_lost is LostAction.RETRY
     return idle and eligible.is_leaving(state.nodes.get(task.node_id))

@@ -7,9 +7,11 @@ the missing hour is due right after it (several times become one), and what come
 first time. A line whose hour begins with `*` follows the clock, as in Debian's cron.
 """
 
+import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
+from functools import lru_cache
 from zoneinfo import ZoneInfo, available_timezones
 
 from cronsim import CronSim, CronSimError
@@ -41,6 +43,13 @@ _OLD_ZONES: Mapping[str, str] = {
     "US/Pacific": "America/Los_Angeles",
 }
 """Names that Debian has only in tzdata-legacy, and what to write instead."""
+_STEPS = (
+    ("minute", 60, "use the hour field, as in '0 */2 * * *'"),
+    ("hour", 24, "use the day field, as in '0 0 */2 * *'"),
+    ("day of month", 31, "use the month field, as in '0 0 1 */2 *'"),
+    ("month", 12, "a schedule repeats at least once a year"),
+    ("day of week", 7, "name days of the month, as in '0 0 1,15 * *'"),
+)
 _ANY_DAY = datetime(2026, 1, 1)  # noqa: DTZ001 - the clock on a wall, wherever that is
 _MINUTE = timedelta(minutes=1)
 
@@ -62,6 +71,18 @@ class Due:
     """Times before it, up to `MISSED_MAX`."""
 
 
+def check_steps(line: str, path: str) -> None:
+    """InvalidInput if a step is larger than its field: cron would read `*/90` minutes as hourly.
+
+    The line has passed `check`.
+    """
+    for field, (name, size, instead) in zip(_five_fields(line).split(), _STEPS, strict=True):
+        for step in re.findall(r"/(\d+)", field):
+            if int(step) > size:
+                message = f"{line!r} has a step of {step} in the {name} field, which has only "
+                raise InvalidInput(f"{message}{size} values: {instead}", path=f"{path}.schedule")
+
+
 def check(schedule: Schedule, path: str) -> None:
     """InvalidInput if it is no schedule, or one that never comes; `path` is that of its job."""
     _check_line(schedule.line, f"{path}.schedule")
@@ -80,6 +101,16 @@ def next_after(schedule: Schedule, moment: datetime) -> datetime | None:
         return None
 
 
+def upcoming(schedule: Schedule, moment: datetime) -> datetime | None:
+    """The same as `next_after`, cached for a minute: the leader asks at every decision."""
+    return _next_after_minute(schedule, moment.replace(second=0, microsecond=0))
+
+
+@lru_cache(maxsize=4096)
+def _next_after_minute(schedule: Schedule, minute: datetime) -> datetime | None:
+    return next_after(schedule, minute)
+
+
 def latest_due(schedule: Schedule, first: datetime, now: datetime) -> Due:
     """The latest time up to `now`, of which `first` is one. Never lists what was missed: a minutely
     job whose cluster was off for a year is found as quickly as any."""
@@ -92,10 +123,11 @@ def latest_due(schedule: Schedule, first: datetime, now: datetime) -> Due:
             latest = later
         else:
             beyond = middle
-    return Due(latest=latest, missed=_missed(schedule, first, latest))
+    return Due(latest=latest, missed=count_between(schedule, first, latest))
 
 
-def _missed(schedule: Schedule, first: datetime, latest: datetime) -> int:
+def count_between(schedule: Schedule, first: datetime, latest: datetime) -> int:
+    """Counts the scheduled times from `first` until just before `latest`, up to `MISSED_MAX`."""
     count, moment = 0, first
     while moment < latest and count < MISSED_MAX:
         count += 1

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 from dataclasses import replace
+from datetime import datetime
 
 from warren.core import hiding, names
 from warren.core.jobs import runs
@@ -72,11 +73,13 @@ def news(old: Service | None, new: Service) -> Iterator[tuple[EventKind, str]]:
     if old is not None and _stands_still(old, new):
         zone = new.spec.job.time_zone if new.spec.job is not None else ""
         yield EventKind.RUN_SKIPPED, f"no next run: the leading manager does not know {zone}"
+    if old is not None and (rewound := _rewound(old, new)):
+        yield EventKind.RUN_SKIPPED, rewound
     told = old.calendar.skipped if old is not None and old.calendar is not None else None
     skipped = new.calendar.skipped if new.calendar is not None else None
     if skipped is not None and skipped != told:
         count = names.count(skipped.count, "run")
-        first = skipped.first.isoformat(sep=" ", timespec="minutes")
+        first = _minute(skipped.first)
         yield EventKind.RUN_SKIPPED, f"{count} left out since {first}: {skipped.reason}"
 
 
@@ -87,9 +90,26 @@ def _stands_still(old: Service, new: Service) -> bool:
     return old.calendar.next_at is not None and new.calendar.next_at is None
 
 
+def _rewound(old: Service, new: Service) -> str:
+    """Describes a next time that has moved back although the schedule is the same."""
+    was, now = old.calendar, new.calendar
+    if was is None or now is None or was.since != now.since or not was.next_at or not now.next_at:
+        return ""
+    if now.next_at >= was.next_at:
+        return ""
+    return (
+        f"the leader's clock was set back: the schedule continues at {_minute(now.next_at)} "
+        f"instead of {_minute(was.next_at)}"
+    )
+
+
+def _minute(moment: datetime) -> str:
+    return moment.isoformat(sep=" ", timespec="minutes")
+
+
 def _because(run: Run) -> str:
     if run.scheduled_at is not None:
-        return f", due at {run.scheduled_at.isoformat(sep=' ', timespec='minutes')}"
+        return f", due at {_minute(run.scheduled_at)}"
     return f", started by {run.started_by}" if run.started_by else ""
 
 

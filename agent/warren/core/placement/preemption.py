@@ -127,7 +127,7 @@ class Finder:
         if not self.state.services[task.service].spec.preempts:
             return False
         last = task.preemption
-        recent = last is not None and last.at + AGAIN_AFTER > self.now
+        recent = last is not None and abs(self.now - last.at) < AGAIN_AFTER
         if last is not None and recent and not any(v.wanted for v in _victims(self.state, task)):
             self.wake_ups.append(last.at + AGAIN_AFTER)
             return False

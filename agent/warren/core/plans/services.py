@@ -132,7 +132,7 @@ def check(spec: ServiceSpec, state: ClusterState) -> None:
     registry_credentials.check(spec, state)
     security_specs.check(spec, state)
     update_specs.check(spec, state)
-    job_specs.check(spec)
+    job_specs.check(spec, before.spec if before is not None else None)
     stack_specs.check(spec, state)
     if before is not None and before.removing:
         raise FailedPrecondition(f"service {spec.name} is being removed")
@@ -226,16 +226,16 @@ def plan(
     lines, and where it is a rollout, also as data."""
     after, _ = apply(state, change)
     if change.spec.is_job:
-        return _job_lines(after.services[change.spec.name], now), None
+        return _job_lines(after, after.services[change.spec.name], now), None
     if isinstance(change, PutService):
         return _lines(after, change.spec.name, now, new_id), None
     rollout_plan = plans.of_rollout(after, change.spec.name, now)
     return plans.lines(rollout_plan), rollout_plan
 
 
-def _job_lines(service: Service, now: datetime) -> tuple[str, ...]:
+def _job_lines(state: ClusterState, service: Service, now: datetime) -> tuple[str, ...]:
     """People expect a run of who declares a job, and there is none."""
-    name, decision = service.spec.name, calendars.decide_service(service, now)
+    name, decision = service.spec.name, calendars.decide_service(state, service, now)
     going_on = [f"run {run.number} goes on as it began" for run in service.live_runs]
     if decision.wake_at is None:
         return (*going_on, f"nothing runs now: {name} runs when it is asked to")

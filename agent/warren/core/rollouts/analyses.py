@@ -9,7 +9,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from datetime import datetime
 
-from warren.core.decisions import earliest
+from warren.core.decisions import earliest, is_in_future
 from warren.core.rollouts import failures, situation
 from warren.core.rollouts.situation import RolloutSituation
 from warren.model.rollouts import Analysis, AnalysisRecord, Rollout, RolloutPhase, RolloutState
@@ -56,7 +56,7 @@ def due(
         for name, analysis in wanted if tasks else ():
             record = next((each for each in live.analyses if each.name == name), None)
             moment = record.checked_at + analysis.interval if record is not None else now
-            if moment > now:
+            if moment > now and not is_in_future(moment - analysis.interval, now):
                 wake_ups.append(moment)
                 continue
             turn = record.good + record.bad if record is not None else 0

@@ -39,7 +39,7 @@ from datetime import datetime
 from typing import assert_never
 
 from warren.core import index, names
-from warren.core.decisions import Decision, earliest
+from warren.core.decisions import Decision, earliest, is_in_future
 from warren.core.index import Services
 from warren.core.rollouts import blue_green, canary, failures, jobs, rolling, situation
 from warren.core.rollouts.fetching import Fetching
@@ -92,6 +92,8 @@ def decide(
 
 def advance(now_is: RolloutSituation) -> RolloutStep:
     """All steps that can be taken now, as one."""
+    if (corrected := _without_future_times(now_is.rollout, now_is.now)) != now_is.rollout:
+        return RolloutStep(rollout=corrected)
     for _ in range(_STEPS_MAX):
         step = next_step(now_is)
         turned = step.rollout.backwards and not now_is.rollout.backwards
@@ -99,6 +101,23 @@ def advance(now_is: RolloutSituation) -> RolloutStep:
             return step
         now_is = replace(now_is, rollout=step.rollout)
     raise AssertionError(f"rollout {now_is.rollout.id} goes round in circles")
+
+
+def _without_future_times(rollout: Rollout, now: datetime) -> Rollout:
+    """Waits that started while the clock was ahead start again now."""
+
+    def corrected(moment: datetime | None) -> datetime | None:
+        return now if is_in_future(moment, now) else moment
+
+    delayed = now + rollout.policy.delay
+    return replace(
+        rollout,
+        ready_at=corrected(rollout.ready_at),
+        weight_at=corrected(rollout.weight_at),
+        resumed_at=corrected(rollout.resumed_at),
+        progress_at=corrected(rollout.progress_at) or now,
+        next_at=delayed if is_in_future(rollout.next_at, delayed) else rollout.next_at,
+    )
 
 
 def next_step(now_is: RolloutSituation) -> RolloutStep:

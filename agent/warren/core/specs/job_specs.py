@@ -15,7 +15,7 @@ from warren.model.units import format_duration
 _LONGEST = timedelta(days=365)
 
 
-def check(spec: ServiceSpec) -> None:
+def check(spec: ServiceSpec, before: ServiceSpec | None = None) -> None:
     """InvalidInput if the service is a job that makes no sense, or no job that has what jobs do."""
     policy = spec.job
     if policy is None:
@@ -37,5 +37,8 @@ def check(spec: ServiceSpec) -> None:
             raise InvalidInput(message, path=f"{path}.{name}")
     if policy.schedule:
         schedules.check(Schedule(line=policy.schedule, time_zone=policy.time_zone), path)
+        # Earlier releases accepted any step, and a job that has one can still be changed.
+        if before is None or before.job is None or before.job.schedule != policy.schedule:
+            schedules.check_steps(policy.schedule, path)
     elif policy.paused:
         raise InvalidInput("needs a schedule that it could pause", path=f"{path}.paused")

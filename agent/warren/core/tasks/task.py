@@ -5,6 +5,7 @@ may be interrupted anywhere: the next `step` looks at the instances that exist a
 
     wanted here  state       its instance   next
     yes          -           leftover       Remove (an older attempt, or a second of the same)
+    yes, a job   any         interrupted    LOST, as one failure (`interruptions.py`)
     yes          any         RUNNING        RUNNING, Wait; a run beyond the window clears failures
     yes          unhealthy   RUNNING        Wait for drain_delay to be over, then Stop
     yes          any         EXITED         Examine -> AttemptEnded: RESTARTING, COMPLETE or FAILED
@@ -34,7 +35,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import assert_never
 
-from warren.core.tasks import health, restart
+from warren.core.tasks import health, interruptions, restart
 from warren.model.instances import Instance, InstanceState
 from warren.model.services import RestartPolicy, TaskTemplate
 from warren.model.tasks import DesiredState, Health, Task, TaskState, TaskStatus
@@ -67,6 +68,10 @@ class TaskProgress:
     """Of the attempt."""
     refusal: str = ""
     """Why the last attempt could not begin. Told until one runs, as no process has left a word."""
+    started: bool = False
+    """The task belongs to a job, and the process of this attempt has been seen running."""
+    out_of_memory_at: datetime | None = None
+    """When an attempt last ended because it was out of memory."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -184,6 +189,8 @@ class Interrupted:
     """The outcome is unknown: the runtime does not answer. Counts as nothing."""
 
     reason: str
+    keeps_attempt: bool = False
+    """A process that has started all the same is adopted, and not replaced."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -217,20 +224,23 @@ def begin(task: Task | None, now: datetime) -> TaskProgress:
     status = replace(
         task.status, state=TaskState.ASSIGNED, message="", address="", health=Health.NONE
     )
-    return TaskProgress(status=status, history=restart.History(failures=status.failures))
+    history = restart.History(failures=status.failures)
+    started = bool(task.run) and task.status.state is TaskState.RUNNING
+    return TaskProgress(status=status, history=history, started=started)
 
 
 def kept(progress: TaskProgress) -> TaskProgress | None:
     """What of the progress must survive the agent; None: what was kept before still holds.
 
     Ends and waits are kept as they are. Of a running task its container tells that it runs, but
-    not that it is healthy.
+    not that it is healthy. A job's task must be known to have started even without a container.
     """
     status = replace(progress.status, address="")
     if status.state is TaskState.RESTARTING or status.state.terminal:
         return replace(progress, status=status)
     checks = health.verdict(progress.checks)
-    if status.state is not TaskState.RUNNING or checks.health is Health.STARTING:
+    is_known = progress.started or checks.health is not Health.STARTING
+    if status.state is not TaskState.RUNNING or not is_known:
         return None
     status = replace(status, state=TaskState.ASSIGNED, message="", health=Health.NONE)
     return replace(progress, status=replace(status, health_output=checks.output), checks=checks)
@@ -238,7 +248,7 @@ def kept(progress: TaskProgress) -> TaskProgress | None:
 
 def step(situation: TaskSituation) -> TaskStep:
     """The next thing to do for a task."""
-    situation = _caught_up(situation)
+    situation = _lost_if_interrupted(_caught_up(situation))
     current = _current(situation)
     spare = _spare(situation, current)
     lives = _wanted(situation) or _drains(situation, current)
@@ -272,10 +282,12 @@ def after(
             if progress.checks.health is Health.UNHEALTHY:
                 reason = health.explain(progress.checks)
             progress = replace(progress, status=status, refusal="")
+            if _is_out_of_memory(event.instance):
+                progress = replace(progress, out_of_memory_at=ending.at)
             return _ended(template.restart, progress, ending, reason, now)
         case Interrupted():
             status = replace(progress.status, message=event.reason)
-            started = progress.status.state is TaskState.STARTING
+            started = progress.status.state is TaskState.STARTING and not event.keeps_attempt
             return _at_attempt(replace(progress, status=status), progress.attempt + started)
         case Waiting():
             status = replace(progress.status, message=event.reason)
@@ -299,7 +311,7 @@ def explain_end(instance: Instance | None, template: TaskTemplate, last_log: str
     """Why the process ended, in the user's words."""
     if instance is None or instance.exit_code is None:
         return "its container is gone"
-    if "oom" in instance.message.lower():
+    if _is_out_of_memory(instance):
         limit = template.resources.limits.memory
         return f"out of memory (limit {format_bytes(limit)})" if limit else "out of memory"
     if _KILLED < instance.exit_code <= _KILLED + _SIGNALS:
@@ -308,6 +320,24 @@ def explain_end(instance: Instance | None, template: TaskTemplate, last_log: str
     if unfit and instance.exit_code:
         return f"{unfit[1]} cannot run: {_WHY_NOT[unfit[2]]}"
     return f"exit code {instance.exit_code}"
+
+
+def _is_out_of_memory(instance: Instance | None) -> bool:
+    return instance is not None and "oom" in instance.message.lower()
+
+
+def _lost_if_interrupted(situation: TaskSituation) -> TaskSituation:
+    task, progress = situation.task, situation.progress
+    if task is None or not task.run or not _wanted(situation):
+        return situation
+    if not interruptions.is_interrupted(_current(situation), started=progress.started):
+        return situation
+    # It counts as a failure, so that backoff_limit ends a job that crashes its hosts.
+    history = replace(progress.history, failures=progress.history.failures + 1)
+    status = replace(progress.status, failures=history.failures)
+    progress = replace(progress, status=status, history=history, started=True)
+    lost = _entered(progress, TaskState.LOST, situation.now, interruptions.MESSAGE)
+    return replace(situation, progress=lost)
 
 
 def _caught_up(situation: TaskSituation) -> TaskSituation:
@@ -325,7 +355,7 @@ def _at_attempt(progress: TaskProgress, attempt: int) -> TaskProgress:
     """Progress with that attempt; of another than before nothing is known yet."""
     if attempt == progress.attempt:
         return progress
-    return replace(progress, attempt=attempt, checks=health.Record())
+    return replace(progress, attempt=attempt, checks=health.Record(), started=False)
 
 
 def _current(situation: TaskSituation) -> Instance | None:
@@ -475,7 +505,7 @@ def _running(situation: TaskSituation, task: Task, instance: Instance) -> TaskSt
         health=checks.health if task.template.health is not None else Health.NONE,
         health_output=checks.output if checks != health.Record() else before.health_output,
     )
-    progress = replace(progress, status=status, retry_at=None, refusal="")
+    progress = replace(progress, status=status, retry_at=None, refusal="", started=bool(task.run))
     if unhealthy and task.desired is DesiredState.RUNNING:
         stop_at = _stop_at(situation, task)
         action = Wait(until=stop_at) if stop_at > now else _disposal(situation, instance)

@@ -18,7 +18,7 @@ from datetime import datetime
 
 from warren.core import index
 from warren.core.cluster import nodes
-from warren.core.decisions import Decision, earliest
+from warren.core.decisions import Decision, earliest, is_in_future
 from warren.core.index import Services
 from warren.model.nodes import Node
 from warren.model.services import Service
@@ -61,7 +61,8 @@ def decide(
     wake_ups: list[datetime] = []
     awaits: set[int] = set()
     draining = (task for task in index.tasks_of(state, among) if is_draining(task))
-    for task in sorted(draining, key=lambda task: task.id):
+    for stored in sorted(draining, key=lambda task: task.id):
+        task = _without_future_times(stored, now)
         withdrawn_at = _withdrawn_at(state, task, now, carried)
         if withdrawn_at > now:
             wake_ups.append(withdrawn_at)
@@ -86,6 +87,13 @@ def waiting_for(state: ClusterState, task: Task, carried: Mapping[str, int]) -> 
     """Nodes that may still send the draining task connections, by name."""
     behind = nodes.behind(state, task.version, carried)
     return tuple(sorted(behind, key=lambda node: node.spec.name))
+
+
+def _without_future_times(task: Task, now: datetime) -> Task:
+    """A task that started to drain while the clock was ahead is withdrawn again now."""
+    if is_in_future(task.withdrawn_at or task.draining_since, now):
+        return replace(task, draining_since=None, withdrawn_at=None)
+    return task
 
 
 def _withdrawn_at(

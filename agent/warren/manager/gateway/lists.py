@@ -10,7 +10,7 @@ from typing import Any, Generic, TypeVar
 
 from starlette.datastructures import QueryParams
 
-from warren.client import reports
+from warren.client import job_results, reports
 from warren.core import names, views
 from warren.model.errors import InvalidInput
 from warren.model.services import Service
@@ -109,6 +109,7 @@ def short(view: ServiceView) -> dict[str, Any]:
         "failing": status.failing,
         "converged": status.converged,
         "reason": status.reason,
+        **job_results.fields(service),
         "rollout": None
         if rollout is None
         else {"id": rollout.id, "state": rollout.state.value, "weight": rollout.weight},
@@ -145,6 +146,8 @@ def _status(state: ClusterState, service: Service) -> ServiceStatus:
 def _of_service(state: ClusterState, service: Service, path: str) -> object:
     """Cheap to look at: no more is worked out than is asked for."""
     first, _, rest = path.partition(".")
+    if path.startswith("status.last_run."):
+        return _at(job_results.last_run(service), path.removeprefix("status.last_run."))
     if first == "status":
         return getattr(_status(state, service), rest)
     if first == "labels":

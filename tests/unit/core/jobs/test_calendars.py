@@ -13,6 +13,7 @@ from warren.state.commands import Batch, SetCalendar, StartRun
 from warren.testing.builders import NOON, a_job, a_run, a_state, at
 
 MINUTELY = "* * * * *"
+MISSED = "no manager led the cluster when they were due, or the clock jumped ahead"
 
 
 def decided(service: Service, now: datetime) -> Decision:
@@ -69,7 +70,7 @@ def test_of_times_without_a_leader_the_latest_runs_and_the_others_are_told() -> 
     assert command.calendar == Calendar(
         since=NOON,
         next_at=at(300),
-        skipped=skipped(count=3, reason="no manager led the cluster when they were due"),
+        skipped=skipped(count=3, reason=MISSED),
     )
 
 

@@ -1,6 +1,7 @@
 """What runs of jobs need: tasks in their slots, and an end."""
 
 from collections.abc import Iterable
+from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Any
 
@@ -134,6 +135,38 @@ def test_a_lost_task_may_end_the_run() -> None:
             reason="backup.1.1 was lost with w1, and may have done its work (job.on_lost)",
         ),
     )
+
+
+@pytest.mark.parametrize(("leaving", "cause"), [(False, "the drain of w1"), (True, "a user")])
+def test_a_stopped_task_is_not_replaced_with_on_lost_fail(cause: str, *, leaving: bool) -> None:
+    task = replace(a_run_task(state=TaskState.STOPPED), leaving=leaving)
+
+    reason = f"backup.1.1 was stopped by {cause}, and may have done its work (job.on_lost)"
+    assert decided(a_job(runs=[a_run()]), [task]) == (added(1),)
+    assert decided(a_job(runs=[a_run(on_lost=LostAction.FAIL)]), [task]) == (
+        ended(RunState.FAILED, reason=reason),
+    )
+
+
+def test_a_task_that_never_had_a_node_is_replaced_with_on_lost_fail() -> None:
+    task = a_run_task(node="", state=TaskState.STOPPED)
+
+    assert decided(a_job(runs=[a_run(on_lost=LostAction.FAIL)]), [task]) == (added(1),)
+
+
+def test_a_drain_keeps_a_task_that_may_have_started_with_on_lost_fail() -> None:
+    job, task = a_job(runs=[a_run(on_lost=LostAction.FAIL)]), a_run_task(state=TaskState.ASSIGNED)
+
+    assert decided(job, [task], availability=Availability.DRAIN) == ()
+
+
+def test_wakes_at_the_drain_deadline_of_its_node() -> None:
+    node = replace(a_node(availability=Availability.DRAIN), drain_deadline=at(30))
+    task = a_run_task()
+    state = a_state(nodes=[node], services=[a_job(runs=[a_run()])], tasks=[task])
+
+    assert runs.decide(state, at(10), counting_ids()) == Decision(wake_at=at(30))
+    assert runs.decide(state, at(30), counting_ids()) == Decision(commands=(stop(task),))
 
 
 def test_a_newer_run_may_replace_those_before() -> None:

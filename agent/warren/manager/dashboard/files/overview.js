@@ -1,7 +1,7 @@
 // Whether all is well, and if not, what is not: errors first.
 import {html} from "./preact.js";
 import {touches, useEvents, useRead} from "./live.js";
-import {Bar, Events, Problem, State, Title, count, toService} from "./parts.js";
+import {Bar, Events, Problem, State, Title, count, failureOf, toService} from "./parts.js";
 
 const SHOWN = 20;
 const WAITS = ["waiting", "paused", "rolling_back"];
@@ -10,11 +10,12 @@ export function Overview() {
   const ofServices = change => touches(change, "services") || touches(change, "nodes");
   const cluster = useRead("/cluster?stale=true", change => ofServices(change) || touches(change, "cluster"));
   const unwell = useRead(`/services?short=true&stale=true&status.converged=false&limit=${SHOWN * 2}`, ofServices);
+  const jobs = useRead(`/services?short=true&stale=true&status.last_run.state=failed&limit=${SHOWN}`, ofServices);
   const rollouts = useRead("/rollouts?live=true&stale=true&limit=50", ofServices);
   const down = useRead("/nodes?state=down&stale=true&limit=20", change => touches(change, "nodes"));
   const drained = useRead("/nodes?availability=drain&stale=true&limit=20", ofServices);
   const events = useEvents({limit: 15});
-  const every = [cluster, unwell, rollouts, down, drained];
+  const every = [cluster, unwell, jobs, rollouts, down, drained];
   const failed = every.find(each => each.error);
   if (!every.every(each => each.data)) {
     return html`<${Title} of="Overview" /><${Problem} error=${failed?.error} />`;
@@ -29,6 +30,7 @@ export function Overview() {
   const wrong = [
     lost && `${count(lost, "node")} of ${cluster.data.nodes} not ready`,
     troubled && `${count(troubled, "service")} not converged`,
+    jobs.data.total && `${count(jobs.data.total, "job")} failed`,
     wait.length && `${count(wait.length, "rollout")} waiting for you`,
   ].filter(Boolean);
 
@@ -55,6 +57,11 @@ export function Overview() {
         <a href=${toService(service.name)}>${service.name}</a>
         <span class=${`why${service.failing ? " bad" : ""}`}>${service.reason}</span></li>`)}</ul>
       ${troubled > SHOWN && html`<p><a href="/services?show=unwell">All ${troubled}</a></p>`}</section>`}
+
+    ${jobs.data.total > 0 && html`<section><h2>Jobs whose last run failed</h2>
+      <ul class="rows">${jobs.data.items.map(job => html`<li key=${job.name}>
+        <a href=${toService(job.name)}>${job.name}</a>
+        <span class="why bad">${failureOf(job.last_run)}</span></li>`)}</ul></section>`}
 
     ${live.length > 0 && html`<section><h2>Rollouts</h2>
       <ul class="rows">${live.map(rollout => html`<li key=${rollout.id}>

@@ -67,6 +67,8 @@ const LOOKS = {
   busy: ["pending", "assigned", "preparing", "starting", "waiting", "paused", "drain", "pause"],
 };
 
+export const failureOf = run => run?.state === "failed" ? `run ${run.number} failed: ${run.reason}` : "";
+
 export const look = state =>
   Object.keys(LOOKS).find(each => LOOKS[each].includes(state)) || "still";
 

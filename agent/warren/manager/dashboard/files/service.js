@@ -1,7 +1,7 @@
 // One service: its tasks as blocks, why one does not run, and what it is made of.
 import {html} from "./preact.js";
 import {touches, useEvents, useRead} from "./live.js";
-import {Actions, Events, Pages, Problem, State, Table, Time, Title, bytesOf, count, look, part, query, toService, useQuery} from "./parts.js";
+import {Actions, Events, Pages, Problem, State, Table, Time, Title, bytesOf, count, failureOf, look, part, query, toService, useQuery} from "./parts.js";
 
 const BLOCKS = 200;
 
@@ -22,11 +22,12 @@ export function Service({name}) {
   const {status} = service;
   const items = tasks.data?.items || [];
   const isJob = Boolean(service.job);
+  const failure = failureOf(status.last_run);
   const rollout = history.data?.rollouts[0];
   return html`
     <${Title} of=${name} />
-    <p class="headline"><span class=${`health ${status.converged ? "good" : status.failing ? "bad" : "busy"}`}>
-      ${status.converged ? isJob ? "converged" : `converged: ${count(status.running + status.complete, "task")}` : status.reason}</span></p>
+    <p class="headline"><span class=${`health ${failure ? "bad" : status.converged ? "good" : status.failing ? "bad" : "busy"}`}>
+      ${failure || (status.converged ? isJob ? "converged" : `converged: ${count(status.running + status.complete, "task")}` : status.reason)}</span></p>
     ${status.warnings.map(text => html`<p key=${text} class="note">${text}</p>`)}
     <${Problem} error=${found.error} data=${service} />
     ${rollout && !rollout.ended && html`<p class="note flow"><a href=${`${toService(name)}/rollout`}>A rollout is under way</a>

@@ -1,7 +1,7 @@
 // All services, a page at a time; the manager searches.
 import {html} from "./preact.js";
 import {touches, useRead} from "./live.js";
-import {Bar, Choice, Pages, Problem, Search, State, Table, Title, count, paged, query, toService, useQuery} from "./parts.js";
+import {Bar, Choice, Pages, Problem, Search, State, Table, Title, count, failureOf, paged, query, toService, useQuery} from "./parts.js";
 
 export function Services() {
   const [values, change] = useQuery();
@@ -38,7 +38,8 @@ const COLUMNS = [
     ${row.stack && html` <a class="quiet" href=${`/services${query({stack: row.stack})}`}>${row.stack}</a>`}`],
   ["Tasks", row => row.job ? "job" : html`<span class="share">
     <${Bar} share=${100 * done(row) / (row.desired || 1)} label="running" /> ${done(row)} of ${row.desired}</span>`],
-  ["State", row => row.converged ? html`<${State} of="converged" />` : html`
+  ["State", row => failureOf(row.last_run) ? html`<span class="why bad">${failureOf(row.last_run)}</span>`
+    : row.converged ? html`<${State} of="converged" />` : html`
     ${row.rollout && html`<a href=${`${toService(row.name)}/rollout`}><${State} of=${row.rollout.state} as="busy" /></a> `}
     <span class=${`why${row.failing ? " bad" : ""}`}>${row.reason}</span>`],
   ["Image", row => html`<code>${row.image}</code>`],

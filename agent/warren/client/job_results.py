@@ -1,0 +1,27 @@
+"""The last result of a job, as lists of services report it."""
+
+from typing import Any
+
+from warren.model.jobs import RunState
+from warren.model.services import Service
+
+
+def fields(service: Service) -> dict[str, Any]:
+    """Returns the keys that only the status of a job has."""
+    return {"last_run": last_run(service)} if service.spec.is_job else {}
+
+
+def last_run(job: Service) -> dict[str, Any] | None:
+    """Describes the newest run that succeeded or failed; None if there is none."""
+    run = job.last_finished_run
+    if run is None:
+        return None
+    return {"number": run.number, "state": run.state.value, "reason": run.reason}
+
+
+def last_failure(job: Service) -> str:
+    """Describes that run in one line if it failed; otherwise the text is empty."""
+    run = job.last_finished_run
+    if run is None or run.state is not RunState.FAILED:
+        return ""
+    return f"run {run.number} failed: {run.reason}"
