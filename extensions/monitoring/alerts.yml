@@ -19,6 +19,14 @@ groups:
           summary: "The manager {{ $labels.instance }} takes no part."
           description: "Its journal says why: journalctl -u warren-manager."
           runbook_url: https://github.com/cuemby/warren-ansible/blob/HEAD/docs/managers.md
+      - alert: WarrenManagerDown
+        expr: max by (node_id) (warren_raft_member_silent_seconds) > 30
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "The manager {{ $labels.node_id }} does not answer the leader."
+          description: "The cluster tolerates one failure less: warren cluster info."
+          runbook_url: https://github.com/cuemby/warren-ansible/blob/HEAD/docs/managers.md
       - alert: WarrenManagerLags
         expr: warren_raft_member_lag_entries > 1000
         for: 1m
@@ -100,7 +108,7 @@ groups:
       - alert: WarrenServiceShort
         expr: >-
           max by (service) (warren_service_tasks_running) < max by (service)
-          (warren_service_replicas)
+          (warren_service_tasks_desired)
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -114,6 +122,13 @@ groups:
           summary: "The newest revision of {{ $labels.service }} was found bad."
           description: "warren rollout status {{ $labels.service }} says why."
           runbook_url: https://github.com/cuemby/warren-ansible/blob/HEAD/docs/rollouts.md
+      - alert: WarrenJobFailed
+        expr: max by (service) (warren_job_last_run_failed) == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "The last run of the job {{ $labels.service }} failed."
+          description: "warren job list {{ $labels.service }} says why."
+          runbook_url: https://github.com/cuemby/warren-ansible/blob/HEAD/docs/jobs.md
       - alert: WarrenTaskRestarts
         expr: increase(warren_task_restarts_total[30m]) > 3
         labels: {severity: warning}
@@ -122,16 +137,17 @@ groups:
           description: "warren service logs {{ $labels.service }}"
           runbook_url: https://github.com/cuemby/warren-ansible/blob/HEAD/docs/services.md
       - alert: WarrenTaskOutOfMemory
-        expr: increase(warren_task_oom_kills_total[15m]) > 0
+        expr: >-
+          increase(warren_task_oom_kills_total[15m]) > 0
+          or time() - max_over_time(warren_task_last_oom_timestamp_seconds[15m]) < 15 * 60
         labels: {severity: warning}
         annotations:
           summary: "Processes of {{ $labels.task }} were killed: its memory was at the limit."
           description: "Raise resources.limits.memory of {{ $labels.service }}, or find what needs it."
           runbook_url: https://github.com/cuemby/warren-ansible/blob/HEAD/docs/services.md
       - alert: WarrenCertificateExpires
-        expr: >-
-          min by (secret) (warren_certificate_expires_timestamp_seconds) - time() < 10 * 86400
-        for: 1h
+        expr: max by (secret) (warren_certificate_warning_timestamp_seconds) < time()
+        for: 5m
         labels: {severity: warning}
         annotations:
           summary: "The certificate {{ $labels.secret }} of a route expires."

@@ -6,8 +6,12 @@ from datetime import datetime, timedelta
 
 from warren.api import exposition
 from warren.api.exposition import Metric, Sample, count, many, one
+from warren.core.certificates import renewal
+from warren.core.placement import eligible
 from warren.model.conditions import ConditionState
+from warren.model.jobs import RunState
 from warren.model.nodes import NodeState
+from warren.model.services import Service
 from warren.model.tasks import DesiredState, TaskState
 from warren.state.cluster import ClusterState
 from warren.store.log import LogMetrics, LogStatus
@@ -121,6 +125,15 @@ def _objects(state: ClusterState) -> tuple[Metric, ...]:
             ],
         ),
         many(
+            "certificate_warning_timestamp_seconds",
+            "When a certificate that routes need should have been renewed, in Unix time.",
+            [
+                Sample(labels={"secret": name}, value=renewal.warns_at(each.facts).timestamp())
+                for name, each in sorted(state.certificates.items())
+                if each.facts is not None and each.unneeded_since is None
+            ],
+        ),
+        many(
             "certificate_failures",
             "Orders of a certificate that failed since the last that did not.",
             [
@@ -172,6 +185,11 @@ def of_services(state: ClusterState) -> tuple[Metric, ...]:
             ),
         ),
         many(
+            "service_tasks_desired",
+            "Tasks of a replicated or global service that should be running.",
+            each((s.spec.name, _desired(state, s)) for s in services if not s.spec.is_job),
+        ),
+        many(
             "service_tasks_running",
             "Tasks of a service that run.",
             each((service.spec.name, running[service.spec.name]) for service in services),
@@ -186,11 +204,27 @@ def of_services(state: ClusterState) -> tuple[Metric, ...]:
             ),
         ),
         many(
+            "job_last_run_failed",
+            "1 if the newest run of a job that succeeded or failed has failed.",
+            each(
+                (service.spec.name, run.state is RunState.FAILED)
+                for service in services
+                if (run := service.last_finished_run) is not None
+            ),
+        ),
+        many(
             "task_oldest_pending_timestamp_seconds",
             "Since when the task waits for a node that waits for longest, in Unix time.",
             [Sample(labels={}, value=min(waiting).timestamp())] if waiting else (),
         ),
     )
+
+
+def _desired(state: ClusterState, service: Service) -> int:
+    """Counts the slots of a service, except those whose task has completed for good."""
+    tasks = state.tasks_of(service.spec.name)
+    done = {task.slot for task in tasks if task.done and task.revision == service.revision}
+    return sum(slot not in done for slot in eligible.numbers(state, service, tasks))
 
 
 def _seconds(duration: timedelta) -> float:

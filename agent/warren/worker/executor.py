@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from pathlib import Path
 
+from warren.core.tasks.task import TaskProgress
 from warren.drivers.ports import ExecOutput, ImageStore, Prober, Runtime
 from warren.model.assignments import ServiceTraffic
 from warren.model.errors import FailedPrecondition, NotFound
@@ -142,6 +143,10 @@ class Executor:
         """Every instance that runs now, as far as is known."""
         found = (runner.running_instance for runner in self._runners.values())
         return [instance for instance in found if instance is not None]
+
+    def progress(self) -> Mapping[str, TaskProgress]:
+        """How far this node is with each task, by id."""
+        return {task_id: runner.progress for task_id, runner in self._runners.items()}
 
     async def execute(self, task_id: str, command: Sequence[str], timeout: timedelta) -> ExecOutput:
         """Run a command in a task that runs here."""

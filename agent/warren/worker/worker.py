@@ -433,9 +433,10 @@ class Worker:
 
     async def _task_metrics(self) -> tuple[exposition.Metric, ...]:
         try:
-            return task_metrics.of_tasks(await self._usages.of_tasks(), self._tasks())
+            usages = await self._usages.of_tasks()
         except WarrenError:
-            return ()
+            usages = ()
+        return task_metrics.of_tasks(usages, self._tasks(), self._executor.progress())
 
     async def _guard_metrics(self) -> tuple[exposition.Metric, ...]:
         guard, assignment = self._drivers.traffic.guard, self._assignment

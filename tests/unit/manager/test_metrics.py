@@ -118,6 +118,7 @@ def test_services_are_told_in_sums() -> None:
 
     assert [line for line in lines if not line.startswith("#")] == [
         'warren_service_replicas{service="web"} 2.0',
+        'warren_service_tasks_desired{service="web"} 2.0',
         'warren_service_tasks_running{service="web"} 1.0',
         'warren_service_rollout_failed{service="web"} 1.0',
         "warren_task_oldest_pending_timestamp_seconds 5e+08",

@@ -5,10 +5,12 @@ from datetime import UTC, datetime, timedelta
 
 from warren.api import exposition
 from warren.api.exposition import Metric
+from warren.core.tasks.task import TaskProgress
 from warren.drivers.ports import Dropped, IngressFigures, PeerStatus, RouteFigures
 from warren.manager import metrics as of_managers
 from warren.model.assignments import Peer
 from warren.model.images import DiskSpace
+from warren.model.jobs import RunState
 from warren.model.rollouts import RolloutState
 from warren.model.tasks import TaskState
 from warren.model.usages import TaskUsage, Usage
@@ -49,7 +51,10 @@ LOG = LogMetrics(
 def of_a_manager() -> tuple[Metric, ...]:
     state = builders.a_state(
         nodes=[replace(builders.a_node("m1"), conditions=(builders.a_condition("mesh"),))],
-        services=[builders.an_update(rollout={"state": RolloutState.RUNNING})],
+        services=[
+            builders.an_update(rollout={"state": RolloutState.RUNNING}),
+            builders.a_job(runs=[builders.a_run(state=RunState.FAILED)]),
+        ],
         tasks=[builders.a_task(1, state=TaskState.PENDING)],
         certificates=[builders.a_certificate(facts=builders.certificate_facts())],
     )
@@ -69,6 +74,7 @@ def of_a_worker() -> tuple[Metric, ...]:
         restarts=0,
         usage=Usage(),
     )
+    progress = TaskProgress(status=task.status, out_of_memory_at=NOW)
     dropped = Dropped(reasons={"outside": 1}, tasks={task.status.address: 1})
     routes = {"web.routes[0]": RouteFigures(sessions=1, responses={"2xx": 1})}
     return of_workers.of_worker(
@@ -82,7 +88,7 @@ def of_a_worker() -> tuple[Metric, ...]:
         images=Figures(images=1, images_bytes=1, disk=DiskSpace(total=2, available=1, used=1)),
         guard=of_workers.of_guard(dropped, (task,)),
         ingress=of_workers.of_ingress(IngressFigures(routes=routes, old_processes=0)),
-        tasks=task_metrics.of_tasks((usage,), (task,)),
+        tasks=task_metrics.of_tasks((usage,), (task,), {task.id: progress}),
         certificate=exposition.certificate_end(NOW),
     )
 

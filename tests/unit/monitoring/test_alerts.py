@@ -26,6 +26,13 @@ CASES: list[tuple[str, dict[str, str], int, int, dict[str, str]]] = [
     ("WarrenNoLeader", {"warren_raft_is_leader": "1 0x9"}, 1, 2, {}),
     ("WarrenManagerInTrouble", {"warren_raft_in_trouble": "0 1x9"}, 1, 2, HOST),
     (
+        "WarrenManagerDown",
+        {'warren_raft_member_silent_seconds{node_id="m2"}': "0+60x9"},
+        2,
+        3,
+        {"node_id": "m2"},
+    ),
+    (
         "WarrenManagerLags",
         {'warren_raft_member_lag_entries{node_id="m2"}': "1000 1001x9"},
         1,
@@ -68,7 +75,7 @@ CASES: list[tuple[str, dict[str, str], int, int, dict[str, str]]] = [
     (
         "WarrenServiceShort",
         {
-            'warren_service_replicas{service="web"}': "3x29",
+            'warren_service_tasks_desired{service="web"}': "3x29",
             'warren_service_tasks_running{service="web"}': "3 2x28",
         },
         10,
@@ -82,6 +89,7 @@ CASES: list[tuple[str, dict[str, str], int, int, dict[str, str]]] = [
         1,
         SERVICE,
     ),
+    ("WarrenJobFailed", {'warren_job_last_run_failed{service="web"}': "0 1x9"}, 0, 1, SERVICE),
     (
         "WarrenTaskRestarts",
         {'warren_task_restarts_total{service="web",task="web.1"}': "0x9 1+1x20"},
@@ -98,9 +106,9 @@ CASES: list[tuple[str, dict[str, str], int, int, dict[str, str]]] = [
     ),
     (
         "WarrenCertificateExpires",
-        {'warren_certificate_expires_timestamp_seconds{secret="tls"}': f"{11 * DAY * 60}x3000"},
-        DAY,
-        DAY + 70,
+        {'warren_certificate_warning_timestamp_seconds{secret="tls"}': "600x30"},
+        15,
+        16,
         {"secret": "tls"},
     ),
     ("WarrenBackupOld", {"warren_backup_timestamp_seconds": "0x200 _x2000"}, DAY, DAY + 121, {}),

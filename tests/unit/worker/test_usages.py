@@ -58,8 +58,8 @@ def test_tasks_are_told_by_their_names_and_the_newer_of_two() -> None:
         'warren_task_network_receive_bytes_total{service="web",task="web.1"} 70.0',
         'warren_task_network_transmit_bytes_total{service="web",task="web.1"} 7.0',
         'warren_task_processes{service="web",task="web.1"} 3.0',
-        'warren_task_restarts_total{service="web",task="web.1"} 2.0',
         'warren_task_oom_kills_total{service="web",task="web.1"} 1.0',
+        'warren_task_restarts_total{service="web",task="web.1"} 2.0',
         'warren_task_info{id="web-1-abcde",image="example:1",revision="1",service="web",'
         'task="web.1"} 1.0',
     ]
