@@ -9,6 +9,8 @@ from itertools import product
 from types import UnionType
 from typing import Annotated, Any, NewType, Union, get_args, get_origin, get_type_hints
 
+from warren.model.jobs import RunState
+
 Schema = dict[str, Any]
 
 _MOMENT = datetime(2026, 6, 1, 12, tzinfo=UTC)
@@ -31,7 +33,7 @@ DEPTH = 5
 def schema_of(kind: type, report: Callable[[Any], object]) -> Schema:
     """Of what the report says of objects of that kind."""
     found: Schema = _seen(report(_sample(kind, DEPTH, 0)))
-    for depth, form in product(range(DEPTH + 1), (0, 1)):
+    for depth, form in product(range(DEPTH + 1), (0, 1, 2)):
         try:
             found = _either(found, _seen(report(_sample(kind, depth, form))))
         except (IndexError, ValueError):  # there is always one of what was left out
@@ -40,12 +42,12 @@ def schema_of(kind: type, report: Callable[[Any], object]) -> Schema:
 
 
 def _sample(hint: Any, depth: int, form: int) -> Any:
-    """What may be missing is there down to `depth`. `form`: 1 for values that say nothing, and the
-    last word of each enum."""
+    """What may be missing is there down to `depth`. Form 1 has empty values and the last member of
+    each enum. Form 2 is form 0 with runs that have succeeded."""
     if isinstance(hint, NewType):
         return _sample(hint.__supertype__, depth, form)
     if hint in _SCALARS:
-        return _SCALARS[hint][form]
+        return _SCALARS[hint][form == 1]
     origin, inside = get_origin(hint), get_args(hint)
     if origin is Annotated:
         return _sample(inside[0], depth, form)
@@ -56,8 +58,10 @@ def _sample(hint: Any, depth: int, form: int) -> Any:
         return (_sample(inside[0], depth - 1, form),) if depth else ()
     if origin is Mapping:
         return {"1": _sample(inside[1], depth - 1, form)} if depth else {}
+    if hint is RunState and form == 2:
+        return RunState.SUCCEEDED
     if issubclass(hint, Enum):
-        return tuple(hint)[-form]
+        return tuple(hint)[-1 if form == 1 else 0]
     return _object(hint, depth, form)
 
 
@@ -120,4 +124,5 @@ def _either_object(one: Schema, other: Schema) -> Schema:
             return {"type": "object", "additionalProperties": found}
     left, right = one["properties"], other["properties"]
     both = {key: _either(left[key], right[key]) for key in left if key in right}
-    return {"type": "object", "properties": {**right, **left, **both}, "required": sorted(both)}
+    required = sorted({*one["required"]} & {*other["required"]})
+    return {"type": "object", "properties": {**right, **left, **both}, "required": required}

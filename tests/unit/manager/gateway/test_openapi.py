@@ -34,6 +34,14 @@ def test_the_description_is_valid() -> None:
     validate(openapi.document())
 
 
+def test_the_last_run_of_a_job_is_described_and_is_optional():
+    status = openapi.document()["components"]["schemas"]["ServiceInList"]["properties"]["status"]
+
+    run, _null = status["properties"]["last_run"]["anyOf"]
+    assert list(run["properties"]) == ["number", "state", "reason"]
+    assert "last_run" not in status["required"]
+
+
 def ask_all(site: Site) -> dict[str, str]:
     """Requests of every kind that the description allows; what came of them, by address."""
     schema = schemathesis.openapi.from_dict(openapi.document())
