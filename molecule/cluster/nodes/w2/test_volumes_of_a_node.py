@@ -81,9 +81,11 @@ def test_a_volume_keeps_its_task_on_its_node_and_says_so(client: Client, name: s
     applied = client.apply_node(node, spec, ("availability",))
     try:
         assert name in [each.service for each in applied.pinned]
-        wait_until(lambda: not running(client, name), seconds=60)
         wanted = f"volume {name} is on {node}, which is draining"
         wait_until(lambda: wanted in messages(client, name), seconds=30)
+        # The old task stops, so only its pending successor is left.
+        wait_until(lambda: len(running(client, name)) == 1, seconds=60)
+        assert messages(client, name) == [wanted]
     finally:
         spec = NodeSpec(name=node, availability=Availability.ACTIVE)
         client.apply_node(node, spec, ("availability",))
