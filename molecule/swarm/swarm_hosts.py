@@ -15,7 +15,7 @@ HOSTS = ("m1", "w1")
 FLEET = FleetCluster(name="swarm", subnet="10.66.0")
 IMAGE = f"{FLEET.registry}/hello:1"
 CHECKED_IMAGE = f"{FLEET.registry}/checked:1"
-"""The same image with a HEALTHCHECK instruction."""
+"""This image is IMAGE with a HEALTHCHECK instruction added."""
 
 
 def create() -> None:

@@ -44,7 +44,7 @@ def apply_availability(
     deadline: timedelta | None = None,
     dry_run: bool = False,
 ) -> NodeApplied:
-    """The same as `set_availability`, with the whole answer."""
+    """Sets a node's availability, and returns the manager's whole answer."""
     return client.apply_node(
         name,
         NodeSpec(name=name, availability=wanted),

@@ -118,7 +118,7 @@ def volume_groups(volumes: Iterable[Mounted]) -> list[list[Mounted]]:
 
 
 def grouped(things: Iterable[T], marks: Callable[[T], set[Any]]) -> list[list[T]]:
-    """Those that have a mark in common, directly or by others."""
+    """Groups the items that share a mark, directly or through other items."""
     found: list[tuple[set[Any], list[T]]] = []
     for thing in things:
         known, group = marks(thing), [thing]

@@ -19,7 +19,7 @@ WAIT_TIMEOUT = timedelta(minutes=5)
 
 _LONGEST = 3600.0
 _INTERVAL_MIN = 1.0
-"""Of a command that is run in a container."""
+"""This is the shortest interval, in seconds, of a check that runs a command in the container."""
 _INTERVAL = _TIMEOUT = 30.0
 _RETRIES = 3
 _RETRIES_MAX = 100

@@ -79,7 +79,10 @@ def obstacle(settings: AcmeSettings, host: str) -> str:
 
 
 def obstacle_in(state: ClusterState, host: str) -> str:
-    """The same for a cluster. Without an edge node the HTTP challenge fails, and CAs count that."""
+    """Returns why this cluster cannot order a certificate for the host, or "" if it can.
+
+    The HTTP challenge fails without an edge node, and CAs count failed challenges.
+    """
     assert state.cluster is not None
     settings = state.cluster.spec.acme
     if why := obstacle(settings, host):

@@ -102,7 +102,7 @@ def next_after(schedule: Schedule, moment: datetime) -> datetime | None:
 
 
 def upcoming(schedule: Schedule, moment: datetime) -> datetime | None:
-    """The same as `next_after`, cached for a minute: the leader asks at every decision."""
+    """Returns `next_after`, cached for a minute because the leader asks at every decision."""
     return _next_after_minute(schedule, moment.replace(second=0, microsecond=0))
 
 

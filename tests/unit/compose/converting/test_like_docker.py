@@ -1,4 +1,4 @@
-"""As in Docker, a task resolves its own names to itself, and may take long to become healthy."""
+"""A task resolves its own names to itself and may take long to become healthy, as in Docker."""
 
 from datetime import timedelta
 
