@@ -1,17 +1,43 @@
-"""The TLS context for servers outside the cluster, which often have a certificate of a private CA.
+"""Creates TLS contexts and sockets that behave the same on every supported Python version."""
 
-Python must accept the same CAs as containerd, Docker and curl. `ssl.create_default_context` does
-not: from Python 3.13 on it refuses a CA without the key usage extension, which is what
-`openssl req -x509` creates, and before 3.13 it does not accept an intermediate as a trust anchor.
-"""
-
+import errno
+import os
+import socket
 import ssl
+from typing import Any
 
 
 def client_context(*, system_cas: bool) -> ssl.SSLContext:
-    """Returns a context that verifies certificate and host name. The caller adds the user's CAs."""
+    """Returns a verifying context for servers outside the cluster. The caller adds the user's CAs.
+
+    Python must accept the same CAs as containerd, Docker and curl. `ssl.create_default_context`
+    does not: from Python 3.13 on it refuses a CA without the key usage extension, which is what
+    `openssl req -x509` creates, and before 3.13 it does not accept an intermediate as trust anchor.
+    """
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
     if system_cas:
         context.load_default_certs()
     return context
+
+
+def wrap_connected(context: ssl.SSLContext, sock: socket.socket, **options: Any) -> ssl.SSLSocket:
+    """Starts TLS on a connected socket, as `context.wrap_socket` does.
+
+    If the peer has already reset the connection, this function closes the socket and raises
+    ConnectionResetError. The `wrap_socket` of Debian 12's Python 3.11 leaves the descriptor open,
+    in an object that the caller never receives.
+    """
+    context.sslsocket_class = _ConnectedSocket
+    return context.wrap_socket(sock, **options)
+
+
+class _ConnectedSocket(ssl.SSLSocket):
+    """Closes itself if it has no peer. `wrap_socket` asks for the peer before it uses a socket."""
+
+    def getpeername(self) -> Any:
+        try:
+            return super().getpeername()
+        except OSError as error:
+            self.close()
+            raise ConnectionResetError(errno.ECONNRESET, os.strerror(errno.ECONNRESET)) from error

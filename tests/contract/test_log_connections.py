@@ -1,5 +1,7 @@
 """What one connection of the log may do to another in the same thread, on real sockets and TLS."""
 
+import os
+import select
 import socket
 import struct
 import time
@@ -45,6 +47,26 @@ def a_pair(contexts: Contexts) -> Iterator[tuple[Connection, Connection]]:
     finally:
         for end in ends:
             end.close()
+
+
+@pytest.mark.parametrize("dialed", ["n1", ""])
+def test_a_reset_before_the_handshake_leaks_no_socket(contexts: Contexts, dialed: str) -> None:
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        local = socket.create_connection(listener.getsockname())
+        peer, _ = listener.accept()
+    peer.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, RESET)
+    peer.close()
+    assert select.select([local], [], [], 5)[0]
+    prepare(local)
+    connection = Connection(local, dialed=dialed, now=0.0)
+
+    # The traceback stays referenced, so the garbage collector cannot close a leaked socket.
+    with pytest.raises(ConnectionResetError) as _raised:
+        connection.secure(contexts.dialing() if dialed else contexts.accepting())
+    connection.close()
+
+    with pytest.raises(OSError, match="Bad file descriptor"):
+        os.fstat(connection.descriptor)
 
 
 @pytest.mark.parametrize("attempt", range(10))

@@ -13,6 +13,7 @@ from hashlib import sha256
 
 import grpc
 
+from warren import tls
 from warren.api import certificates, channels, convert, status, warren_pb2, warren_pb2_grpc
 from warren.bootstrap import mesh_proofs, node_files, tokens
 from warren.bootstrap.create import check_host
@@ -146,7 +147,7 @@ def served_chain(endpoint: str) -> list[bytes]:
         timeout = _CONNECT_TIMEOUT.total_seconds()
         with (
             socket.create_connection((host, int(port)), timeout) as plain,
-            context.wrap_socket(plain, server_hostname=channels.SERVER_NAME) as secure,
+            tls.wrap_connected(context, plain, server_hostname=channels.SERVER_NAME) as secure,
         ):
             return _unverified_chain(secure)
     except ssl.SSLError as error:

@@ -15,6 +15,7 @@ import time
 from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime
 
+from warren import tls
 from warren.api import channels
 from warren.client.connection import Connection, Credentials
 
@@ -130,7 +131,7 @@ def _explain_tls(endpoint: str, credentials: Credentials, source: str) -> str:
     try:
         with (
             socket.create_connection((host.strip("[]"), int(port)), timeout=PATIENCE) as plain,
-            context.wrap_socket(plain, server_hostname=channels.SERVER_NAME) as secured,
+            tls.wrap_connected(context, plain, server_hostname=channels.SERVER_NAME) as secured,
         ):
             # In TLS 1.3 the server judges our certificate after the handshake; gRPC just closes.
             if not secured.recv(1):

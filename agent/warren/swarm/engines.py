@@ -139,7 +139,7 @@ class _Connection(http.client.HTTPConnection):
                 super().connect()
                 if self._address.certificates is not None:
                     context = _tls(self._address.certificates)
-                    self.sock = context.wrap_socket(self.sock, server_hostname=self.host)
+                    self.sock = tls.wrap_connected(context, self.sock, server_hostname=self.host)
 
     def _through_ssh(self) -> socket.socket:
         """As Docker's command does it: the other host's connects its own input and output to the

@@ -14,6 +14,8 @@ from collections.abc import Callable
 from contextlib import suppress
 from enum import Enum
 
+from warren.tls import wrap_connected
+
 FRAME_BYTES_MAX = 8 << 20
 HELLO_BYTES_MAX = 4 << 10
 QUEUE_BYTES_MAX = 64 << 20
@@ -70,8 +72,8 @@ class Connection:
 
     def secure(self, context: ssl.SSLContext) -> None:
         """Begin TLS on a socket that is connected."""
-        self._secure = context.wrap_socket(
-            self.sock, server_side=not self.dialed, do_handshake_on_connect=False
+        self._secure = wrap_connected(
+            context, self.sock, server_side=not self.dialed, do_handshake_on_connect=False
         )
         self.sock = self._secure
         self.stage = Stage.SECURING
