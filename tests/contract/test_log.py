@@ -5,17 +5,22 @@ one process, over loopback addresses; nothing waits by the clock but with a dead
 """
 
 import asyncio
+import threading
 from collections.abc import AsyncIterator, Callable
 from dataclasses import replace
 from datetime import timedelta
 from pathlib import Path
+from typing import Any
 
 import pytest
 from warren.model.errors import DeadlineExceeded, FailedPrecondition, Unavailable
-from warren.store.log import LogMember, ReplicatedLog
-from warren.store.raft import disks
+from warren.store.log import LogMember, LogStatus, ReplicatedLog
+from warren.store.raft import disks, elections
 from warren.store.raft.compaction import Limits
 from warren.store.raft.engine import RaftLog
+from warren.store.raft.messages import Message
+from warren.store.raft.node import Node
+from warren.store.raft.pending import Done, Reply
 from warren.testing.fake_log import FakeLog
 
 from tests.contract.raft_members import Keeper, Pki, a_config, a_pki, address, node_id, stop_all
@@ -310,6 +315,70 @@ async def test_a_removed_member_counts_no_more(trio: Trio) -> None:
     await trio.logs[1].remove_member("n3", TIMEOUT)
 
     assert trio.logs[1].status().members == (address(1), address(2))
+
+
+async def test_a_membership_change_waits_for_the_previous_one(trio: Trio) -> None:
+    leader = trio.logs[1]
+
+    await asyncio.gather(leader.remove_member("n3", TIMEOUT), leader.remove_member("n2", TIMEOUT))
+
+    assert leader.status().members == (address(1),)
+
+
+async def test_the_status_is_published_before_a_change_is_answered(
+    trio: Trio, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    leader, loop = trio.logs[1], asyncio.get_running_loop()
+    publish = leader._publish
+
+    def publish_late(status: LogStatus) -> None:
+        # The Raft thread pauses here until the event loop has run everything that is ready.
+        asyncio.run_coroutine_threadsafe(asyncio.sleep(0), loop).result(5)
+        publish(status)
+
+    await leader.remove_member("n3", TIMEOUT)
+    monkeypatch.setattr(leader, "_publish", publish_late)
+
+    await leader.remove_member("n2", TIMEOUT)
+
+    assert leader.status().members == (address(1),)
+
+
+async def test_a_new_leader_can_demote_its_predecessor_as_soon_as_it_is_connected(
+    trio: Trio, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The status counts a connected manager as reachable before its first answer arrives."""
+    receive, change = Node.receive, Node.change
+    asked = threading.Event()
+
+    def receive_late(node: Node, sender: str, message: Message, now: float) -> None:
+        if (node.raft.me, sender) != ("n2", "n3") or asked.is_set():
+            receive(node, sender, message, now)
+
+    def change_and_release(node: Node, *arguments: Any) -> None:
+        change(node, *arguments)
+        asked.set()
+
+    monkeypatch.setattr(Node, "receive", receive_late)
+    monkeypatch.setattr(Node, "change", change_and_release)
+    await trio.logs[1].transfer_leadership(TIMEOUT, "n2")
+    leader = trio.logs[2]
+    await wait_lead(leader)
+    await wait_status(lambda: address(3) in leader.status().reachable, leader)
+    async with asyncio.timeout(20):
+        while not await _has_not_answered(leader, "n3"):
+            await leader.read_barrier(TIMEOUT)
+
+    await leader.demote_member("n1", TIMEOUT)
+
+    assert [each.node_id for each in leader.status().roster if each.voter] == ["n2", "n3"]
+
+
+async def _has_not_answered(leader: RaftLog, peer: str) -> bool:
+    def check(node: Node, now: float, reply: Reply) -> None:
+        reply(Done(outcome=b"" if peer in elections.present(node.raft, now) else b"absent"))
+
+    return bool(await leader._ask(check))
 
 
 async def test_an_address_in_use_is_refused(tmp_path: Path) -> None:

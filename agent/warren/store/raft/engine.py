@@ -13,11 +13,11 @@ import random
 import threading
 import time
 import uuid
-from collections import deque
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import timedelta
+from functools import partial
 from pathlib import Path
 
 from warren.model.errors import DeadlineExceeded, FailedPrecondition, Unavailable, WarrenError
@@ -40,9 +40,11 @@ from warren.store.raft.transport import Contact
 
 logger = logging.getLogger(__name__)
 
+_Answered = tuple[asyncio.Future[Answer], Answer]
+
 COMMAND_BYTES_MAX = 4 << 20
 _RETRY_DISK = Pause(longest=timedelta(seconds=10))
-_RETRY_PROMOTION = 0.05
+_RETRY_INTERVAL = 0.05
 WORTH_SAYING = 0.3
 """Seconds of lateness with which the next leader may come after more than a second."""
 _HAND_OVER = timedelta(seconds=0.5)
@@ -82,7 +84,8 @@ class RaftLog:
         """Held while the shell is replaced, so that no request goes to one that is gone."""
         self._thread: threading.Thread | None = None
         self._stopping = threading.Event()
-        self._answers: deque[tuple[asyncio.Future[Answer], Answer]] = deque()
+        self._answers: list[_Answered] = []
+        """The answers of the current turn. Only the Raft thread uses this list."""
         self._known: tuple[object, ...] = ()
         self._late, self._is_busy = 0.0, False
         self.needs_a_person = False
@@ -171,9 +174,12 @@ class RaftLog:
         return await asyncio.to_thread(b"".join, gently(found[0]))
 
     async def transfer_leadership(self, timeout: timedelta, to: str = "") -> None:
+        def transfer(node: Node, now: float, reply: Reply) -> None:
+            node.transfer(to or None, now, reply)
+
         try:
             async with asyncio.timeout(timeout.total_seconds()):
-                await self._ask(lambda node, now, reply: node.transfer(to or None, now, reply))
+                await self._ask(transfer, retry_until=_until(timeout))
         except TimeoutError as error:
             raise DeadlineExceeded("the lead was not handed over in time") from error
 
@@ -189,9 +195,9 @@ class RaftLog:
                 await self._change(promote, until)
                 return
             except FailedPrecondition as refused:
-                if time.monotonic() + _RETRY_PROMOTION > until:
+                if time.monotonic() + _RETRY_INTERVAL > until:
                     raise DeadlineExceeded(refused.message) from refused
-            await asyncio.sleep(_RETRY_PROMOTION)
+            await asyncio.sleep(_RETRY_INTERVAL)
 
     async def demote_member(self, node_id: str, timeout: timedelta) -> None:
         await self._change(MemberChange(type=ChangeType.DEMOTE, node_id=node_id), _until(timeout))
@@ -205,44 +211,53 @@ class RaftLog:
     async def _change(self, wish: MemberChange, until: float) -> None:
         if not self._status.is_leader:
             raise Unavailable(self._who_leads())
-        await self._ask(
-            lambda node, now, reply: node.change(wish, now, until, reply), FailedPrecondition
-        )
+
+        def change(node: Node, now: float, reply: Reply) -> None:
+            node.change(wish, now, until, reply)
+
+        await self._ask(change, FailedPrecondition, retry_until=until)
 
     async def _ask(
         self,
         request: Callable[[Node, float, Reply], None],
         refusal: type[WarrenError] = Unavailable,
+        *,
+        retry_until: float = 0.0,
     ) -> bytes:
-        """Hand a request to the thread, and wait for the one answer that it gives."""
+        """Runs a request in the Raft thread, and retries transient refusals until `retry_until`."""
+        while True:
+            match await self._submit(request):
+                case Done(outcome=outcome):
+                    return outcome
+                case NotDone(transient=True) if time.monotonic() + _RETRY_INTERVAL < retry_until:
+                    await asyncio.sleep(_RETRY_INTERVAL)
+                case NotDone(reason=reason):
+                    raise refusal(reason)
+                case Unknown(reason=reason):
+                    raise DeadlineExceeded(reason)
+
+    def _submit(self, request: Callable[[Node, float, Reply], None]) -> asyncio.Future[Answer]:
+        """Queues a request for the Raft thread, which answers it exactly once."""
         future: asyncio.Future[Answer] = self._loop.create_future()
 
         def reply(answer: Answer) -> None:
             self._answers.append((future, answer))
 
         def refuse(answer: Answer) -> None:
-            reply(answer)
-            self._loop.call_soon(self._settle)
+            self._call_soon(partial(_settle, [(future, answer)]))
 
         with self._lock:
             shell = self._shell
             if shell is None or self._thread is None:
                 raise Unavailable(self._status.trouble or "the replicated log is stopped")
             shell.submit(lambda now: request(shell.node, now, reply), refuse)
-        match await future:
-            case Done(outcome=outcome):
-                return outcome
-            case NotDone(reason=reason):
-                raise refusal(reason)
-            case Unknown(reason=reason):
-                raise DeadlineExceeded(reason)
+        return future
 
-    def _settle(self) -> None:
-        """In the event loop: give out the answers of a turn."""
-        while self._answers:
-            future, answer = self._answers.popleft()
-            if not future.done():
-                future.set_result(answer)
+    def _deliver_answers(self) -> None:
+        """Passes the answers to the event loop. The status that they imply is published first."""
+        if self._answers:
+            answers, self._answers = self._answers, []
+            self._call_soon(partial(_settle, answers))
 
     def _open(self) -> Shell:
         """Recover the member from its disk and join the network."""
@@ -332,12 +347,10 @@ class RaftLog:
         if trouble or self._status.is_leader:
             self._known = ()
             self._publish(LogStatus(members=self._status.members, trouble=trouble))
-        self._call_soon(self._settle)
+        self._deliver_answers()
 
     def _tell(self, node: Node) -> None:
-        """Carry what a turn changed into the event loop: answers, and the status if it is new."""
-        if self._answers:
-            self._call_soon(self._settle)
+        """Carry what a turn changed into the event loop: the status if it is new, then answers."""
         raft, log = node.raft, node.log
         known = (
             raft.leader,
@@ -351,6 +364,7 @@ class RaftLog:
         if known != self._known:
             self._known = known
             self._publish(_status(node))
+        self._deliver_answers()
         if node.late != self._late:
             self._tell_lateness(node.late)
 
@@ -399,6 +413,12 @@ class RaftLog:
             snapshots_written=node.snapshots_written,
             members=_member_metrics(node, now),
         )
+
+
+def _settle(answers: list[_Answered]) -> None:
+    for future, answer in answers:
+        if not future.done():
+            future.set_result(answer)
 
 
 def _until(timeout: timedelta) -> float:

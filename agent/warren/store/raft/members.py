@@ -90,6 +90,8 @@ class ChangeRejected:
     """Why a change is not made, in the user's words."""
 
     reason: str
+    transient: bool = False
+    """The obstacle is expected to clear within a round trip, so the caller should retry."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -102,6 +104,8 @@ class Readiness:
     """Members heard within the last election timeout, the leader included."""
     caught_up: frozenset[str]
     """Members whose log is within `CAUGHT_UP` entries of the leader's."""
+    connected: frozenset[str] = frozenset()
+    """Members with an open connection. A newly connected member is not `present` yet."""
 
 
 CAUGHT_UP = 100
@@ -116,7 +120,8 @@ def change(
     if _is_done(member, wish):
         return before
     if not ready.settled:
-        return ChangeRejected(reason="a change of members is under way; one is made at a time")
+        reason = "a change of members is under way; one is made at a time"
+        return ChangeRejected(reason=reason, transient=True)
     if wish.type is ChangeType.ADD:
         if wish.node_id in before.removed:
             return ChangeRejected(
@@ -139,7 +144,7 @@ def change(
             after = replace(before, members=_others(before, wish.node_id))
         case ChangeType.REMOVE:
             after = _without(before, wish.node_id)
-    return _checked(after, ready.present)
+    return _checked(after, ready)
 
 
 def to_message(configuration: Configuration) -> raft_pb2.Configuration:
@@ -199,13 +204,14 @@ def _others(before: Configuration, node_id: str) -> tuple[Member, ...]:
     return tuple(m for m in before.members if m.node_id != node_id)
 
 
-def _checked(after: Configuration, present: frozenset[str]) -> Configuration | ChangeRejected:
+def _checked(after: Configuration, ready: Readiness) -> Configuration | ChangeRejected:
     if not after.voters:
         return ChangeRejected(reason="it is the last manager that counts")
-    if after.has_quorum(present):
+    if after.has_quorum(ready.present):
         return after
-    here = sum(voter in present for voter in after.voters)
+    here = len(after.voters & ready.present)
     return ChangeRejected(
         reason=f"quorum would be lost: {here} of the {len(after.voters)} managers that would be "
-        f"left are in contact, {after.quorum} are needed"
+        f"left are in contact, {after.quorum} are needed",
+        transient=after.has_quorum(ready.present | ready.connected),
     )

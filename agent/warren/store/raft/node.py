@@ -284,7 +284,7 @@ class Node:
         before = self.log.configuration
         after = members.change(before, wish, self._readiness(now))
         if isinstance(after, ChangeRejected):
-            reply(NotDone(reason=after.reason))
+            reply(NotDone(reason=after.reason, transient=after.transient))
         elif after is not before:
             self._add(EntryKind.MEMBERS, members.to_bytes(after), until, reply)
         elif self.log.configuration_index <= self.applied:
@@ -303,7 +303,9 @@ class Node:
         voters = sorted(here & self.log.configuration.voters)
         able = sorted(voters, key=lambda peer: role.progress[peer].match)
         if to not in able and not (to is None and able):
-            reply(NotDone(reason="no other manager is ready to lead"))
+            connected = self.raft.connected & self.log.configuration.voters
+            expected = bool(connected) if to is None else to in connected
+            reply(NotDone(reason="no other manager is ready to lead", transient=expected))
         elif role.transfer is not None:
             reply(NotDone(reason="the lead is already being handed over"))
         else:
@@ -493,6 +495,7 @@ class Node:
             settled=settled and replication.is_open(self.raft),
             present=elections.present(self.raft, now),
             caught_up=frozenset(p for p, known in role.progress.items() if known.match >= enough),
+            connected=self.raft.connected,
         )
 
     def _witnesses(self) -> dict[str, Witness]:

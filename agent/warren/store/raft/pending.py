@@ -22,6 +22,8 @@ class NotDone:
     """It did not happen, and it never will."""
 
     reason: str
+    transient: bool = False
+    """A new request is expected to succeed shortly."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

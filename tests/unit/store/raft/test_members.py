@@ -43,7 +43,7 @@ def test_one_change_at_a_time() -> None:
     )
 
     assert answer == ChangeRejected(
-        reason="a change of members is under way; one is made at a time"
+        reason="a change of members is under way; one is made at a time", transient=True
     )
 
 
@@ -89,6 +89,16 @@ def test_a_change_that_loses_the_quorum_is_refused() -> None:
         reason="quorum would be lost: 1 of the 2 managers that would be left are in contact, "
         "2 are needed"
     )
+
+
+def test_a_refusal_is_transient_if_a_connected_member_would_complete_the_quorum() -> None:
+    ready = Readiness(settled=True, present=frozenset({"n1", "n2"}), caught_up=ALL, connected=ALL)
+
+    wish = MemberChange(type=ChangeType.DEMOTE, node_id="n2")
+    answer = members.change(of("n1", "n2", "n3"), wish, ready)
+
+    assert isinstance(answer, ChangeRejected)
+    assert answer.transient
 
 
 def test_learners_are_no_quorum() -> None:
