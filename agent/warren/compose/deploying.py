@@ -6,14 +6,14 @@ applied once those before it are as far as it needs. The first has all else, and
 project has no longer: it may hold a port that is wanted.
 """
 
-from collections.abc import Sequence
+from collections.abc import Collection, Mapping, Sequence
 from datetime import timedelta
 from itertools import pairwise
 from typing import Any
 
 from warren.client import Client, rollouts, runs, waits, watching
 from warren.client.answers import DeclarationApplied
-from warren.compose import filling
+from warren.compose import filling, handovers
 from warren.compose.converting import Condition, Converted, convert, folders, waves
 from warren.compose.converting.names import stack
 from warren.compose.project import Project
@@ -70,16 +70,22 @@ def apply(
     if len(order) < 2:
         return _with_volumes(client.apply_declaration(declaration, ownership), created)
     awaited = waves.awaited(converted.dependencies)
-    there = {each.after.name for each in planned.services if each.before is not None}
-    applied = [client.apply_declaration(_first(declaration, order[0], there), ownership)]
+    deployed = set(order[0])
+    released = handovers.releases(planned.services, deployed)
+    first = _first(declaration, planned, deployed, released)
+    applied = [client.apply_declaration(first, ownership)]
     for before, wave in pairwise(order):
         for each in applied[-1].services:
             if each.after.name in before and each.after.name in awaited:
                 condition = awaited[each.after.name]
                 _wait(client, each, condition, timeout, on_service, on_rollout)
-        later = tuple(each for each in declaration.services if each.spec.name in wave)
+        deployed.update(wave)
+        releasing = handovers.releases(planned.services, deployed)
+        released |= releasing
+        later = (*(e for e in declaration.services if e.spec.name in wave), *releasing.values())
         applied.append(client.apply_declaration(Declaration(services=later), alone))
-    return _with_volumes(_together(applied, names), created)
+    plans = [each for each in planned.services if each.after.name in released]
+    return _with_volumes(_together(applied, names, plans), created)
 
 
 def _fill_volumes(
@@ -111,20 +117,33 @@ def _with_volumes(
     return replace(applied, changed=applied.changed or bool(created), volumes=volumes)
 
 
-def _first(declaration: Declaration, wave: Sequence[str], there: set[str]) -> Declaration:
-    """Services of later waves that exist stay as they are, and are not removed either."""
+def _first(
+    declaration: Declaration,
+    planned: DeclarationApplied,
+    wave: Collection[str],
+    releases: Mapping[str, Declared[ServiceSpec]],
+) -> Declaration:
+    """Existing services of later waves are kept, and change only to release what `wave` needs."""
+    there = {each.after.name for each in planned.services if each.before is not None}
     services: list[Declared[ServiceSpec]] = []
     for each in declaration.services:
         if each.spec.name in wave:
             services.append(each)
         elif each.spec.name in there:
-            services.append(replace(each, fields=("name",)))
+            services.append(releases.get(each.spec.name, replace(each, fields=("name",))))
     return replace(declaration, services=tuple(services))
 
 
-def _together(applied: Sequence[DeclarationApplied], names: Sequence[str]) -> DeclarationApplied:
-    """Of a service that was declared in several waves, the last answer is about all of it."""
+def _together(
+    applied: Sequence[DeclarationApplied], names: Sequence[str], released: Sequence[ServiceApplied]
+) -> DeclarationApplied:
+    """Merges the results of all waves. A service's last result counts, plus what it released."""
     services = {each.after.name: each for answer in applied for each in answer.services}
+    for plan in released:
+        last = services[plan.after.name]
+        services[plan.after.name] = replace(
+            last, changed=True, before=plan.before, changes=plan.changes
+        )
     provenances: dict[str, Any] = {}
     for answer in reversed(applied):
         provenances |= answer.provenances
