@@ -10,6 +10,8 @@ security_fixes:
   - The GitHub action's comment does not show the values of C(env) and similar fields. It uses the new
     C(warren apply --dry-run --redact).
 bugfixes:
+  - A label, variable or header named C(__ansible_type), C(__ansible_unsafe) or C(__ansible_vault) does not fail modules or
+    corrupt the inventory. It is returned with a trailing dot and a warning.
   - The GitHub action updates its own comment, one for each cluster, file and owner, instead of the last comment of any
     workflow. It does not need C(gh) on the runner.
   - 'The GitHub workflow in docs/releases.md has a concurrency group for each ref. If you copied C(concurrency: deploy),

@@ -62,6 +62,7 @@ from ansible.inventory.group import to_safe_group_name
 from ansible.plugins.inventory import BaseInventoryPlugin, Cacheable, Constructable
 from ansible.template import trust_as_template
 from ansible_collections.warren.core.plugins.module_utils import imports
+from ansible_collections.warren.core.plugins.module_utils.reserved_keys import escape_keys
 from ansible_collections.warren.core.plugins.plugin_utils.asking import connection_of
 
 try:
@@ -93,7 +94,9 @@ class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):
         if kept and cache and key in self._cache:
             return list(self._cache[key])
         try:
-            found = nodes(connection_of(self))
+            found: list[dict[str, Any]] = escape_keys(
+                nodes(connection_of(self)), self.display.warning
+            )
         except WarrenError as error:
             raise AnsibleParserError(f"{path}: {error}") from None
         if kept:

@@ -15,6 +15,7 @@ from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.warren.core.plugins.module_utils import imports
+from ansible_collections.warren.core.plugins.module_utils.reserved_keys import escape_keys
 from ansible_collections.warren.core.plugins.module_utils.selectors import selector
 
 try:
@@ -166,13 +167,14 @@ def run(module: AnsibleModule, work: Callable[[], dict[str, Any]]) -> None:
     except WarrenError as error:
         fail(module, error)
     else:
-        module.exit_json(**result, duration=elapsed())
+        module.exit_json(**escape_keys(result, module.warn), duration=elapsed())
 
 
 def fail(module: AnsibleModule, error: WarrenError, **result: Any) -> None:
     """End the module with an error: its sentence, its class, and the path of the field."""
     path = error.path if isinstance(error, InvalidInput) else ""
     kind = next(base.__name__ for base in type(error).__mro__ if base.__module__ == ERRORS)
+    result = escape_keys(result, module.warn)
     module.fail_json(msg=str(error), error=kind, path=path, duration=elapsed(), **result)
 
 
