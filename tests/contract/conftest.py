@@ -57,12 +57,19 @@ class WholeFiles(LoadFileScheduling):  # type: ignore[misc]  # xdist has no type
 
 
 @pytest.fixture(scope="package", autouse=True)
-def private_network(crun: Path, haproxies: Mapping[str, Path]) -> Iterator[None]:
+def private_network(
+    crun: Path, haproxies: Mapping[str, Path], apparmor_parser: Path
+) -> Iterator[None]:
     """A network namespace for all that this process tests: addresses, ports and rules that tests
-    name are its own, so several runs, or workers of one, do not meet. What has to be fetched is
-    there before."""
+    name are its own, so several runs, or workers of one, do not meet. The namespace has no route to
+    a mirror, so every fixture that downloads a package must be an argument of this one."""
+
+    def refuse(package, _release=""):
+        pytest.fail(f"fetch {package} in a fixture that private_network depends on")
+
     namespaces.require("ip", "nft")
-    with namespaces.own_network():
+    with namespaces.own_network(), pytest.MonkeyPatch.context() as patch:
+        patch.setattr(debs, "fetched", refuse)  # A filled cache would hide the mistake.
         yield
 
 
@@ -115,6 +122,12 @@ def containerd(
 def crun(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """That of the release whose hosts have it."""
     return debs.program("crun", tmp_path_factory.mktemp("crun"))
+
+
+@pytest.fixture(scope="session")
+def apparmor_parser(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Returns Debian's parser. The rest of its package is unpacked into the same directory."""
+    return debs.program("apparmor", tmp_path_factory.mktemp("apparmor"), "usr/sbin/apparmor_parser")
 
 
 @pytest.fixture(params=["runc", "crun"])

@@ -8,21 +8,17 @@ import pytest
 from ansible_collections.warren.core.plugins.module_utils import apparmor as host_apparmor
 from warren.drivers.runtime import apparmor
 
-from tests import debs
-
 PROFILE = Path(__file__).parents[2] / "roles/containerd/files/warren-default.apparmor"
 
 
 @pytest.fixture(scope="module")
-def patterns(tmp_path_factory: pytest.TempPathFactory) -> list[tuple[str, str]]:
+def patterns(apparmor_parser: Path) -> list[tuple[str, str]]:
     """Each pattern of the compiled profile, with the regular expression that it stands for."""
-    root = tmp_path_factory.mktemp("apparmor")
-    parser = debs.program("apparmor", root, "usr/sbin/apparmor_parser")
-    includes = root / "etc/apparmor.d"
+    includes = apparmor_parser.parent / "etc/apparmor.d"
     options = ["--skip-kernel-load", "--skip-cache", "--dump=rule-exprs", f"--Include={includes}"]
     features = f"--kernel-features={includes}/abi/3.0"
     done = subprocess.run(
-        [parser, *options, features, PROFILE], capture_output=True, text=True, check=False
+        [apparmor_parser, *options, features, PROFILE], capture_output=True, text=True, check=False
     )
     assert done.returncode == 0, done.stderr
     return re.findall(r"^aare: (\S+) +-> +(\S+)$", done.stderr, re.MULTILINE)
