@@ -13337,6 +13337,43 @@ class Assignment(_message.Message):
 Global___Assignment: _TypeAlias = Assignment  # noqa: Y015
 
 @_typing.final
+class EndpointChanges(_message.Message):
+    """The changed endpoints of a service that is otherwise unchanged."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SERVICE_FIELD_NUMBER: _builtins.int
+    ENDPOINTS_FIELD_NUMBER: _builtins.int
+    DRAINING_FIELD_NUMBER: _builtins.int
+    STARTING_FIELD_NUMBER: _builtins.int
+    GONE_FIELD_NUMBER: _builtins.int
+    service: _builtins.str
+    @_builtins.property
+    def endpoints(self) -> _containers.RepeatedCompositeFieldContainer[Global___Endpoint]: ...
+    @_builtins.property
+    def draining(self) -> _containers.RepeatedCompositeFieldContainer[Global___Endpoint]: ...
+    @_builtins.property
+    def starting(self) -> _containers.RepeatedCompositeFieldContainer[Global___Endpoint]: ...
+    @_builtins.property
+    def gone(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    def __init__(
+        self,
+        *,
+        service: _builtins.str = ...,
+        endpoints: _abc.Iterable[Global___Endpoint] | None = ...,
+        draining: _abc.Iterable[Global___Endpoint] | None = ...,
+        starting: _abc.Iterable[Global___Endpoint] | None = ...,
+        gone: _abc.Iterable[_builtins.str] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["draining", b"draining", "endpoints", b"endpoints", "gone", b"gone", "service", b"service", "starting", b"starting"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___EndpointChanges: _TypeAlias = EndpointChanges  # noqa: Y015
+
+@_typing.final
 class AssignmentDelta(_message.Message):
     """The changes since the assignment at index `base`."""
 
@@ -13370,6 +13407,8 @@ class AssignmentDelta(_message.Message):
     SERVICES_GONE_FIELD_NUMBER: _builtins.int
     PEERS_FIELD_NUMBER: _builtins.int
     PEERS_GONE_FIELD_NUMBER: _builtins.int
+    ENDPOINT_CHANGES_FIELD_NUMBER: _builtins.int
+    SETTINGS_FIELD_NUMBER: _builtins.int
     VOLUMES_FIELD_NUMBER: _builtins.int
     VOLUMES_GONE_FIELD_NUMBER: _builtins.int
     EDGE_ROUTES_FIELD_NUMBER: _builtins.int
@@ -13390,6 +13429,14 @@ class AssignmentDelta(_message.Message):
     def peers(self) -> _containers.RepeatedCompositeFieldContainer[Global___Peer]: ...
     @_builtins.property
     def peers_gone(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def endpoint_changes(self) -> _containers.RepeatedCompositeFieldContainer[Global___EndpointChanges]:
+        """This is sent only if `Hello.incremental` is set."""
+
+    @_builtins.property
+    def settings(self) -> Global___Assignment:
+        """This is sent only if `Hello.incremental` is set."""
+
     @_builtins.property
     def volumes(self) -> _containers.RepeatedCompositeFieldContainer[Global___Volume]: ...
     @_builtins.property
@@ -13413,6 +13460,8 @@ class AssignmentDelta(_message.Message):
         services_gone: _abc.Iterable[_builtins.str] | None = ...,
         peers: _abc.Iterable[Global___Peer] | None = ...,
         peers_gone: _abc.Iterable[_builtins.str] | None = ...,
+        endpoint_changes: _abc.Iterable[Global___EndpointChanges] | None = ...,
+        settings: Global___Assignment | None = ...,
         volumes: _abc.Iterable[Global___Volume] | None = ...,
         volumes_gone: _abc.Iterable[_builtins.str] | None = ...,
         edge_routes: _abc.Iterable[Global___EdgeRoute] | None = ...,
@@ -13420,11 +13469,13 @@ class AssignmentDelta(_message.Message):
         edge_secrets: _abc.Mapping[_builtins.str, _builtins.int] | None = ...,
         edge_secrets_gone: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_settings", b"_settings", "settings", b"settings"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["base", b"base", "edge_routes", b"edge_routes", "edge_routes_gone", b"edge_routes_gone", "edge_secrets", b"edge_secrets", "edge_secrets_gone", b"edge_secrets_gone", "index", b"index", "peers", b"peers", "peers_gone", b"peers_gone", "services", b"services", "services_gone", b"services_gone", "tasks", b"tasks", "tasks_gone", b"tasks_gone", "volumes", b"volumes", "volumes_gone", b"volumes_gone"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_settings", b"_settings", "base", b"base", "edge_routes", b"edge_routes", "edge_routes_gone", b"edge_routes_gone", "edge_secrets", b"edge_secrets", "edge_secrets_gone", b"edge_secrets_gone", "endpoint_changes", b"endpoint_changes", "index", b"index", "peers", b"peers", "peers_gone", b"peers_gone", "services", b"services", "services_gone", b"services_gone", "settings", b"settings", "tasks", b"tasks", "tasks_gone", b"tasks_gone", "volumes", b"volumes", "volumes_gone", b"volumes_gone"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    def WhichOneof(self, oneof_group: _Never) -> None: ...
+    _WhichOneofReturnType__settings: _TypeAlias = _typing.Literal["settings"]  # noqa: Y015
+    _WhichOneofArgType__settings: _TypeAlias = _typing.Literal["_settings", b"_settings"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__settings) -> _WhichOneofReturnType__settings | None: ...
 
 Global___AssignmentDelta: _TypeAlias = AssignmentDelta  # noqa: Y015
 
@@ -13444,6 +13495,9 @@ class Hello(_message.Message):
     COPIES_FILES_FIELD_NUMBER: _builtins.int
     MEASURES_USAGE_FIELD_NUMBER: _builtins.int
     CONDITIONS_FIELD_NUMBER: _builtins.int
+    INCREMENTAL_FIELD_NUMBER: _builtins.int
+    RESUME_INDEX_FIELD_NUMBER: _builtins.int
+    RESUME_TOKEN_FIELD_NUMBER: _builtins.int
     public_key: _builtins.str
     endpoint: _builtins.str
     next_public_key: _builtins.str
@@ -13462,6 +13516,13 @@ class Hello(_message.Message):
     """The worker supports `user` and `copy` in ExecStart."""
     measures_usage: _builtins.bool
     """The worker supports UsageCommand."""
+    incremental: _builtins.bool
+    """The worker supports `endpoint_changes` and `settings` in a delta, and `Heard.interval`."""
+    resume_index: _builtins.int
+    """The index of the assignment that the worker has from its previous session, and the last token
+    of that session. If the leader recognizes the token, it starts with a delta from this index.
+    """
+    resume_token: _builtins.bytes
     @_builtins.property
     def description(self) -> Global___NodeDescription: ...
     @_builtins.property
@@ -13483,10 +13544,13 @@ class Hello(_message.Message):
         copies_files: _builtins.bool = ...,
         measures_usage: _builtins.bool = ...,
         conditions: _abc.Iterable[Global___NodeCondition] | None = ...,
+        incremental: _builtins.bool = ...,
+        resume_index: _builtins.int = ...,
+        resume_token: _builtins.bytes = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["description", b"description"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["conditions", b"conditions", "copies_files", b"copies_files", "description", b"description", "endpoint", b"endpoint", "examines_images", b"examines_images", "follows_ca", b"follows_ca", "guards", b"guards", "measures_usage", b"measures_usage", "next_public_key", b"next_public_key", "public_key", b"public_key", "serves_images", b"serves_images", "takes_streams", b"takes_streams"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["conditions", b"conditions", "copies_files", b"copies_files", "description", b"description", "endpoint", b"endpoint", "examines_images", b"examines_images", "follows_ca", b"follows_ca", "guards", b"guards", "incremental", b"incremental", "measures_usage", b"measures_usage", "next_public_key", b"next_public_key", "public_key", b"public_key", "resume_index", b"resume_index", "resume_token", b"resume_token", "serves_images", b"serves_images", "takes_streams", b"takes_streams"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -14388,12 +14452,19 @@ Global___CancelCommand: _TypeAlias = CancelCommand  # noqa: Y015
 class Heard(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
+    INTERVAL_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def interval(self) -> _duration_pb2.Duration:
+        """The heartbeat interval, if the cluster is so large that it exceeds the configured one."""
+
     def __init__(
         self,
+        *,
+        interval: _duration_pb2.Duration | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["interval", b"interval"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["interval", b"interval"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -14448,9 +14519,12 @@ class ManagerMessage(_message.Message):
     EXAMINE_IMAGE_FIELD_NUMBER: _builtins.int
     FETCH_IMAGE_FIELD_NUMBER: _builtins.int
     MEASURE_USAGE_FIELD_NUMBER: _builtins.int
+    RESUME_TOKEN_FIELD_NUMBER: _builtins.int
+    resume_token: _builtins.bytes
+    """If set, identifies the state for which the worker's assignment is current after this message."""
     @_builtins.property
     def assignment(self) -> Global___Assignment:
-        """A full assignment is sent first, and when most of it has changed."""
+        """A full assignment is sent first, unless the session resumes."""
 
     @_builtins.property
     def heard(self) -> Global___Heard:
@@ -14464,7 +14538,7 @@ class ManagerMessage(_message.Message):
     def cancel(self) -> Global___CancelCommand: ...
     @_builtins.property
     def delta(self) -> Global___AssignmentDelta:
-        """A delta follows an assignment in the same session."""
+        """A delta follows an assignment, or resumes from one."""
 
     @_builtins.property
     def measure(self) -> Global___MeasureCommand: ...
@@ -14509,10 +14583,11 @@ class ManagerMessage(_message.Message):
         examine_image: Global___ExamineImageCommand | None = ...,
         fetch_image: Global___FetchImageCommand | None = ...,
         measure_usage: Global___UsageCommand | None = ...,
+        resume_token: _builtins.bytes = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["assignment", b"assignment", "ca_trust", b"ca_trust", "cancel", b"cancel", "delete_volume", b"delete_volume", "delta", b"delta", "examine_image", b"examine_image", "exec", b"exec", "exec_stream", b"exec_stream", "fetch_image", b"fetch_image", "files", b"files", "heard", b"heard", "images", b"images", "logs", b"logs", "measure", b"measure", "measure_usage", b"measure_usage", "measure_volumes", b"measure_volumes", "message", b"message"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["assignment", b"assignment", "ca_trust", b"ca_trust", "cancel", b"cancel", "delete_volume", b"delete_volume", "delta", b"delta", "examine_image", b"examine_image", "exec", b"exec", "exec_stream", b"exec_stream", "fetch_image", b"fetch_image", "files", b"files", "heard", b"heard", "images", b"images", "logs", b"logs", "measure", b"measure", "measure_usage", b"measure_usage", "measure_volumes", b"measure_volumes", "message", b"message"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["assignment", b"assignment", "ca_trust", b"ca_trust", "cancel", b"cancel", "delete_volume", b"delete_volume", "delta", b"delta", "examine_image", b"examine_image", "exec", b"exec", "exec_stream", b"exec_stream", "fetch_image", b"fetch_image", "files", b"files", "heard", b"heard", "images", b"images", "logs", b"logs", "measure", b"measure", "measure_usage", b"measure_usage", "measure_volumes", b"measure_volumes", "message", b"message", "resume_token", b"resume_token"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType_message: _TypeAlias = _typing.Literal["assignment", "heard", "logs", "exec", "cancel", "delta", "measure", "files", "measure_volumes", "delete_volume", "images", "exec_stream", "ca_trust", "examine_image", "fetch_image", "measure_usage"]  # noqa: Y015
     _WhichOneofArgType_message: _TypeAlias = _typing.Literal["message", b"message"]  # noqa: Y015

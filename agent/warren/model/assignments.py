@@ -163,6 +163,22 @@ class Assignment:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class EndpointChanges:
+    """The changed endpoints of a service that is otherwise unchanged.
+
+    A task is in at most one list of its `ServiceTraffic`, so listing it here in one removes it from
+    the others.
+    """
+
+    service: str
+    endpoints: tuple[Endpoint, ...] = ()
+    draining: tuple[Endpoint, ...] = ()
+    starting: tuple[Endpoint, ...] = ()
+    gone: tuple[str, ...] = ()
+    """The IDs of the tasks that are no longer in any list."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class AssignmentDelta:
     """The changes since the assignment at index `base`.
 
@@ -192,3 +208,6 @@ class AssignmentDelta:
     edge_secrets: Mapping[str, int] = field(default_factory=dict)
     edge_secrets_gone: tuple[str, ...] = ()
     """The names of removed secrets."""
+    endpoint_changes: tuple[EndpointChanges, ...] = ()
+    settings: Assignment | None = None
+    """The assignment without its tasks, peers, services, volumes and routes, if it has changed."""
