@@ -9,14 +9,14 @@ from warren.model.certificates import Certificate
 from warren.model.clusters import Cluster, JoinToken
 from warren.model.errors import NotFound
 from warren.model.leases import Lease
-from warren.model.nodes import Node, NodeRole
+from warren.model.nodes import Node
 from warren.model.records import replace
 from warren.model.routes import StoredRoute
 from warren.model.secrets import SecretKeys, VersionedConfig, VersionedSecret
 from warren.model.services import Service
 from warren.model.tasks import Task
 from warren.model.volumes import Volume
-from warren.state import service_index, task_index
+from warren.state import node_index, service_index, task_index
 from warren.state.cache import Cached
 
 
@@ -64,7 +64,7 @@ class ClusterState(Cached):
 
     def node_named(self, name: str) -> Node | None:
         """Returns the node with this name, if any. Names are unique."""
-        return next((node for node in self.nodes.values() if node.spec.name == name), None)
+        return self._node_index().by_name.get(name)
 
     def require_service(self, name: str) -> Service:
         """Returns the service with this name, or raises NotFound."""
@@ -103,8 +103,7 @@ class ClusterState(Cached):
 
     def managers(self) -> tuple[Node, ...]:
         """Returns the nodes with the manager role, sorted by name."""
-        found = (n for n in self.nodes.values() if NodeRole.MANAGER in n.spec.roles)
-        return tuple(sorted(found, key=lambda node: node.spec.name))
+        return self._node_index().managers
 
     def fork(self) -> "ClusterState":
         """Returns an equal state with its own cache, for hypothetical states or another thread.
@@ -114,6 +113,10 @@ class ClusterState(Cached):
         result = replace(self)
         object.__setattr__(result, "cache", self.cache.copy())
         return result
+
+    def _node_index(self) -> node_index.NodeIndex:
+        known = self.cache.newest(node_index.NodeIndex)
+        return self.cache.keep(node_index.advance(known, self.nodes))
 
     def _service_index(self) -> service_index.ServiceIndex:
         known = self.cache.newest(service_index.ServiceIndex)
