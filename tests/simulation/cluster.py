@@ -388,7 +388,7 @@ class Simulation:
     def _new_node(self) -> Node:
         number = next(self._ids)
         spec = a_cluster().spec
-        address, subnet = allocator.allocate_mesh(spec, (n.mesh for n in self.state.nodes.values()))
+        address, subnet = allocator.allocate_mesh(spec, self.state.meshes())
         return Node(
             id=f"n{number}",
             spec=NodeSpec(

@@ -20,6 +20,7 @@ from warren.model.constraints import DNS_LABEL
 from warren.model.errors import InvalidInput
 from warren.model.nodes import Node, NodeDescription, NodeMesh, NodeRole, NodeSpec, NodeStatus
 from warren.state import commands
+from warren.state.mesh_index import MeshIndex
 
 BOOTSTRAP_FILE = "bootstrap.pb"
 NODE_ID_DIGITS = 10
@@ -84,7 +85,7 @@ def _first_node(
     public_key: str,
     now: datetime,
 ) -> Node:
-    address, subnet = allocator.allocate_mesh(spec, ())
+    address, subnet = allocator.allocate_mesh(spec, MeshIndex())
     return Node(
         id=node_id,
         spec=node,

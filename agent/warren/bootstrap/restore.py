@@ -35,7 +35,7 @@ from warren.model.services import Secret
 from warren.model.tasks import Task, TaskState
 from warren.model.views import BackupHead
 from warren.model.volumes import Volume
-from warren.state import versions
+from warren.state import mesh_index, versions
 from warren.state.cluster import ClusterState
 from warren.store import idempotency, store
 from warren.store.raft import rebuild
@@ -122,7 +122,7 @@ def restored_state(
     cluster = _cluster(before)
     index = before.index + 1
     kept = [before.node_named(host.name) for host in hosts]
-    used = [node.mesh for node in kept if node is not None]
+    used = mesh_index.reserve(mesh_index.MeshIndex(), [node.mesh for node in kept if node])
     nodes = {}
     for host, old in zip(hosts, kept, strict=True):
         if old is not None:
@@ -135,7 +135,8 @@ def restored_state(
             address=address,
             subnet=subnet,
         )
-        used.append(mesh)
+        if old is None:
+            used = mesh_index.reserve(used, [mesh])
         spec = old.spec if old is not None else NodeSpec(name=host.name)
         node = Node(
             id=new_node_id(),

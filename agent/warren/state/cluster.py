@@ -16,7 +16,7 @@ from warren.model.secrets import SecretKeys, VersionedConfig, VersionedSecret
 from warren.model.services import Service
 from warren.model.tasks import Task
 from warren.model.volumes import Volume
-from warren.state import node_index, service_index, task_index
+from warren.state import mesh_index, node_index, service_index, task_index
 from warren.state.cache import Cached
 
 
@@ -104,6 +104,11 @@ class ClusterState(Cached):
     def managers(self) -> tuple[Node, ...]:
         """Returns the nodes with the manager role, sorted by name."""
         return self._node_index().managers
+
+    def meshes(self) -> mesh_index.MeshIndex:
+        """Returns the mesh addresses, task subnets and mesh keys that are in use."""
+        known = self.cache.newest(mesh_index.MeshIndex)
+        return self.cache.keep(mesh_index.advance(known, self.nodes))
 
     def fork(self) -> "ClusterState":
         """Returns an equal state with its own cache, for hypothetical states or another thread.

@@ -7,18 +7,15 @@ from itertools import combinations
 
 from warren.model.clusters import ClusterSpec
 from warren.model.errors import FailedPrecondition, InvalidInput
-from warren.model.nodes import NodeMesh
+from warren.state.mesh_index import MeshIndex, Span, span_of
 
 
-def allocate_mesh(spec: ClusterSpec, used: Iterable[NodeMesh]) -> tuple[str, str]:
+def allocate_mesh(spec: ClusterSpec, used: MeshIndex) -> tuple[str, str]:
     """Returns a free mesh address and task subnet, or raises FailedPrecondition if a network is
     full.
     """
     check_networks(spec)
-    taken = tuple(used)
-    addresses = {mesh.address for mesh in taken}
-    subnets = [IPv4Network(mesh.subnet) for mesh in taken]
-    return _free_address(spec, addresses), _free_subnet(spec, subnets)
+    return _free_address(spec, used.addresses), _free_subnet(spec, used.subnets)
 
 
 def check_networks(spec: ClusterSpec) -> None:
@@ -73,19 +70,28 @@ def _network(text: str, path: str) -> IPv4Network:
         raise InvalidInput(f"{text!r} is not an IPv4 network: {error}", path=path) from error
 
 
-def _free_address(spec: ClusterSpec, taken: set[str]) -> str:
+def _free_address(spec: ClusterSpec, taken: tuple[Span, ...]) -> str:
     network = IPv4Network(spec.mesh_network)
-    for address in network.hosts():
-        if str(IPv4Address(address)) not in taken:
-            return str(address)
+    first, last = span_of(spec.mesh_network)
+    hosts = (first + 1, last - 1) if network.prefixlen < 31 else (first, last)
+    if (address := _lowest_free(hosts, 1, taken)) is not None:
+        return str(IPv4Address(address))
     raise FailedPrecondition(f"mesh_network {network} is full: {len(taken)} nodes have an address")
 
 
-def _free_subnet(spec: ClusterSpec, taken: list[IPv4Network]) -> str:
-    network = IPv4Network(spec.task_network)
-    for subnet in network.subnets(new_prefix=spec.task_subnet_prefix):
-        if not any(subnet.overlaps(other) for other in taken):
-            return str(subnet)
-    raise FailedPrecondition(
-        f"task_network {network} is full: {len(taken)} nodes have a /{spec.task_subnet_prefix}"
-    )
+def _free_subnet(spec: ClusterSpec, taken: tuple[Span, ...]) -> str:
+    network, prefix = spec.task_network, spec.task_subnet_prefix
+    if (address := _lowest_free(span_of(network), 2 ** (32 - prefix), taken)) is not None:
+        return f"{IPv4Address(address)}/{prefix}"
+    raise FailedPrecondition(f"task_network {network} is full: {len(taken)} nodes have a /{prefix}")
+
+
+def _lowest_free(within: Span, size: int, taken: tuple[Span, ...]) -> int | None:
+    """Returns the start of the lowest free, aligned block of `size` addresses, if there is one."""
+    start, end = within
+    for first, last in taken:
+        if first >= start + size:
+            break
+        if last >= start:
+            start = (last // size + 1) * size
+    return start if start + size - 1 <= end else None

@@ -34,6 +34,7 @@ from warren.model.errors import (
     Unavailable,
 )
 from warren.model.nodes import Node, NodeDescription, NodeMesh, NodeRole, NodeSpec, NodeStatus
+from warren.state import mesh_index
 from warren.state.cluster import ClusterState
 from warren.state.commands import AddNode
 from warren.store.log import LogMember
@@ -41,7 +42,10 @@ from warren.store.log import LogMember
 logger = logging.getLogger(__name__)
 
 ATTEMPTS = 10
-"""The number of attempts to add a node. Hosts that join concurrently compete for addresses."""
+"""The number of attempts to add a node.
+
+An address can be taken by a join that was canceled, or begun by another leader, but committed late.
+"""
 LISTEN_TIMEOUT = timedelta(seconds=2)
 LEADER_WAIT = timedelta(seconds=2)
 """The time that GetLeader waits for an election, if the request sets `wait`."""
@@ -55,6 +59,11 @@ class MembershipApi:
         self._context = context
         self._membership_lock = asyncio.Lock()
         """The lock that queues membership changes, so that concurrent ones are not rejected."""
+        self._reserved: dict[str, NodeMesh] = {}
+        """The addresses of the nodes that are being committed, by node ID.
+
+        Each allocation skips them, so concurrent joins neither conflict nor wait for each other.
+        """
 
     async def join(
         self, request: warren_pb2.JoinRequest, caller: ApiCaller
@@ -72,6 +81,7 @@ class MembershipApi:
             node = self._new_node(state, cluster, request, spec)
             # Sign first, so that an invalid signing request does not leave a node behind.
             response = self._join_response(state, cluster, node, request.csr)
+            self._reserved[node.id] = node.mesh
             try:
                 joining = ApiCaller(name=f"join token {token.id}")
                 await writes.commit(self._context, joining, AddNode(node=node))
@@ -79,6 +89,8 @@ class MembershipApi:
                 if attempt == ATTEMPTS:
                     raise
                 continue
+            finally:
+                del self._reserved[node.id]
             logger.info("node %s joined with token %s", spec.name, token.id)
             return response
         raise AssertionError("the last attempt returns or raises")
@@ -126,7 +138,7 @@ class MembershipApi:
         spec: NodeSpec,
     ) -> Node:
         _check_request(request, spec)
-        used = [node.mesh for node in state.nodes.values()]
+        used = mesh_index.reserve(state.meshes(), self._reserved.values())
         address, subnet = allocator.allocate_mesh(cluster.spec, used)
         host, _, port = request.endpoint.partition(":")
         endpoint = f"{host}:{port or cluster.spec.mesh_port}"

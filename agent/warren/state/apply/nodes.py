@@ -17,19 +17,9 @@ def add(state: ClusterState, command: c.AddNode) -> ClusterState:
     node = command.node
     subnet = subnet_of(node)
     routes.validate_node(state, node.spec)
-    for other in state.nodes.values():
-        if other.id == node.id or other.spec.name == node.spec.name:
-            raise Rejection("AlreadyExists", f"a node named {other.spec.name} already exists")
-        if other.mesh.address == node.mesh.address:
-            raise Rejection(
-                "Conflict", f"{other.spec.name} already has mesh address {node.mesh.address}"
-            )
-        if subnet_of(other).overlaps(subnet):
-            raise Rejection(
-                "Conflict", f"{other.spec.name} already has task subnet {other.mesh.subnet}"
-            )
-        if other.mesh.public_key == node.mesh.public_key:
-            raise Rejection("AlreadyExists", f"{other.spec.name} has the same mesh key")
+    is_known = node.id in state.nodes or state.node_named(node.spec.name) is not None
+    if is_known or state.meshes().conflicts_with(node.mesh):
+        _reject_duplicate(state, node, subnet)
     return with_node(state, replace(node, version=state.index))
 
 
@@ -157,6 +147,23 @@ def subnet_of(node: Node) -> IPv4Network:
 
 def with_node(state: ClusterState, node: Node) -> ClusterState:
     return replace(state, nodes=maps.put(state.nodes, node.id, node))
+
+
+def _reject_duplicate(state: ClusterState, node: Node, subnet: IPv4Network) -> None:
+    """Finds the node that has the new node's name, address, subnet or key, and names it."""
+    for other in state.nodes.values():
+        if other.id == node.id or other.spec.name == node.spec.name:
+            raise Rejection("AlreadyExists", f"a node named {other.spec.name} already exists")
+        if other.mesh.address == node.mesh.address:
+            raise Rejection(
+                "Conflict", f"{other.spec.name} already has mesh address {node.mesh.address}"
+            )
+        if subnet_of(other).overlaps(subnet):
+            raise Rejection(
+                "Conflict", f"{other.spec.name} already has task subnet {other.mesh.subnet}"
+            )
+        if other.mesh.public_key == node.mesh.public_key:
+            raise Rejection("AlreadyExists", f"{other.spec.name} has the same mesh key")
 
 
 def _check_unused_key(state: ClusterState, node: Node, key: str) -> None:

@@ -1,5 +1,8 @@
 """Tests joining the cluster, join tokens and node certificates."""
 
+import asyncio
+import cProfile
+import pstats
 from collections.abc import AsyncIterator
 from dataclasses import replace
 from datetime import timedelta
@@ -21,6 +24,7 @@ from warren.model.errors import (
 )
 from warren.model.nodes import NodeMesh, NodeRole, NodeSpec
 from warren.model.services import Secret
+from warren.state.cluster import ClusterState
 from warren.state.commands import AddNode, Command
 from warren.testing.builders import NOON, a_mesh_key, a_node
 
@@ -160,6 +164,62 @@ async def test_a_new_name_does_not_get_the_key_of_another_node(kit: Kit) -> None
     refused = await refusal(kit, a_request(token, "w2", public_key=PUBLIC))
 
     assert refused == "AlreadyExists: w1 has the same mesh key"
+
+
+def a_large_cluster(count: int) -> ClusterState:
+    """Returns a cluster whose nodes have the lowest addresses and subnets."""
+    nodes = [M1, *(a_node(f"n{number}", number=1) for number in range(1, count))]
+    for number, node in enumerate(nodes):
+        high, low = divmod(number, 256)
+        address = "10.86.{}.{}".format(*divmod(number + 1, 256))
+        mesh = replace(node.mesh, address=address, subnet=f"10.{88 + high}.{low}.0/24")
+        nodes[number] = replace(node, mesh=mesh)
+    return a_cluster_state(nodes=nodes)
+
+
+async def calls_of_a_join(nodes: int) -> int:
+    """Counts the function calls of a join, including those that apply its command."""
+    async with a_kit(a_large_cluster(nodes)) as kit:
+        token = await a_token(kit)
+        await join(kit, a_request(token, "first"))
+        with cProfile.Profile() as profile:
+            await join(kit, a_request(token, "second"))
+    return sum(calls for calls, *_ in pstats.Stats(profile).stats.values())  # type: ignore[attr-defined]
+
+
+async def test_the_cost_of_a_join_does_not_depend_on_the_number_of_nodes() -> None:
+    few, many = await calls_of_a_join(10), await calls_of_a_join(1000)
+
+    assert many < 1.2 * few
+
+
+async def test_hosts_that_join_at_once_are_all_accepted_at_their_first_attempt(kit: Kit) -> None:
+    token, api = await a_token(kit), MembershipApi(kit.context)
+    propose, all_allocated = kit.context.store.commit, asyncio.Barrier(50)
+    entries = len(kit.log.entries)
+
+    async def commit(command: Command, *, key: str = "") -> object:
+        await all_allocated.wait()
+        return await propose(command, key=key)
+
+    kit.context.store.commit = commit  # type: ignore[method-assign, assignment]
+    async with asyncio.timeout(20):
+        await asyncio.gather(*(api.join(a_request(token, f"w{n}"), ANONYMOUS) for n in range(50)))
+
+    subnets = {node.mesh.subnet for node in kit.state.nodes.values()}
+    assert subnets == {f"10.88.{number}.0/24" for number in range(51)}
+    assert len(kit.log.entries) - entries == 50
+
+
+async def test_a_failed_join_releases_its_addresses(kit: Kit) -> None:
+    token, api = await a_token(kit), MembershipApi(kit.context)
+    kit.log.failures.append(Unavailable("no quorum"))
+    with pytest.raises(Unavailable):
+        await api.join(a_request(token), ANONYMOUS)
+
+    answer = await api.join(a_request(token, "w2"), ANONYMOUS)
+
+    assert answer.node.mesh.address == "10.86.0.2"
 
 
 async def test_concurrent_joins_get_different_addresses(kit: Kit) -> None:
