@@ -110,6 +110,7 @@ build_ignore:
   - tests/postgres
   - tests/release
   - tests/released
+  - tests/scale
   - tests/simulation
   - tests/speed
   - tests/unit

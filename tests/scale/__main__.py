@@ -1,0 +1,99 @@
+"""Measures three real managers with simulated workers, and prints each result as it is known.
+
+    python -m tests.scale --nodes 1000 --steps connect,tasks,kill
+    python -m tests.scale --nodes 1000 --with-tasks 30 --steps service-ls
+
+The exit status is 1 if a step has failed, a healthy node was declared down or a task was lost.
+"""
+
+import argparse
+import shutil
+import signal
+import sys
+import tempfile
+from collections.abc import Sequence
+from pathlib import Path
+
+from tests.scale import cluster, runner
+from tests.scale.profiler import Profiler
+from tests.scale.results import StepResult
+from tests.scale.steps import STEPS
+
+
+def main() -> int:
+    options = _parser().parse_args()
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
+    results = _run(options, options.nodes, options.with_tasks, options.steps)
+    return int(any(result.failure or result.has_caused_damage for result in results))
+
+
+def _run(
+    options: argparse.Namespace, nodes: int, tasks_per_node: int, steps: Sequence[str]
+) -> list[StepResult]:
+    """Runs the steps on a new cluster."""
+    with tempfile.TemporaryDirectory(prefix="scale-") as name:
+        directory = output = Path(name)
+        if options.logs:
+            output = options.logs / f"{nodes}-nodes-{tasks_per_node}-tasks"
+            output.mkdir(parents=True, exist_ok=True)
+        profiler = Profiler(py_spy=options.py_spy, directory=output) if options.py_spy else None
+        try:
+            with cluster.running(directory, nodes, tasks_per_node=tasks_per_node) as running:
+                steps_runner = runner.Runner(running, limit=options.limit, profiler=profiler)
+                return list(steps_runner.run_all(steps))
+        finally:
+            for log in directory.glob("m?/log") if options.logs else ():
+                shutil.copy(log, output / f"{log.parent.name}.log")
+
+
+def _parser() -> argparse.ArgumentParser:
+    descriptions = (f"  {name:12} {step.__doc__}" for name, step in STEPS.items())
+    parser = argparse.ArgumentParser(
+        prog="python -m tests.scale",
+        description=__doc__,
+        epilog="steps:\n" + "\n".join(descriptions),
+        formatter_class=argparse.RawDescriptionHelpFormatter,
+    )
+    add = parser.add_argument
+    add("--nodes", type=_node_count, default=100, help="the number of workers (default: 100)")
+    add(
+        "--steps",
+        type=_step_names,
+        default=list(STEPS),
+        help="comma-separated steps (default: all); `connect` always runs first",
+    )
+    add(
+        "--with-tasks",
+        type=int,
+        default=0,
+        metavar="COUNT",
+        help="start from a snapshot with this many running tasks per node",
+    )
+    add(
+        "--limit",
+        type=float,
+        default=runner.LIMIT_SECONDS,
+        metavar="SECONDS",
+        help="the time after which a step fails (default: %(default)g)",
+    )
+    add("--logs", type=Path, metavar="DIRECTORY", help="keep the managers' logs and profiles here")
+    add("--py-spy", type=Path, metavar="PATH", help="profile the leader in each step")
+    return parser
+
+
+def _node_count(text: str) -> int:
+    if not text.isdigit() or int(text) < 2:
+        raise argparse.ArgumentTypeError(f"{text!r} is not a number of at least 2")
+    return int(text)
+
+
+def _step_names(text: str) -> list[str]:
+    names = text.split(",")
+    for name in names:
+        if name not in STEPS:
+            raise argparse.ArgumentTypeError(f"unknown step {name!r}: use {', '.join(STEPS)}")
+    return ["connect", *(name for name in names if name != "connect")]
+
+
+if __name__ == "__main__":
+    sys.exit(main())
