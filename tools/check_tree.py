@@ -30,6 +30,7 @@ POLLING_MODULES = (
     "write_coalescer",
     "health_checks",
     "pruner",
+    "publisher",
     "unbound",
     "volumes",
     "watches",

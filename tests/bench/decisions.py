@@ -14,7 +14,7 @@ from datetime import timedelta
 from functools import partial
 from typing import TypeVar
 
-from warren.core import assignment, events, views
+from warren.core import assignment, assignment_deltas, events, views
 from warren.core.placement import scheduler
 from warren.core.plans import services
 from warren.core.reconcile import Reconciliation
@@ -175,8 +175,8 @@ def measure_others(state: ClusterState) -> None:
     loops: dict[str, Callable[[], object]] = {
         "dispatcher: assignments": lambda: assignment.advance(known, after),
         "dispatcher: deltas of all nodes": lambda: [
-            assignment.services_delta(known, then),
-            *(assignment.node_delta(known, then, node_id) for node_id in state.nodes),
+            assignment_deltas.services_delta(known, then, incremental=True),
+            *(assignment_deltas.node_delta(known, then, node_id) for node_id in state.nodes),
         ],
         "analyst: what is due": lambda: analyses.due(after, at(1)),
         "events": lambda: events.derive(state, after, at(1)),

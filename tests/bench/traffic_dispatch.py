@@ -20,10 +20,12 @@ from pathlib import Path
 from typing import TypeVar
 
 from warren.api import convert, warren_pb2
-from warren.core.assignment import Assignments, apply_delta, reuse_unchanged
+from warren.core import assignment
+from warren.core.assignment import Assignments
+from warren.core.assignment_deltas import apply_delta, reuse_unchanged
 from warren.core.reconcile import Reconciliation
 from warren.core.tasks import endpoints
-from warren.manager.workers.encoder import AssignmentEncoder
+from warren.manager.workers.encoder import AssignmentEncoder, delta_head
 from warren.model.assignments import Assignment, AssignmentDelta, ServiceTraffic
 from warren.model.services import Port
 from warren.model.tasks import Health, Task
@@ -98,7 +100,8 @@ class Leader:
         self.state = state
         self.contacts = {node_id: at(0) for node_id in state.nodes}
         self.reconciliation = Reconciliation()
-        self.telling = AssignmentEncoder()
+        self.encoder = AssignmentEncoder()
+        self.newest = assignment.build(state)
         self.told: dict[str, Assignments] = {}
         self.bases: dict[str, int] = {}
 
@@ -107,16 +110,21 @@ class Leader:
         assert not decision.commands, decision.commands[0]
 
     def follow(self) -> Assignments:
-        return self.telling.newest(self.state)
+        self.newest = assignment.advance(self.newest, self.state)
+        return self.newest
 
     def tell(self, newest: Assignments) -> dict[str, bytes]:
         """Returns the encoded message for each node's session."""
         messages: dict[str, bytes] = {}
         for node_id in self.state.nodes:
             told, base = self.told.get(node_id), self.bases.get(node_id, 0)
-            message = self.telling.message(told, newest, node_id, base=base)
+            if told is None:
+                message = self.encoder.full(newest, node_id)
+            else:
+                changes = self.encoder.changes(told, newest, node_id, incremental=True)
+                message = changes and delta_head(base=base, index=newest.index) + changes
             self.told[node_id] = newest
-            if message is not None:
+            if message:
                 messages[node_id] = message
                 self.bases[node_id] = newest.index
         return messages

@@ -12,7 +12,7 @@ from dataclasses import replace
 from datetime import UTC, datetime
 
 from warren.api import convert, warren_pb2
-from warren.core.assignment import apply_delta
+from warren.core.assignment_deltas import apply_delta
 from warren.model.assignments import Assignment, AssignmentDelta
 from warren.model.nodes import NodeRole
 from warren.model.tasks import DesiredState, Task, TaskState, TaskStatus

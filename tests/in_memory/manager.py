@@ -54,7 +54,7 @@ _DELAYS = {
     "warren.manager.api.watches.THROTTLE_SECONDS_MAX": 0,
     "warren.manager.write_coalescer.BURST_PAUSE": 0,
     "warren.manager.write_coalescer.RESPONSE_WAIT": 0,
-    "warren.manager.workers.dispatcher.BATCH_WINDOW": 0,
+    "warren.manager.workers.publisher.PAUSE_PER_MESSAGE": 0,
     "warren.manager.workers.reports.TRANSITIONAL_WAIT": timedelta(),
 }
 """The manager uses these delays to batch work. With them, an idle loop could have work left."""

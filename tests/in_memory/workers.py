@@ -13,7 +13,7 @@ from typing import Any
 
 import warren
 from warren.api import convert, warren_pb2
-from warren.core.assignment import apply_delta
+from warren.core.assignment_deltas import apply_delta
 from warren.manager.workers.dispatcher import Dispatcher
 from warren.model.assignments import Assignment, AssignmentDelta
 from warren.model.images import ImageFindings
@@ -80,6 +80,7 @@ class SimulatedWorker:
                 guards=True,
                 examines_images=True,
                 measures_usage=True,
+                incremental=True,
             )
         )
         try:

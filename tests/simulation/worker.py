@@ -12,7 +12,7 @@ from datetime import datetime, timedelta
 from random import Random
 from typing import Protocol
 
-from warren.core import assignment
+from warren.core import assignment_deltas
 from warren.core.assignment import Assignments
 from warren.core.tasks import endpoints, interruptions
 from warren.model.assignments import Assignment, AssignmentDelta, ServiceTraffic
@@ -158,24 +158,30 @@ class Worker:
 
     def _message(self, newest: Assignments) -> Assignment | AssignmentDelta | None:
         told = self._told
-        if told is None or assignment.needs_full_assignment(told, newest, self.node_id):
+        if told is None or assignment_deltas.needs_full_assignment(
+            told, newest, self.node_id, incremental=True
+        ):
             return newest.of(self.node_id)
-        common = assignment.services_delta(told, newest)
+        services = assignment_deltas.services_delta(told, newest, incremental=True)
+        peers = assignment_deltas.peers_delta(told, newest)
         delta = replace(
-            assignment.node_delta(told, newest, self.node_id),
+            assignment_deltas.node_delta(told, newest, self.node_id),
             base=self._told_index,
-            services=common.services,
-            services_gone=common.services_gone,
+            services=services.services,
+            services_gone=services.services_gone,
+            endpoint_changes=services.endpoint_changes,
+            peers=tuple(peer for peer in peers.peers if peer.node_id != self.node_id),
+            peers_gone=peers.peers_gone,
         )
-        return None if assignment.is_empty_delta(delta) else delta
+        return None if assignment_deltas.is_empty_delta(delta) else delta
 
     def _hear(self, message: Assignment | AssignmentDelta, told: Assignments) -> None:
         self._in_flight = False
         if isinstance(message, Assignment):
-            self.known = assignment.reuse_unchanged(self.known, message)
+            self.known = assignment_deltas.reuse_unchanged(self.known, message)
         else:
             assert self.known is not None, "a delta follows a full assignment"
-            self.known = assignment.apply_delta(self.known, message)
+            self.known = assignment_deltas.apply_delta(self.known, message)
         if self.known != told.of(self.node_id):
             self._world.fail(f"{self.node_id} received an incorrect assignment")
         for sentence in safety.stray_endpoints(told.state, self.known):

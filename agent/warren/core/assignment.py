@@ -3,12 +3,11 @@
 The dispatcher keeps the result from one state to the next. `advance` recomputes only what depends
 on the tasks, services and nodes whose object identity changed, and shares the rest. Two assignments
 can therefore be compared by looking only at the unshared parts, regardless of the cluster's size,
-and the difference is sent as a delta.
+and `assignment_deltas.py` turns the difference into a delta.
 """
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
-from typing import TypeVar
 
 from warren.core import index
 from warren.core.cluster import mesh
@@ -17,23 +16,20 @@ from warren.core.traffic import edge_tables, network_policy, pins, shares
 from warren.core.traffic.edge_tables import EdgeTables
 from warren.model.assignments import (
     Assignment,
-    AssignmentDelta,
     Endpoint,
     ManagerAddress,
     Peer,
     ServiceTraffic,
 )
 from warren.model.clusters import ClusterSpec
-from warren.model.edges import EdgeRoute, EdgeTable
-from warren.model.errors import InvalidInput, NotFound
+from warren.model.edges import EdgeTable
+from warren.model.errors import NotFound
 from warren.model.nodes import Node, NodeState
 from warren.model.services import Port, Service
 from warren.model.tasks import DesiredState, Health, Task, TaskState
 from warren.model.volumes import Volume
 from warren.state import maps
 from warren.state.cluster import ClusterState
-
-T = TypeVar("T")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -43,7 +39,7 @@ class Assignments:
     tasks: TaskIndex
     services: Mapping[str, ServiceTraffic] = field(default_factory=dict)
     peers: Mapping[str, Peer] = field(default_factory=dict)
-    """The peers by node ID, ordered by node name."""
+    """The peers by node ID."""
     managers: tuple[ManagerAddress, ...] = ()
     mtu: int = 0
     references: network_policy.ReferenceCounts = field(default_factory=dict)
@@ -61,25 +57,33 @@ class Assignments:
 
     def of(self, node_id: str) -> Assignment:
         """Returns the node's full assignment, or raises NotFound if the node does not exist."""
-        tasks = self.tasks.tasks_on.get(node_id, {})
-        base = self.without_services(node_id)
+        own = self.own_part(node_id)
+        others = (peer for peer in self.peers.values() if peer.node_id != node_id)
         return replace(
-            base,
-            tasks=tuple(sorted(tasks.values(), key=lambda task: task.id)),
-            peers=tuple(peer for peer in self.peers.values() if peer.node_id != node_id),
+            own,
+            peers=tuple(sorted(others, key=lambda peer: peer.name)),
             services=self.services,
-            volumes=tuple(volume for _, volume in sorted(_volumes(self.state, node_id).items())),
-            edge=self.edge if base.edge is not None else None,
+            edge=self.edge if own.edge is not None else None,
         )
 
-    def without_services(self, node_id: str) -> Assignment:
-        """Returns the part of the node's assignment that a delta cannot update."""
+    def own_part(self, node_id: str) -> Assignment:
+        """Returns the part of the node's assignment that it does not share with other nodes."""
+        tasks = self.tasks.tasks_on.get(node_id, {})
+        volumes = (each for each in self.state.volumes.values() if may_mount(each, node_id))
+        return replace(
+            self.settings(node_id),
+            tasks=tuple(sorted(tasks.values(), key=lambda task: task.id)),
+            volumes=tuple(sorted(volumes, key=lambda volume: volume.spec.name)),
+        )
+
+    def settings(self, node_id: str) -> Assignment:
+        """Returns the node's assignment without tasks, peers, services, volumes and routes."""
         node = self.state.nodes.get(node_id)
         if node is None:
             raise NotFound(f"there is no node {node_id}")
         return Assignment(
             index=self.index,
-            spec=self._spec,
+            spec=self.spec,
             mesh=node.mesh,
             managers=self.managers,
             roles=node.spec.roles,
@@ -97,7 +101,8 @@ class Assignments:
         return self.edges.table
 
     @property
-    def _spec(self) -> ClusterSpec:
+    def spec(self) -> ClusterSpec:
+        """Returns the cluster's settings."""
         assert self.state.cluster is not None, "a node exists only in an initialized cluster"
         return self.state.cluster.spec
 
@@ -114,7 +119,7 @@ def build(state: ClusterState) -> Assignments:
     initial = Assignments(
         tasks=tasks, services=maps.bucketed_if_large(services), references=references, edges=edges
     )
-    return _with_nodes(initial)
+    return _with_nodes(initial, ClusterState())
 
 
 def advance(before: Assignments, state: ClusterState) -> Assignments:
@@ -136,7 +141,7 @@ def advance(before: Assignments, state: ClusterState) -> Assignments:
     changed = replace(before, tasks=tasks, services=services, references=references, edges=edges)
     if old.nodes is state.nodes and old.cluster is state.cluster:
         return changed
-    return _with_nodes(changed)
+    return _with_nodes(changed, old)
 
 
 def _node_weight(node: Node | None) -> int | None:
@@ -269,21 +274,33 @@ def endpoint(
     )
 
 
-def _with_nodes(assignments: Assignments) -> Assignments:
-    """Recomputes the peers, managers and MTU. Unchanged peers keep their object identity."""
+def _with_nodes(assignments: Assignments, old: ClusterState) -> Assignments:
+    """Updates the peers, managers and MTU, which were computed for `old`.
+
+    Unchanged ones keep their object identity.
+    """
     state = assignments.state
     if state.cluster is None:
         return assignments
     spec = state.cluster.spec
-    nodes = sorted(state.nodes.values(), key=lambda node: node.spec.name)
-    peers = {node.id: mesh.peer(node) for node in nodes}
-    same_peers = list(peers.items()) == list(assignments.peers.items())
+    peers: dict[str, Peer | None] = {}
+    is_same_mtu = old.cluster is state.cluster
+    for node_id, was, node in maps.changes(old.nodes, state.nodes):
+        peer = mesh.peer(node) if node is not None else None
+        if peer != assignments.peers.get(node_id):
+            peers[node_id] = peer
+        is_same_mtu &= _underlay_mtu(was) == _underlay_mtu(node)
+    managers = tuple(manager_address(spec, node) for node in state.managers())
     return replace(
         assignments,
-        peers=assignments.peers if same_peers else peers,
-        managers=tuple(manager_address(spec, node) for node in state.managers()),
-        mtu=mesh.mtu(spec, nodes),
+        peers=maps.updated(assignments.peers, peers),
+        managers=assignments.managers if managers == assignments.managers else managers,
+        mtu=assignments.mtu if is_same_mtu else mesh.mtu(spec, state.nodes.values()),
     )
+
+
+def _underlay_mtu(node: Node | None) -> int:
+    return node.description.mtu if node is not None else 0
 
 
 def manager_address(spec: ClusterSpec, node: Node) -> ManagerAddress:
@@ -296,175 +313,6 @@ def manager_address(spec: ClusterSpec, node: Node) -> ManagerAddress:
     )
 
 
-# ------------------------------------------------------------------ deltas
-
-
-def needs_full_assignment(sent: Assignments, newest: Assignments, node_id: str) -> bool:
-    """Returns whether the node needs a full assignment because a delta cannot express the
-    change.
-    """
-    if sent.state.nodes is newest.state.nodes and sent.state.cluster is newest.state.cluster:
-        return False
-    one, other = sent.without_services(node_id), newest.without_services(node_id)
-    return replace(one, index=0) != replace(other, index=0)
-
-
-def services_delta(sent: Assignments, newest: Assignments) -> AssignmentDelta:
-    """Returns the service changes, which are the same for all nodes."""
-    changed, gone = _diff(sent.services, newest.services)
-    return AssignmentDelta(base=0, index=0, services=changed, services_gone=gone)
-
-
-def affects_no_endpoints(sent: Assignments, delta: AssignmentDelta) -> bool:
-    """Returns whether the delta changes only services that have no endpoints before or after it."""
-    before = (sent.services.get(each.name) for each in delta.services)
-    gone = (sent.services[name] for name in delta.services_gone)
-    both = (*delta.services, *before, *gone)
-    return not any(each and (each.endpoints or each.draining or each.starting) for each in both)
-
-
-def edge_delta(sent: Assignments, newest: Assignments) -> AssignmentDelta:
-    """Returns the route and secret changes, which are the same for all edge nodes."""
-    routes, routes_gone = _diff(sent.edge.routes, newest.edge.routes)
-    before, after = sent.edge.secrets, newest.edge.secrets
-    return AssignmentDelta(
-        base=0,
-        index=0,
-        edge_routes=routes,
-        edge_routes_gone=routes_gone,
-        edge_secrets={name: after[name] for name in after if before.get(name) != after[name]},
-        edge_secrets_gone=tuple(sorted(before.keys() - after.keys())),
-    )
-
-
-def node_delta(sent: Assignments, newest: Assignments, node_id: str) -> AssignmentDelta:
-    """Returns the task, peer and volume changes for one node."""
-    tasks, tasks_gone = _diff(
-        sent.tasks.tasks_on.get(node_id, {}), newest.tasks.tasks_on.get(node_id, {})
-    )
-    peers: tuple[Peer, ...] = ()
-    peers_gone: tuple[str, ...] = ()
-    if sent.peers is not newest.peers:
-        others = (_other_peers(sent.peers, node_id), _other_peers(newest.peers, node_id))
-        peers, peers_gone = _diff(*others)
-    volumes: tuple[Volume, ...] = ()
-    volumes_gone: tuple[str, ...] = ()
-    if sent.state.volumes is not newest.state.volumes:
-        known = (_volumes(sent.state, node_id), _volumes(newest.state, node_id))
-        volumes, volumes_gone = _diff(*known)
-    return AssignmentDelta(
-        base=sent.index,
-        index=newest.index,
-        volumes=volumes,
-        volumes_gone=volumes_gone,
-        tasks=tasks,
-        tasks_gone=tasks_gone,
-        peers=peers,
-        peers_gone=peers_gone,
-    )
-
-
-def is_empty_delta(delta: AssignmentDelta) -> bool:
-    """Returns whether the delta changes nothing except the index."""
-    return delta == AssignmentDelta(base=delta.base, index=delta.index)
-
-
-def apply_delta(assignment: Assignment, delta: AssignmentDelta) -> Assignment:
-    """Returns the assignment with the delta applied.
-
-    Raises InvalidInput if the delta is based on a different index.
-    """
-    if delta.base != assignment.index:
-        message = (
-            f"the delta is based on index {delta.base}, but the assignment is at {assignment.index}"
-        )
-        raise InvalidInput(message)
-    services = assignment.services
-    for name in delta.services_gone:
-        services = maps.without(services, name)
-    for traffic in delta.services:
-        services = maps.put(services, traffic.name, traffic)
-    tasks, peers = assignment.tasks, assignment.peers
-    if delta.tasks or delta.tasks_gone:
-        known = {task.id: task for task in tasks if task.id not in delta.tasks_gone}
-        known |= {task.id: task for task in delta.tasks}
-        tasks = tuple(known[task_id] for task_id in sorted(known))
-    if delta.peers or delta.peers_gone:
-        others = {peer.node_id: peer for peer in peers if peer.node_id not in delta.peers_gone}
-        others |= {peer.node_id: peer for peer in delta.peers}
-        peers = tuple(sorted(others.values(), key=lambda peer: peer.name))
-    volumes = assignment.volumes
-    if delta.volumes or delta.volumes_gone:
-        references = {v.spec.name: v for v in volumes if v.spec.name not in delta.volumes_gone}
-        references |= {volume.spec.name: volume for volume in delta.volumes}
-        volumes = tuple(references[name] for name in sorted(references))
-    return replace(
-        assignment,
-        edge=_apply_edge_delta(assignment.edge, delta),
-        index=delta.index,
-        services=services,
-        tasks=tasks,
-        peers=peers,
-        volumes=volumes,
-    )
-
-
-def _apply_edge_delta(edge: EdgeTable | None, delta: AssignmentDelta) -> EdgeTable | None:
-    if edge is None:
-        return None
-    sent = (delta.edge_routes, delta.edge_routes_gone, delta.edge_secrets, delta.edge_secrets_gone)
-    if not any(sent):
-        return edge
-    routes: dict[str, EdgeRoute | None] = dict.fromkeys(delta.edge_routes_gone)
-    routes |= {route.id: route for route in delta.edge_routes}
-    secrets: dict[str, int | None] = dict.fromkeys(delta.edge_secrets_gone)
-    return replace(
-        edge,
-        routes=maps.updated(edge.routes, routes),
-        secrets=maps.updated(edge.secrets, secrets | {**delta.edge_secrets}),
-    )
-
-
-def reuse_unchanged(before: Assignment | None, after: Assignment) -> Assignment:
-    """Returns `after`, reusing the services and the edge table of `before` where they are equal.
-
-    The drivers compare these by identity, and would otherwise see changes where there are none.
-    """
-    services: Mapping[str, ServiceTraffic] = maps.bucketed_if_large(after.services)
-    if before is not None and before.edge == after.edge:
-        after = replace(after, edge=before.edge)
-    if before is None:
-        return replace(after, services=services)
-    changed, gone = _diff(before.services, services)
-    services = before.services
-    for name in gone:
-        services = maps.without(services, name)
-    for traffic in changed:
-        services = maps.put(services, traffic.name, traffic)
-    return replace(after, services=services)
-
-
-def _volumes(state: ClusterState, node_id: str) -> Mapping[str, Volume]:
-    """Returns the volumes that tasks on the node could mount."""
-    return {
-        name: volume
-        for name, volume in state.volumes.items()
-        if volume.node_id in ("", node_id) or not volume.is_local
-    }
-
-
-def _other_peers(peers: Mapping[str, Peer], node_id: str) -> Mapping[str, Peer]:
-    return {key: peer for key, peer in peers.items() if key != node_id}
-
-
-def _diff(before: Mapping[str, T], after: Mapping[str, T]) -> tuple[tuple[T, ...], tuple[str, ...]]:
-    """Returns the added or changed values and the removed keys, both sorted by key."""
-    changed: list[T] = []
-    gone: list[str] = []
-    for key in sorted(maps.changed_keys(before, after)):
-        value = after.get(key)
-        if value is None:
-            gone.append(key)
-        elif before.get(key) != value:
-            changed.append(value)
-    return tuple(changed), tuple(gone)
+def may_mount(volume: Volume, node_id: str) -> bool:
+    """Returns whether tasks on the node could mount the volume."""
+    return volume.node_id in ("", node_id) or not volume.is_local

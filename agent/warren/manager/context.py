@@ -154,6 +154,12 @@ class ManagerContext:
         if not self.is_leader():
             raise LeaderMoved("the leader has changed; try again")
 
+    def require_term(self, term: int) -> None:
+        """Raises LeaderMoved unless this manager is the leader of this Raft term."""
+        self.require_leadership()
+        if self.store.status.term != term:
+            raise LeaderMoved("the leader has changed; try again")
+
 
 def cluster_of(state: ClusterState) -> Cluster:
     """Returns the state's cluster, which is missing only while the first manager creates it."""

@@ -88,6 +88,7 @@ class Manager:
             prepuller.run,
             AnalysisLoop(context, sessions, examiner or HttpAnalysisRunner()).run,
             reports.run,
+            self.dispatcher.publisher.run,
             SecretReencryptor(context).run,
             CertificateIssuer(context, liveness).run,
             VolumeRemover(context, sessions).run,

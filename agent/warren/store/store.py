@@ -21,6 +21,7 @@ from warren.state.commands import Applied, Command, Outcome, Rejected
 from warren.store.audit_file import AuditFile
 from warren.store.log import LogMember, LogMetrics, LogStatus, ReplicatedLog
 from warren.store.recent_states import RecentStates
+from warren.store.state_history import StateHistory
 from warren.store.watch import Watch
 
 logger = logging.getLogger(__name__)
@@ -87,6 +88,11 @@ class Store:
     def changes(self) -> Watch[int]:
         """A watch that fires when `state` or `status` changes. Its value is the latest index."""
         return self._changes
+
+    @property
+    def history(self) -> StateHistory:
+        """The most recent states."""
+        return self._replica.history
 
     def state_before(self, key: str) -> ClusterState | None:
         """Returns the state that the command with this key was applied to, if it was recent."""
@@ -191,6 +197,7 @@ class _Replica:
         self.notify: Callable[[], None] = lambda: None
         self.notified = False
         self.recent = RecentStates()
+        self.history = StateHistory()
 
     def observe_key(self, key: str) -> None:
         self.recent.add(key, self.state)
@@ -199,14 +206,16 @@ class _Replica:
         self.recent.expire()
         before = self.state.audit
         try:
-            self.state, outcome = apply.apply(self.state, convert.command_from_bytes(command))
+            state, outcome = apply.apply(self.state, convert.command_from_bytes(command))
         except Exception:
             # The failure is deterministic, so raising it would stop every manager.
             logger.exception("skipping a command in the log that cannot be applied")
-            self.state = replace(self.state, index=self.state.index + 1)
+            state = replace(self.state, index=self.state.index + 1)
             outcome = Rejected(
-                index=self.state.index, reason="InvalidInput", message="malformed command"
+                index=state.index, reason="InvalidInput", message="malformed command"
             )
+        self.history.add(state, command)
+        self.state = state
         if self.state.audit is not before:
             self._write_audit()
         self._notify_once()

@@ -1,16 +1,19 @@
 """Tests the assignment that each node receives, in full and as deltas."""
 
 from collections.abc import Iterable
-from dataclasses import fields, replace
+from dataclasses import replace
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from warren.core import assignment
+from warren.api import convert, warren_pb2
+from warren.core import assignment, assignment_deltas
+from warren.manager.workers.encoder import AssignmentEncoder, delta_head
 from warren.model.assignments import (
     Assignment,
     AssignmentDelta,
     Endpoint,
+    EndpointChanges,
     ManagerAddress,
     Peer,
     ServiceTraffic,
@@ -202,13 +205,17 @@ def test_a_delta_contains_only_what_changed() -> None:
     later = assignment.advance(state, with_tasks(state.state, [gone]))
 
     traffic = ServiceTraffic(name="s7", ports=PORTS, draining=(endpoint(gone),))
-    assert assignment.services_delta(state, later) == AssignmentDelta(
+    assert assignment_deltas.services_delta(state, later, incremental=False) == AssignmentDelta(
         base=0, index=0, services=(traffic,)
     )
-    assert assignment.node_delta(state, later, "w1") == AssignmentDelta(
+    changes = EndpointChanges(service="s7", draining=(endpoint(gone),))
+    assert assignment_deltas.services_delta(state, later, incremental=True) == AssignmentDelta(
+        base=0, index=0, endpoint_changes=(changes,)
+    )
+    assert assignment_deltas.node_delta(state, later, "w1") == AssignmentDelta(
         base=101, index=102, tasks=(gone,)
     )
-    assert assignment.is_empty_delta(assignment.node_delta(state, later, "w2"))
+    assert assignment_deltas.is_empty_delta(assignment_deltas.node_delta(state, later, "w2"))
 
 
 def test_sends_the_nodes_volumes_and_unbound_ones_and_then_their_changes() -> None:
@@ -226,12 +233,12 @@ def test_sends_the_nodes_volumes_and_unbound_ones_and_then_their_changes() -> No
     )
 
     told, newest = assignment.build(before), assignment.build(after)
-    delta = assignment.node_delta(told, newest, "w1")
+    delta = assignment_deltas.node_delta(told, newest, "w1")
 
     assert [volume.spec.name for volume in told.of("w1").volumes] == ["here", "new"]
-    assert not assignment.needs_full_assignment(told, newest, "w1")
+    assert not assignment_deltas.needs_full_assignment(told, newest, "w1", incremental=False)
     assert (delta.volumes, delta.volumes_gone) == ((exports,), ("new",))
-    assert assignment.apply_delta(told.of("w1"), delta) == newest.of("w1")
+    assert assignment_deltas.apply_delta(told.of("w1"), delta) == newest.of("w1")
 
 
 def test_ingress_nodes_receive_routes_and_their_secrets() -> None:
@@ -277,7 +284,9 @@ def test_an_irrelevant_change_produces_no_delta() -> None:
     later = assignment.advance(before, with_tasks(before.state, [changed]))
 
     assert later.services is before.services
-    assert assignment.is_empty_delta(assignment.services_delta(before, later))
+    assert assignment_deltas.is_empty_delta(
+        assignment_deltas.services_delta(before, later, incremental=False)
+    )
 
 
 @pytest.mark.parametrize(
@@ -289,13 +298,14 @@ def test_an_irrelevant_change_produces_no_delta() -> None:
     ],
     ids=["key", "roles", "weight"],
 )
-def test_some_changes_require_a_full_assignment(change) -> None:  # type: ignore[no-untyped-def]
+def test_a_changed_setting_requires_a_full_assignment_only_for_older_workers(change) -> None:  # type: ignore[no-untyped-def]
     before = assignment.build(a_large_state())
     nodes = {**before.state.nodes, "w1": change(before.state.nodes["w1"])}
 
     later = assignment.advance(before, replace(before.state, index=101, nodes=nodes))
 
-    assert assignment.needs_full_assignment(before, later, "w1")
+    assert assignment_deltas.needs_full_assignment(before, later, "w1", incremental=False)
+    assert not assignment_deltas.needs_full_assignment(before, later, "w1", incremental=True)
 
 
 def test_the_endpoints_of_a_down_node_are_removed() -> None:
@@ -308,10 +318,10 @@ def test_the_endpoints_of_a_down_node_are_removed() -> None:
 
     later = assignment.advance(before, replace(before.state, index=101, nodes=nodes))
 
-    told = assignment.services_delta(before, later)
+    told = assignment_deltas.services_delta(before, later, incremental=False)
     assert len(told.services) == 300
     assert not any(traffic.endpoints for traffic in told.services)
-    assert not assignment.needs_full_assignment(before, later, "w2")
+    assert not assignment_deltas.needs_full_assignment(before, later, "w2", incremental=False)
 
 
 def test_a_delta_with_another_base_is_rejected() -> None:
@@ -320,46 +330,58 @@ def test_a_delta_with_another_base_is_rejected() -> None:
     with pytest.raises(
         InvalidInput, match=r"^the delta is based on index 7, but the assignment is at 100$"
     ):
-        assignment.apply_delta(told, AssignmentDelta(base=7, index=101))
+        assignment_deltas.apply_delta(told, AssignmentDelta(base=7, index=101))
 
 
-_KINDS = ("run", "fail", "drain", "move", "lose", "forget", "publish", "weigh", "down", "up", "key")
+def test_endpoint_changes_for_an_unknown_service_are_rejected() -> None:
+    known = assignment.build(a_large_state(8)).of("w1")
+    delta = AssignmentDelta(base=100, index=101, endpoint_changes=(EndpointChanges(service="x"),))
+
+    with pytest.raises(InvalidInput, match="the delta changes the unknown service x"):
+        assignment_deltas.apply_delta(known, delta)
+
+
+_TASK_KINDS = ("run", "scale", "fail", "drain", "move", "lose", "note", "forget", "publish")
+_NODE_KINDS = ("weigh", "down", "up", "key", "join", "mtu", "setting", "volume")
+_KINDS = (*_TASK_KINDS, *_NODE_KINDS)
 _EDGE_KINDS = ("route", "object", "certificate", "edge")
 
 
 @given(
     st.lists(st.tuples(st.sampled_from((*_KINDS, *_EDGE_KINDS)), st.integers(0, 7)), max_size=25),
     st.sampled_from([8, maps.LARGE]),
+    st.booleans(),
 )
 def test_applying_deltas_equals_the_full_assignment(
-    steps: list[tuple[str, int]], services: int
+    steps: list[tuple[str, int]], services: int, incremental: bool
 ) -> None:
     """Covers any changes, in small and large states, and any number of them at a time."""
-    state = _BEGINNINGS[services]
-    told = {node_id: assignment.build(state) for node_id in state.nodes}
-    known = {node_id: each.of(node_id) for node_id, each in told.items()}
+    state, encoder = _BEGINNINGS[services], AssignmentEncoder()
     newest = assignment.build(state)
+    sent = dict.fromkeys(state.nodes, newest)
+    known = {node_id: newest.of(node_id) for node_id in sent}
     for kind, number in steps:
         state = _changed(state, kind, number)
         newest = assignment.advance(newest, state)
         for node_id in list(known)[: number % 3]:
-            before = told[node_id]
-            if assignment.needs_full_assignment(before, newest, node_id):
-                known[node_id] = newest.of(node_id)
+            before, old = sent[node_id], known[node_id]
+            if assignment_deltas.needs_full_assignment(
+                before, newest, node_id, incremental=incremental
+            ):
+                message = warren_pb2.ManagerMessage.FromString(encoder.full(newest, node_id))
+                known[node_id] = convert.from_message(message.assignment, Assignment)
             else:
-                common = assignment.services_delta(before, newest)
-                delta = replace(
-                    assignment.node_delta(before, newest, node_id),
-                    services=common.services,
-                    services_gone=common.services_gone,
-                )
-                edges = assignment.edge_delta(before, newest)
-                if newest.state.nodes[node_id].spec.edge:
-                    names = [each.name for each in fields(edges) if each.name.startswith("edge_")]
-                    delta = replace(delta, **{name: getattr(edges, name) for name in names})
-                known[node_id] = assignment.apply_delta(known[node_id], delta)
-            told[node_id] = newest
+                data = delta_head(base=before.index, index=newest.index)
+                data += encoder.changes(before, newest, node_id, incremental=incremental)
+                message = warren_pb2.ManagerMessage.FromString(data)
+                delta = convert.from_message(message.delta, AssignmentDelta)
+                assert incremental or not (delta.settings or delta.endpoint_changes)
+                known[node_id] = assignment_deltas.apply_delta(old, delta)
+            sent[node_id] = newest
             assert known[node_id] == newest.of(node_id)
+            affected = assignment_deltas.affected_nodes(before, newest)
+            if affected is not None and node_id not in affected:
+                assert known[node_id] == replace(old, index=newest.index)
     for node_id in known:
         assert newest.of(node_id) == assignment.build(state).of(node_id)
 
@@ -373,9 +395,16 @@ def _changed(state: ClusterState, kind: str, number: int) -> ClusterState:
     name, node_id = f"s{number}", f"w{number % 2 + 1}"
     if kind in _EDGE_KINDS:
         return _with_edges_changed(state, kind, number)
+    if kind in _NODE_KINDS:
+        return _with_nodes_changed(state, kind, number)
     task, service = state.tasks.get(f"{name}-1-r1"), state.services.get(name)
-    node = state.nodes[node_id]
     match kind:
+        case "scale":
+            new = a_task(9 - number, node_id, service="s0")
+            return replace(state, tasks=maps.put(state.tasks, new.id, new))
+        case "note" if task:
+            noted = replace(task, status=replace(task.status, message=str(state.index)))
+            return replace(state, tasks=maps.put(state.tasks, task.id, noted))
         case "run":
             new = a_task(1, node_id, service=name)
             return replace(state, tasks=maps.put(state.tasks, new.id, new))
@@ -395,6 +424,28 @@ def _changed(state: ClusterState, kind: str, number: int) -> ClusterState:
         case "publish":
             new_service = a_service(name, ports=(Port(target=80, published=number + 1),))
             return replace(state, services=maps.put(state.services, name, new_service))
+        case _:
+            return state
+
+
+def _with_nodes_changed(state: ClusterState, kind: str, number: int) -> ClusterState:
+    node_id = f"w{number % 2 + 1}"
+    node = state.nodes[node_id]
+    match kind:
+        case "join":
+            others = maps.without(state.nodes, "a3")
+            joined = maps.put(others, "a3", a_node("a3", number=3 + number))
+            return replace(state, nodes=joined if number % 3 else others)
+        case "mtu":
+            description = replace(node.description, mtu=1300 + number)
+            changed = replace(node, description=description)
+            return replace(state, nodes={**state.nodes, node_id: changed})
+        case "setting":
+            spec = replace(state.cluster.spec, task_history=number)
+            return replace(state, cluster=replace(state.cluster, spec=spec))
+        case "volume":
+            volume = a_volume("data", node=node_id if number % 3 else "")
+            return replace(state, volumes={"data": volume} if number else {})
         case "weigh":
             return replace(state, nodes={**state.nodes, node_id: weighted(node, number * 10)})
         case "down" | "up":

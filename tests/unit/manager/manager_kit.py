@@ -6,7 +6,7 @@ import asyncio
 import os
 import tempfile
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -15,7 +15,7 @@ from warren.api import certificates, convert, warren_pb2
 from warren.bootstrap import create, node_files
 from warren.bootstrap.node_files import Membership
 from warren.config import Config
-from warren.core.assignment import apply_delta
+from warren.core.assignment_deltas import apply_delta
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
 from warren.manager.manager import Manager
@@ -156,6 +156,18 @@ async def running_manager(
         assert not node_files.raft_path(config).joinpath(create.BOOTSTRAP_FILE).exists()
 
 
+@asynccontextmanager
+async def publishing(dispatcher: Dispatcher) -> AsyncIterator[None]:
+    """Runs the leader loop that sends assignments."""
+    loop = asyncio.create_task(dispatcher.publisher.run())
+    try:
+        yield
+    finally:
+        loop.cancel()
+        with suppress(asyncio.CancelledError):
+            await loop
+
+
 class Stopwatch:
     """A monotonic clock that only advances when a test advances it."""
 
@@ -177,10 +189,19 @@ class ScriptedWorker:
         self._to_manager: asyncio.Queue[warren_pb2.WorkerMessage | None] = asyncio.Queue()
         self._from_manager: asyncio.Queue[warren_pb2.ManagerMessage | bytes] = asyncio.Queue()
         self.assignment: Assignment | None = None
+        self.token = b""
+        """The last resume token."""
+        self.reading = asyncio.Event()
+        """While this is cleared, the manager's writes block."""
+        self.reading.set()
         caller = ApiCaller(name=node_id, roles=frozenset({"worker"}))
         self.session = asyncio.create_task(
-            dispatcher.run_session(self._messages(), self._from_manager.put, caller)
+            dispatcher.run_session(self._messages(), self._write, caller)
         )
+
+    async def _write(self, message: warren_pb2.ManagerMessage | bytes) -> None:
+        await self.reading.wait()
+        self._from_manager.put_nowait(message)
 
     async def _messages(self) -> AsyncIterator[warren_pb2.WorkerMessage]:
         while (message := await self._to_manager.get()) is not None:
@@ -207,7 +228,8 @@ class ScriptedWorker:
         """Waits for the next message without a timeout."""
         message = await self._from_manager.get()
         if isinstance(message, bytes):
-            return warren_pb2.ManagerMessage.FromString(message)
+            message = warren_pb2.ManagerMessage.FromString(message)
+        self.token = message.resume_token or self.token
         return message
 
     async def hears_assignment(self) -> warren_pb2.Assignment:

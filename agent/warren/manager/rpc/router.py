@@ -386,6 +386,8 @@ async def abort_with_error(
     context: grpc.aio.ServicerContext[Any, Any], method: str, error: Exception
 ) -> NoReturn:
     """Aborts a call with the status of `error`. Anything but a WarrenError is logged as a bug."""
+    if isinstance(error, grpc.aio.AbortError):
+        raise error  # The handler has already set the status.
     if isinstance(error, WarrenError):
         await context.abort(status.code_of(error), str(error), status.metadata_of(error))
     logger.error("%s failed with an internal error", method, exc_info=error)

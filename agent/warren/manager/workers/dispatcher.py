@@ -1,38 +1,34 @@
-"""Serves worker sessions on the leader: receives heartbeats and reports, and sends assignments.
+"""Serves worker sessions on the leader: receives heartbeats and reports, and writes messages.
 
 A session is a stream that begins with Hello, and the certificate identifies the worker's node. The
 worker reports its tasks before it receives anything, because the managers may have been unreachable
-for a long time, and what is actually running takes precedence. It then receives its full
-assignment, followed by deltas, and acknowledges the index that its traffic rules reflect.
+for a long time, and what is actually running takes precedence. It then receives its assignment and
+deltas from `publisher.py`, and acknowledges the index that its traffic rules reflect.
 """
 
 import asyncio
 import logging
 from collections.abc import AsyncIterator, Awaitable, Callable
-from contextlib import suppress
 from dataclasses import replace
 from datetime import timedelta
+from functools import lru_cache
 
 import grpc
 
-from warren.api import certificates, convert, status, warren_pb2
-from warren.core.assignment import Assignments
-from warren.core.cluster import nodes
+from warren.api import convert, status, warren_pb2
+from warren.core.cluster import heartbeats, nodes
 from warren.manager.authorization import ApiCaller
-from warren.manager.context import ManagerContext
+from warren.manager.context import ManagerContext, cluster_of
 from warren.manager.workers import conditions, mesh_keys
-from warren.manager.workers.encoder import AssignmentEncoder
 from warren.manager.workers.liveness import NodeLiveness
+from warren.manager.workers.publisher import AssignmentPublisher
 from warren.manager.workers.reports import StatusBatcher
 from warren.manager.workers.sessions import Session, Sessions
-from warren.manager.workers.task_files import SecretDecryptor, SentFiles
-from warren.model.clusters import CaTrust
 from warren.model.constraints import Address
 from warren.model.edges import EdgeReport
 from warren.model.errors import (
     FailedPrecondition,
     InvalidInput,
-    LeaderMoved,
     NotFound,
     Unavailable,
     WarrenError,
@@ -40,7 +36,6 @@ from warren.model.errors import (
 from warren.model.nodes import HeldPort, Node, NodeDescription, NodeState
 from warren.model.security import Allowances
 from warren.model.tasks import TaskStatus
-from warren.state.cluster import ClusterState
 from warren.state.commands import (
     Batch,
     Command,
@@ -53,10 +48,6 @@ from warren.state.commands import (
 logger = logging.getLogger(__name__)
 
 HELLO_TIMEOUT = timedelta(seconds=10)
-BATCH_WINDOW = 0.1
-"""The seconds for which non-urgent changes are batched, as when many services are created in a
-row.
-"""
 _DOWNGRADES: tuple[Callable[[NodeDescription], NodeDescription], ...] = (
     lambda node: replace(node, allows=replace(node.allows, apparmor_profiles=())),
     lambda node: replace(node, allows=Allowances()),
@@ -87,8 +78,7 @@ class Dispatcher:
         self._sessions = sessions
         self._liveness = liveness
         self._reports = reports
-        self._encoder = AssignmentEncoder()
-        self._decryptor = SecretDecryptor(context.keyring)
+        self.publisher = AssignmentPublisher(context, liveness)
 
     async def serve(
         self, requests: AsyncIterator[bytes], caller: ApiCaller, stream: Stream
@@ -116,6 +106,8 @@ class Dispatcher:
         session.examines_images = hello.examines_images
         session.measures_usage = hello.measures_usage
         session.copies_files = hello.copies_files
+        session.is_incremental, session.term = hello.incremental, self._context.store.status.term
+        session.resume_index, session.resume_token = hello.resume_index, hello.resume_token
         session.conditions = conditions.read(hello.conditions)
         # Conditions are stored before the node counts as ready, or it could get tasks too early.
         await conditions.save(self._context.store, session)
@@ -234,17 +226,16 @@ class Dispatcher:
     async def _read(self, session: Session, requests: Messages) -> None:
         async for message in requests:
             self._record_heartbeat(session)
-            self._record_progress(session)
             match message.WhichOneof("message"):
                 case "heartbeat":
-                    session.send(warren_pb2.ManagerMessage(heard=warren_pb2.Heard()))
+                    self._answer_heartbeat(session)
                 case "status":
                     reported, more = _statuses(message.status), message.status.more_follow
                     self._reports.add(session.node_id, reported, more_follow=more)
                     session.mark_reported()
                 case "carried":
                     session.acknowledge(message.carried.index)
-                    self._record_progress(session)
+                    self.publisher.record_progress(session)
                 case "mesh_keys":
                     await self._store_keys(session, message.mesh_keys)
                 case "held_ports":
@@ -265,76 +256,20 @@ class Dispatcher:
                 case other:
                     logger.warning("%s sent an unknown message: %s", session.node_name, other)
 
+    def _answer_heartbeat(self, session: Session) -> None:
+        """Responds to a heartbeat, unless the term has ended and the worker must move on."""
+        self._context.require_term(session.term)
+        state = self._context.store.state
+        spec = cluster_of(state).spec
+        interval = heartbeats.interval(spec, len(state.nodes))
+        is_longer = session.is_incremental and interval > spec.heartbeat_interval
+        session.send(_heard(interval if is_longer else None, self.publisher.resume_token(session)))
+
     async def _assign(self, session: Session) -> None:
-        """Sends the full assignment and then deltas, while this manager is the leader."""
-        term = self._context.store.status.term
+        """Sends assignments once the state includes the worker's report."""
         await session.wait_reported()
         await self._reports.wait_written()
-        sent: Assignments | None = None
-        sent_files = SentFiles(self._decryptor, session.node_id)
-        store = self._context.store
-        while True:
-            count, newest = await self._next_assignments(sent, session.node_id)
-            self._require_term(term)
-            self._send_ca(session, newest.state)
-            for files in sent_files.updates(newest):
-                session.send(files)
-            message = self._encoder.message(sent, newest, session.node_id, base=session.sent_index)
-            if message is not None:
-                session.sent_index = newest.index
-                session.send(message)
-            sent, session.checked_index = newest, newest.index
-            self._record_progress(session)
-            await session.wait_written()
-            await store.changes.wait_newer(count)
-            await self._context.write_coalescer.wait()
-
-    async def _next_assignments(
-        self, sent: Assignments | None, node_id: str
-    ) -> tuple[int, Assignments]:
-        """Returns the change count and the latest assignments, after batching non-urgent
-        changes.
-        """
-        changes = self._context.store.changes
-        with suppress(TimeoutError):
-            async with asyncio.timeout(BATCH_WINDOW):
-                while True:
-                    count, newest = changes.count, self._encoder.newest(self._context.store.state)
-                    if sent is None or not self._encoder.can_wait(sent, newest, node_id):
-                        return count, newest
-                    await changes.wait_newer(count)
-                    await self._context.write_coalescer.wait()
-        return changes.count, self._encoder.newest(self._context.store.state)
-
-    @staticmethod
-    def _send_ca(session: Session, state: ClusterState) -> None:
-        """Sends the current CA trust bundle, also to a node that has missed earlier steps."""
-        cluster = state.cluster
-        if cluster is None or not session.follows_ca or cluster.ca_step == session.ca_step_sent:
-            return
-        session.ca_step_sent = cluster.ca_step
-        trust = CaTrust(
-            step=cluster.ca_step,
-            certificates=cluster.ca_certificate,
-            signer=certificates.key_id(cluster.ca_certificate),
-        )
-        session.send(warren_pb2.ManagerMessage(ca_trust=convert.to_message(trust)))
-
-    def _require_term(self, term: int) -> None:
-        """Ends the session when the term changes.
-
-        Reports from an earlier term may not have reached the log, and a new session resends them
-        all.
-        """
-        self._context.require_leadership()
-        if self._context.store.status.term != term:
-            raise LeaderMoved("the leader has changed; try again")
-
-    def _record_progress(self, session: Session) -> None:
-        """Records the node's progress. Its report is stored by the time it gets an assignment."""
-        if session.sent_index:
-            self._liveness.report(session.node_id)
-            self._liveness.set_applied_index(session.node_id, session.applied_index)
+        await self.publisher.serve(session)
 
     def _record_heartbeat(self, session: Session) -> None:
         if session.is_restarting:  # A late message must not shorten the agent's time to return.
@@ -372,6 +307,13 @@ async def _hello(requests: Messages) -> warren_pb2.Hello:
     if message is None or message.WhichOneof("message") != "hello":
         raise InvalidInput("a session must begin with Hello")
     return message.hello
+
+
+@lru_cache(maxsize=4)
+def _heard(interval: timedelta | None, token: bytes) -> bytes:
+    """Encodes the response to a heartbeat, which is the same for most nodes."""
+    heard = warren_pb2.Heard(interval=interval)
+    return warren_pb2.ManagerMessage(heard=heard, resume_token=token).SerializeToString()
 
 
 def _statuses(report: warren_pb2.StatusReport) -> dict[str, TaskStatus]:

@@ -1,81 +1,73 @@
 """Encodes assignments for workers, serializing each shared part only once for all nodes.
 
-Concatenating two serialized protobuf messages merges them. The part that all nodes share (how
-services are reached) is therefore encoded once per change, and appended to each node's own part.
-For full assignments, each service's encoding is cached until the service changes.
+Concatenating two serialized protobuf messages merges them. The parts that nodes share (services,
+peers and routes) are therefore encoded once per change, and appended to each node's own part. For
+full assignments, the encoding of each service and peer is cached until it changes.
 """
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
+from typing import Generic, TypeVar
 
 from warren.api import convert, warren_pb2
-from warren.core import assignment
+from warren.core import assignment_deltas
 from warren.core.assignment import Assignments
-from warren.model.assignments import AssignmentDelta, ServiceTraffic
+from warren.model.assignments import AssignmentDelta, Peer, ServiceTraffic
 from warren.model.edges import EdgeTable
 from warren.state import maps
-from warren.state.cluster import ClusterState
+
+_SHARED_DELTAS_MAX = 64
 
 
 class AssignmentEncoder:
-    """Encodes the assignments of the latest state. All of the dispatcher's sessions share it."""
+    """Encodes full assignments and deltas. All sessions share one instance."""
 
     def __init__(self) -> None:
-        self._newest: Assignments | None = None
-        self._service_encodings: dict[str, bytes] = {}
-        self._encoded: Mapping[str, ServiceTraffic] = {}
-        self._services = b""
-        """The concatenated encodings of all services in `_encoded`."""
-        self._deltas: dict[int, tuple[Assignments, _SharedDelta]] = {}
-        """The shared part of the delta to the latest state, keyed by the index sent before."""
+        self._services = _Encodings(_encode_service)
+        self._peers = _Encodings(_encode_peer)
         self._edge = EdgeTable()
         self._encoded_edge = b""
         """The encoding of `_edge`, as part of an assignment."""
+        self._newest: Assignments | None = None
+        self._deltas: dict[tuple[int, bool], _SharedDelta] = {}
+        """The shared parts of deltas to `_newest`, by the index sent before and `incremental`."""
 
-    def newest(self, state: ClusterState) -> Assignments:
-        """Returns the assignments for a state."""
-        if self._newest is None:
-            self._newest = assignment.build(state)
-        elif self._newest.state is not state:
-            self._newest = assignment.advance(self._newest, state)
-            self._deltas.clear()
-        return self._newest
+    def prepare(self, newest: Assignments) -> None:
+        """Encodes the shared parts of full assignments in advance."""
+        self._services.of(newest.services)
+        self._peers.of(newest.peers)
 
-    def message(
-        self, sent: Assignments | None, newest: Assignments, node_id: str, *, base: int
-    ) -> bytes | None:
-        """Returns the message that updates a node from `sent` to `newest`, or None if it is
-        current.
-
-        `base` is the index of the last message, which may be older than `sent` if no later change
-        affected the node. Raises NotFound if the cluster has no such node.
-        """
-        if sent is None or assignment.needs_full_assignment(sent, newest, node_id):
-            return self._encode_full(newest, node_id)
-        common = self._shared(sent, newest)
-        shared = common.all_nodes
-        if newest.state.nodes[node_id].spec.edge:
-            shared += common.edge_nodes
-        own = assignment.node_delta(sent, newest, node_id)
-        if not shared and assignment.is_empty_delta(own):
-            return None
-        return _encode_delta(replace(own, base=base)) + shared
-
-    def can_wait(self, sent: Assignments, newest: Assignments, node_id: str) -> bool:
-        """Returns whether the node's update can wait: it covers only services without tasks."""
-        common = self._shared(sent, newest)
-        if not (common.all_nodes and common.reaches_nobody) or common.edge_nodes:
-            return False
-        if assignment.needs_full_assignment(sent, newest, node_id):
-            return False
-        return assignment.is_empty_delta(assignment.node_delta(sent, newest, node_id))
-
-    def _encode_full(self, newest: Assignments, node_id: str) -> bytes:
-        full = newest.of(node_id)
-        edge = b"" if full.edge is None else self._encode_edge(full.edge)
-        own = replace(full, services={}, edge=None)
+    def full(self, newest: Assignments, node_id: str) -> bytes:
+        """Returns the node's full assignment. Raises NotFound if the cluster has no such node."""
+        own = newest.own_part(node_id)
         message = warren_pb2.ManagerMessage(assignment=convert.to_message(own))
-        return message.SerializeToString() + self._all_services(newest.services) + edge
+        peers = self._peers.of(newest.peers)
+        return b"".join(
+            (
+                message.SerializeToString(),
+                *(data for peer_id, data in peers.items() if peer_id != node_id),
+                *self._services.of(newest.services).values(),
+                self._encode_edge(newest.edge) if own.edge is not None else b"",
+            )
+        )
+
+    def changes(
+        self, sent: Assignments, newest: Assignments, node_id: str, *, incremental: bool
+    ) -> bytes:
+        """Returns the changes for a node, or nothing if there are none.
+
+        They form a delta when they are appended to its `delta_head`.
+        """
+        shared = self._shared(sent, newest, incremental=incremental)
+        own = assignment_deltas.node_delta(sent, newest, node_id)
+        return b"".join(
+            (
+                _encode_changes(own),
+                shared.all_nodes,
+                *(data for peer_id, data in shared.peers.items() if peer_id != node_id),
+                shared.edge_nodes if newest.state.nodes[node_id].spec.edge else b"",
+            )
+        )
 
     def _encode_edge(self, edge: EdgeTable) -> bytes:
         if edge is not self._edge or not self._encoded_edge:
@@ -84,30 +76,31 @@ class AssignmentEncoder:
             self._edge, self._encoded_edge = edge, message.SerializeToString()
         return self._encoded_edge
 
-    def _shared(self, sent: Assignments, newest: Assignments) -> "_SharedDelta":
-        """Returns the shared part of a delta. It is cached, since most sessions are in step."""
-        known = self._deltas.get(sent.index)
-        if known is None or known[0] is not sent:
-            services = assignment.services_delta(sent, newest)
-            shared = _SharedDelta(
-                all_nodes=_encode_if_changed(services),
-                edge_nodes=_encode_if_changed(assignment.edge_delta(sent, newest)),
-                reaches_nobody=assignment.affects_no_endpoints(sent, services),
+    def _shared(
+        self, sent: Assignments, newest: Assignments, *, incremental: bool
+    ) -> "_SharedDelta":
+        """Returns the shared parts of a delta. They are cached, since most sessions are in step."""
+        if newest is not self._newest or len(self._deltas) > _SHARED_DELTAS_MAX:
+            self._newest, self._deltas = newest, {}
+        known = self._deltas.get((sent.index, incremental))
+        if known is None:
+            services = assignment_deltas.services_delta(sent, newest, incremental=incremental)
+            peers = assignment_deltas.peers_delta(sent, newest)
+            known = self._deltas[sent.index, incremental] = _SharedDelta(
+                all_nodes=_encode_changes(replace(services, peers_gone=peers.peers_gone)),
+                peers={
+                    peer.node_id: _encode_changes(AssignmentDelta(base=0, index=0, peers=(peer,)))
+                    for peer in peers.peers
+                },
+                edge_nodes=_encode_changes(assignment_deltas.edge_delta(sent, newest)),
             )
-            known = self._deltas[sent.index] = (sent, shared)
-        return known[1]
+        return known
 
-    def _all_services(self, services: Mapping[str, ServiceTraffic]) -> bytes:
-        if services is not self._encoded:
-            for name in maps.changed_keys(self._encoded, services):
-                traffic = services.get(name)
-                if traffic is None:
-                    del self._service_encodings[name]
-                else:
-                    self._service_encodings[name] = _encode_service(traffic)
-            self._services = b"".join(self._service_encodings.values())
-            self._encoded = services
-        return self._services
+
+def delta_head(*, base: int, index: int) -> bytes:
+    """Returns a delta without changes."""
+    delta = warren_pb2.AssignmentDelta(base=base, index=index)
+    return warren_pb2.ManagerMessage(delta=delta).SerializeToString()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -115,13 +108,35 @@ class _SharedDelta:
     """The encoded parts of a delta that nodes share. A part is empty if nothing changed."""
 
     all_nodes: bytes
+    peers: Mapping[str, bytes]
+    """The changed peers by node ID, because a node does not receive itself."""
     edge_nodes: bytes
-    reaches_nobody: bool
-    """True if the part for all nodes covers only services without tasks."""
 
 
-def _encode_if_changed(delta: AssignmentDelta) -> bytes:
-    return b"" if assignment.is_empty_delta(delta) else _encode_delta(delta)
+_Named = TypeVar("_Named", ServiceTraffic, Peer)
+
+
+class _Encodings(Generic[_Named]):
+    """Caches the encodings of the values in successive versions of a mapping."""
+
+    def __init__(self, encode: Callable[[_Named], bytes]) -> None:
+        self._encode: Callable[[_Named], bytes] = encode
+        self._values: Mapping[str, _Named] = {}
+        self._encodings: dict[str, bytes] = {}
+
+    def of(self, values: Mapping[str, _Named]) -> Mapping[str, bytes]:
+        """Returns the encodings by key, ordered by the names of their values."""
+        encodings, is_sorted = self._encodings, True
+        for key, was, value in maps.changes(self._values, values):
+            if value is None:
+                del encodings[key]
+            else:
+                encodings[key] = self._encode(value)
+                is_sorted &= was is not None and was.name == value.name
+        if not is_sorted:
+            self._encodings = dict(sorted(encodings.items(), key=lambda item: values[item[0]].name))
+        self._values = values
+        return self._encodings
 
 
 def _encode_service(traffic: ServiceTraffic) -> bytes:
@@ -131,5 +146,16 @@ def _encode_service(traffic: ServiceTraffic) -> bytes:
     return message.SerializeToString()
 
 
-def _encode_delta(delta: AssignmentDelta) -> bytes:
-    return warren_pb2.ManagerMessage(delta=convert.to_message(delta)).SerializeToString()
+def _encode_peer(peer: Peer) -> bytes:
+    """Encodes an assignment that contains only one peer."""
+    part = warren_pb2.Assignment(peers=[convert.to_message(peer)])
+    return warren_pb2.ManagerMessage(assignment=part).SerializeToString()
+
+
+def _encode_changes(delta: AssignmentDelta) -> bytes:
+    """Encodes a delta without its indexes, or returns nothing if it has no changes."""
+    if assignment_deltas.is_empty_delta(delta):
+        return b""
+    message = convert.to_message(delta)
+    message.base = message.index = 0
+    return warren_pb2.ManagerMessage(delta=message).SerializeToString()

@@ -12,7 +12,7 @@ every task.
 import asyncio
 import logging
 import time
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from datetime import datetime, timedelta
 from types import MappingProxyType
 
@@ -116,6 +116,14 @@ class NodeLiveness:
             self.progress.set(node_id)
             if any(before < awaited <= index for awaited in self.awaited):
                 self.updates.set(node_id)
+
+    def set_applied_indexes(self, node_ids: Collection[str], index: int) -> None:
+        """Works like `set_applied_index` for many nodes, but wakes the waiters only once."""
+        applied = self._applied
+        behind = [node_id for node_id in node_ids if applied.get(node_id, 0) < index]
+        if behind:
+            self.set_applied_index(min(behind, key=lambda node_id: applied.get(node_id, 0)), index)
+            applied.update(dict.fromkeys(behind, index))
 
     def applied_indexes(self) -> Mapping[str, int]:
         """Returns a live view of the applied index by node ID."""

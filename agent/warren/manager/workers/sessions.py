@@ -64,6 +64,17 @@ class Session:
         """True if the worker supports exec streams. Older releases do not."""
         self.copies_files = False
         """True if the worker can copy files and run commands as other users."""
+        self.is_incremental = False
+        """True if the worker supports the deltas and heartbeat intervals of large clusters."""
+        self.resume_index = 0
+        """The index of the assignment that the worker has from its previous session."""
+        self.resume_token = b""
+        """The token of the state that this assignment is current for."""
+        self.term = 0
+        """The Raft term in which the session started, and with which it ends.
+
+        Reports from an earlier term may not have reached the log, and a new session resends them.
+        """
         self.is_restarting = False
         """True if the agent has announced that it is stopping and will restart."""
         self.follows_ca = False
@@ -113,12 +124,13 @@ class Session:
             await self._wake.wait()
         return self._outbox.popleft()
 
-    async def wait_written(self) -> None:
-        """Waits until all queued messages have been written.
+    @property
+    def is_written(self) -> bool:
+        """True if all queued messages have been written."""
+        return self._written.is_set()
 
-        Changes in the meantime are merged into one delta, so a slow worker skips intermediate
-        states instead of using up memory.
-        """
+    async def wait_written(self) -> None:
+        """Waits until all queued messages have been written."""
         await self._written.wait()
 
     def mark_reported(self) -> None:
@@ -138,14 +150,17 @@ class Session:
         self._acknowledged = max(self._acknowledged, index)
 
     @property
+    def is_acknowledged(self) -> bool:
+        """True if the worker has applied everything that it was sent."""
+        return self._acknowledged >= self.sent_index > 0
+
+    @property
     def applied_index(self) -> int:
         """The index up to which the node's traffic rules are current.
 
         Changes that do not affect the node need no acknowledgment.
         """
-        return (
-            self.checked_index if self._acknowledged >= self.sent_index > 0 else self._acknowledged
-        )
+        return self.checked_index if self.is_acknowledged else self._acknowledged
 
     async def logs(
         self,
@@ -363,6 +378,9 @@ class Sessions:
 
     def __init__(self) -> None:
         self._sessions: dict[str, Session] = {}
+
+    def __len__(self) -> int:
+        return len(self._sessions)
 
     def add(self, session: Session) -> Session | None:
         """Registers a session, and returns the one that it replaces."""

@@ -116,6 +116,8 @@ class SentFiles:
         """The versions of the secrets that an ingress node needs for its routes."""
         self._was_locked = False
         self._sent: dict[FileKey, _SentFile] = {}
+        self.pull_secrets: frozenset[str] = frozenset()
+        """The names of the registry secrets, which are sent again whenever they change."""
 
     def updates(self, newest: Assignments) -> tuple[warren_pb2.ManagerMessage, ...]:
         """Returns the messages that must be sent before the tasks of this state.
@@ -125,7 +127,7 @@ class SentFiles:
         state = newest.state
         tasks = newest.tasks.tasks_on.get(self._node_id, {})
         is_locked = self._decryptor.is_locked(state)
-        same_pull_secrets = state.secrets is self._secrets or not self._pulls()
+        same_pull_secrets = state.secrets is self._secrets or not self.pull_secrets
         node = state.nodes.get(self._node_id)
         served = newest.edge.secrets if node is not None and node.spec.edge else {}
         is_unchanged = tasks is self._tasks and served == self._served and same_pull_secrets
@@ -144,13 +146,11 @@ class SentFiles:
         needed = {key: self._describe(state, key, for_pulls=key in pulls) for key in keys}
         new = [key for key, sent in needed.items() if self._sent.get(key) != sent]
         self._sent = needed
+        self.pull_secrets = frozenset(key.name for key in needed if key in pulls)
         return tuple(
             self._message(state, key, for_pulls=needed[key].for_pulls)
             for key in sorted(new, key=lambda key: (key.kind.value, key.name, key.number))
         )
-
-    def _pulls(self) -> bool:
-        return any(sent.for_pulls for sent in self._sent.values())
 
     def _message(
         self, state: ClusterState, key: FileKey, *, for_pulls: bool

@@ -2,22 +2,25 @@
 
 The worker sends Hello, the status of all tasks, and then heartbeats and changes. It receives an
 assignment and its deltas, reports the index that it has applied to its traffic rules, and passes
-commands to `requests.py`. A manager that is silent for three heartbeat intervals is considered
-dead. This module makes no decisions about tasks: without a session, the last assignment stays in
-effect.
+commands to `requests.py`. A later session offers to resume from that assignment.
+`core/cluster/heartbeats.py` determines when a silent manager is considered dead. This module makes
+no decisions about tasks: without a session, the last assignment stays in effect.
 """
 
 import asyncio
 import logging
+import math
 import random
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import timedelta
 
 import grpc
 
 from warren.api import convert, duplex, status, warren_pb2, warren_pb2_grpc
-from warren.core.assignment import apply_delta, reuse_unchanged
+from warren.core.assignment_deltas import apply_delta, reuse_unchanged
+from warren.core.cluster import heartbeats
 from warren.model.assignments import Assignment, AssignmentDelta
 from warren.model.clusters import CaTrust, ClusterSpec
 from warren.model.conditions import NodeCondition
@@ -34,7 +37,6 @@ from warren.worker.tasks.reporter import StatusReporter
 
 log = logging.getLogger(__name__)
 
-_MISSED_HEARTBEATS_MAX = 3
 _LEADER_KEY = "warren-leader"
 _STABLE_SECONDS = leader_discovery.BACKOFF.longest.total_seconds()
 """The duration after which a session is stable. A shorter one counts as a failure for backoff."""
@@ -107,7 +109,15 @@ class ManagerSession:
         self._context = context
         self._search = leader_discovery.begin(managers)
         self._heartbeat_interval = ClusterSpec().heartbeat_interval
+        """The cluster's `heartbeat_interval`."""
+        self._requested_interval = timedelta()
+        """The longer interval that the leader of a large cluster has asked for, or zero."""
         self._interval_changed = asyncio.Event()
+        self._timeouts = 0
+        """The number of attempts that have timed out since a leader last kept up with one."""
+        self._timed_out = False
+        """True if the current attempt has timed out."""
+        self._received_at = -math.inf
         self._closing = asyncio.Event()
         self._is_away = False
         self._reasons: dict[str, str] = {}
@@ -115,7 +125,11 @@ class ManagerSession:
         self._known: Assignment | None = None
         """The latest assignment from any session, or from disk."""
         self._received: Assignment | None = None
-        """The latest assignment of this session, which is the base for deltas."""
+        """The latest assignment of this session."""
+        self._base: Assignment | None = None
+        """The assignment that the next delta applies to, which may be from the previous session."""
+        self._resume_token = b""
+        """The leader's token for the state that `_base` is current for."""
 
     @property
     def target(self) -> str:
@@ -123,9 +137,14 @@ class ManagerSession:
         return self._search.target
 
     @property
+    def _interval(self) -> timedelta:
+        """The heartbeat interval in use."""
+        return max(self._heartbeat_interval, self._requested_interval)
+
+    @property
     def _timeout(self) -> timedelta:
         """The longest time that a manager may be silent."""
-        return self._heartbeat_interval * _MISSED_HEARTBEATS_MAX
+        return heartbeats.silence_timeout(self._heartbeat_interval, self._interval, self._timeouts)
 
     def learn(self, assignment: Assignment) -> None:
         """Updates the managers and the heartbeat interval from an assignment."""
@@ -159,6 +178,7 @@ class ManagerSession:
                 reason, leader = str(failures.reportable(error, f"the session with {target}")), ""
             if self._received is not None and loop.time() - started_at > _STABLE_SECONDS:
                 self._search = leader_discovery.connected(self._search)
+            self._timeouts += self._timed_out
             if self._closing.is_set():
                 return
             if leader and leader != target:
@@ -185,7 +205,7 @@ class ManagerSession:
 
     async def _session(self, target: str) -> tuple[str, str]:
         """Runs one session. Returns why it ended, and the leader if the manager named one."""
-        self._received = None
+        self._received, self._timed_out = None, False
         if not target:
             return "no manager address is known", ""
         try:
@@ -216,12 +236,18 @@ class ManagerSession:
         because a follower would reject the session, and the rejection can be lost behind the
         worker's first message.
         """
+        # Only the leader can be overloaded. A longer timeout for a manager that may be powered off
+        # would just delay the next one.
+        is_leader = self._search.redirected
+        timeout = heartbeats.silence_timeout(
+            self._heartbeat_interval, self._interval, self._timeouts if is_leader else 0
+        )
         try:
             response = await warren_pb2_grpc.ManagersStub(channel).GetLeader(
-                warren_pb2.GetLeaderRequest(wait=True),
-                timeout=self._timeout.total_seconds(),
+                warren_pb2.GetLeaderRequest(wait=True), timeout=timeout.total_seconds()
             )
         except grpc.aio.AioRpcError as error:
+            self._timed_out = is_leader and error.code() is grpc.StatusCode.DEADLINE_EXCEEDED
             return "", error.details() or error.code().name
         managers = tuple(manager.api for manager in response.managers)
         self._search = leader_discovery.update_managers(self._search, managers)
@@ -232,6 +258,9 @@ class ManagerSession:
     async def _exchange(self, call: Call, hello: warren_pb2.Hello) -> None:
         """Exchanges messages until the session ends. Raises exception groups, so use `except*`."""
         sender = _Sender(call)
+        hello.incremental = True
+        if self._base is not None and self._resume_token:
+            hello.resume_index, hello.resume_token = self._base.index, self._resume_token
         await sender.send(warren_pb2.WorkerMessage(hello=hello))
         await self._wait_accepted(call)
         async with asyncio.TaskGroup() as group:
@@ -251,9 +280,13 @@ class ManagerSession:
             while (message := await self._next(messages)) is not None:
                 match message.WhichOneof("message"):
                     case "assignment":
-                        self._handle_assignment(self._read_assignment(message.assignment))
+                        assignment = self._read_assignment(message.assignment)
+                        self._handle_assignment(assignment, message.resume_token)
                     case "delta":
-                        self._handle_assignment(self._read_delta(message.delta))
+                        assignment = self._read_delta(message.delta)
+                        self._handle_assignment(assignment, message.resume_token)
+                    case "heard":
+                        self._handle_heard(message.heard, message.resume_token)
                     case "files":
                         self._handle_files(message.files)
                     case "ca_trust":
@@ -277,6 +310,7 @@ class ManagerSession:
                     await call.code()
                     raise asyncio.InvalidStateError("the session was rejected")
         except TimeoutError:
+            self._timed_out = True
             raise _SessionEnded(f"no response for {seconds:g} s") from None
 
     async def _next(self, messages: Messages) -> warren_pb2.ManagerMessage | None:
@@ -286,9 +320,12 @@ class ManagerSession:
         seconds = self._timeout.total_seconds()
         try:
             async with asyncio.timeout(seconds):
-                return await anext(messages, None)
+                message = await anext(messages, None)
         except TimeoutError:
+            self._timed_out = True
             raise _SessionEnded(f"no response for {seconds:g} s") from None
+        self._received_at = asyncio.get_running_loop().time()
+        return message
 
     def _read_assignment(self, message: warren_pb2.Assignment) -> Assignment:
         try:
@@ -299,10 +336,11 @@ class ManagerSession:
 
     def _read_delta(self, message: warren_pb2.AssignmentDelta) -> Assignment:
         """Applies a delta. An invalid one ends the session, and the next gets a full assignment."""
-        if self._received is None:
+        self._resume_token = b""
+        if self._base is None:
             raise _SessionEnded("the manager sent a delta before the first assignment")
         try:
-            return apply_delta(self._received, convert.from_message(message, AssignmentDelta))
+            return apply_delta(self._base, convert.from_message(message, AssignmentDelta))
         except InvalidInput as error:
             raise _SessionEnded(
                 f"the manager sent a delta that cannot be applied: {error}"
@@ -314,13 +352,24 @@ class ManagerSession:
         except InvalidInput as error:
             raise _SessionEnded(f"the manager sent invalid secrets or configs: {error}") from error
 
-    def _handle_assignment(self, assignment: Assignment) -> None:
+    def _handle_assignment(self, assignment: Assignment, token: bytes) -> None:
         if self._received is None:
             log.info("established a session with manager %s", self.target)
             self._context.applied_index.begin_session()
         self._reasons.clear()
-        self._received = assignment
+        self._received = self._base = assignment
+        self._resume_token = b""  # If the next line fails, the next session starts from scratch.
         self._context.assigned(assignment)
+        self._resume_token = token
+
+    def _handle_heard(self, heard: warren_pb2.Heard, token: bytes) -> None:
+        if self._received is not None:
+            self._timeouts = 0
+            self._resume_token = token or self._resume_token
+        interval = heard.interval.ToTimedelta()
+        if interval < self._requested_interval:
+            self._interval_changed.set()
+        self._requested_interval = interval
 
     async def _send_applied_index(self, sender: "_Sender") -> None:
         while True:
@@ -379,15 +428,23 @@ class ManagerSession:
             await sender.send(_report(reporter.take(), more=self._context.several_starting()))
 
     async def _send_heartbeats(self, sender: "_Sender") -> None:
-        """Sends heartbeats. A new interval triggers one immediately, as the timeout changes too."""
+        """Sends heartbeats, unless other messages have gone in both directions within the interval.
+
+        A new interval triggers one immediately, as the timeout changes too.
+        """
+        loop = asyncio.get_running_loop()
         while True:
             self._interval_changed.clear()
             await sender.send(warren_pb2.WorkerMessage(heartbeat=warren_pb2.Heartbeat()))
-            try:
-                async with asyncio.timeout(self._heartbeat_interval.total_seconds()):
-                    await self._interval_changed.wait()
-            except TimeoutError:
-                continue
+            active_at = loop.time()
+            while not self._interval_changed.is_set():
+                due_at = active_at + self._interval.total_seconds()
+                if due_at <= loop.time():
+                    break
+                with suppress(TimeoutError):
+                    async with asyncio.timeout_at(due_at):
+                        await self._interval_changed.wait()
+                active_at = max(active_at, min(sender.sent_at, self._received_at))
 
     async def _close_gracefully(self, sender: "_Sender") -> None:
         await self._closing.wait()
@@ -401,6 +458,8 @@ class _Sender:
     def __init__(self, call: Call) -> None:
         self._call = call
         self._write_lock = asyncio.Lock()
+        self.sent_at = -math.inf
+        """The event loop's time at which the last write started."""
 
     async def send(self, message: warren_pb2.WorkerMessage) -> None:
         """Sends a message.
@@ -409,6 +468,7 @@ class _Sender:
         the whole call when one write is canceled.
         """
         await self._write_lock.acquire()
+        self.sent_at = asyncio.get_running_loop().time()
         write = asyncio.create_task(self._call.write(message))
         write.add_done_callback(lambda _: self._write_lock.release())
         await asyncio.shield(write)

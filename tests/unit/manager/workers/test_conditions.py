@@ -17,7 +17,7 @@ from warren.model.conditions import NodeCondition
 from warren.model.views import NodeView
 from warren.testing.builders import a_condition, a_node, a_service, a_task, at
 
-from tests.unit.manager.manager_kit import Kit, ScriptedWorker, a_cluster_state, a_kit
+from tests.unit.manager.manager_kit import Kit, ScriptedWorker, a_cluster_state, a_kit, publishing
 
 OK, STARTING = a_condition("mesh"), a_condition("mesh", "starting")
 FAILING = a_condition("mesh", "failing", "no WireGuard")
@@ -40,10 +40,11 @@ class Leader:
         description = convert.to_message(self.kit.state.nodes["w1"].description)
         messages = map(convert.to_message, conditions)
         worker.say(hello=warren_pb2.Hello(description=description, conditions=messages))
-        await worker.hears_assignment()
-        yield worker
-        worker.leave()
-        await worker.session
+        async with publishing(self._dispatcher):
+            await worker.hears_assignment()
+            yield worker
+            worker.leave()
+            await worker.session
 
     async def wait_stored(self, *conditions: NodeCondition) -> None:
         async with asyncio.timeout(30):

@@ -46,6 +46,7 @@ from tests.unit.manager.manager_kit import (
     a_cluster_state,
     a_kit,
     outgoing,
+    publishing,
     running_manager,
 )
 
@@ -314,7 +315,7 @@ async def test_a_command_that_cannot_run_reports_why() -> None:
 
 
 class Leader:
-    """A leader that runs none of its loops, so that tests write the state themselves."""
+    """A leader that runs no controllers, so that tests write the state themselves."""
 
     def __init__(self, kit: Kit) -> None:
         self.kit = kit
@@ -344,7 +345,9 @@ async def a_leader() -> AsyncIterator[Leader]:
         tasks=[a_task(1, "w1"), a_task(1, "w2", service="db")],
     )
     async with a_kit(state) as kit:
-        yield Leader(kit)
+        leader = Leader(kit)
+        async with publishing(leader.dispatcher):
+            yield leader
 
 
 def unhealthy(task: Task) -> Task:
@@ -486,6 +489,18 @@ async def test_only_an_awaited_index_wakes_the_leader() -> None:
     assert news == [0, 0, 1, 1]
 
 
+async def test_a_session_ends_when_the_leader_steps_down() -> None:
+    async with running_manager() as manager:
+        worker = ScriptedWorker(manager, node_id(manager))
+        worker.say(hello=warren_pb2.Hello())
+        await worker.hears_assignment()
+
+        manager.log.follow("10.86.0.2:7445")
+
+        with pytest.raises(LeaderMoved):
+            await worker.session
+
+
 async def test_a_session_lasts_no_longer_than_a_term() -> None:
     """Reports sent to another leader are lost, and only a new session sends them again."""
     async with a_leader() as leader:
@@ -495,6 +510,7 @@ async def test_a_session_lasts_no_longer_than_a_term() -> None:
 
         leader.kit.log.follow("10.86.0.2:7445")
         leader.kit.log.lead()
+        worker.say(heartbeat=warren_pb2.Heartbeat())
 
         with pytest.raises(LeaderMoved):
             await worker.session
@@ -556,8 +572,9 @@ async def test_files_come_before_the_tasks_that_refer_to_them() -> None:
         worker = ScriptedWorker(dispatcher, "w1")
         worker.say(hello=warren_pb2.Hello())
 
-        kinds = [(await worker.hears()).WhichOneof("message") for _ in range(2)]
+        async with publishing(dispatcher):
+            kinds = [(await worker.hears()).WhichOneof("message") for _ in range(2)]
+            worker.leave()
+            await worker.session
 
         assert kinds == ["files", "assignment"]
-        worker.leave()
-        await worker.session

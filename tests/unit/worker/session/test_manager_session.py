@@ -3,9 +3,12 @@
 import asyncio
 import logging
 import random
+import re
 from dataclasses import replace
 from datetime import timedelta
 from pathlib import Path
+from types import SimpleNamespace
+from unittest.mock import AsyncMock
 
 import pytest
 from warren.api import convert, warren_pb2
@@ -347,6 +350,81 @@ async def test_a_mismatched_delta_ends_the_session_and_the_next_gets_a_full_assi
     await manager.stop()
 
     assert manager.sessions == 2
+
+
+def _resumes(manager: FakeManager) -> list[tuple[int, bytes]]:
+    hellos = (m.hello for m in manager.received if m.HasField("hello"))
+    return [(hello.resume_index, hello.resume_token) for hello in hellos]
+
+
+async def test_a_new_session_resumes_from_the_last_token(tmp_path: Path) -> None:
+    first, second = await a_manager(), await a_manager()
+    first.assignment = an_assignment(index=7, managers=(first.address, second.address))
+    second.assignment = None
+
+    async with RunningWorker(tmp_path, first.address) as worker:
+        await first.wait(lambda m: _applied_indexes(m) == [7])
+        await first.send(_delta(7, 9))
+        await first.send(warren_pb2.ManagerMessage(heard=warren_pb2.Heard(), resume_token=b"t"))
+        await first.send(_exec(1, "unknown"))
+        await first.wait(lambda m: _answers(m) and _applied_indexes(m) == [7, 9])
+        await first.stop()
+        await second.wait(lambda m: m.heartbeats >= 1)
+        empty = warren_pb2.AssignmentDelta(base=9, index=9)
+        await second.send(warren_pb2.ManagerMessage(delta=empty))
+        await second.wait(lambda m: _applied_indexes(m) == [9])
+    await second.stop()
+
+    assert (_resumes(first), _resumes(second)) == ([(0, b"")], [(9, b"t")])
+    assert worker.balancer.services == {"web": WEB}
+
+
+async def test_a_session_does_not_resume_after_a_mismatched_delta(tmp_path: Path) -> None:
+    manager = await a_manager()
+    manager.assignment = an_assignment(index=7, managers=(manager.address,))
+
+    async with RunningWorker(tmp_path, manager.address):
+        await manager.wait(lambda m: _applied_indexes(m) == [7])
+        await manager.send(warren_pb2.ManagerMessage(heard=warren_pb2.Heard(), resume_token=b"t"))
+        await manager.send(_delta(6, 9))
+        await manager.wait(lambda m: m.sessions == 2 and _applied_indexes(m) == [7, 7])
+    await manager.stop()
+
+    assert _resumes(manager) == [(0, b""), (0, b"")]
+
+
+async def test_the_timeout_doubles_while_the_leader_does_not_respond(tmp_path, caplog) -> None:
+    manager = await a_manager()
+    manager.answers_heartbeats = False
+    manager.assignment = an_assignment(managers=(manager.address,), heartbeat_ms=100)
+
+    async with RunningWorker(tmp_path, manager.address):
+        await manager.wait(lambda m: m.sessions == 4)
+    await manager.stop()
+
+    timeouts = re.findall(r"no response for (\S+) s", caplog.text)
+    assert timeouts[:3] == ["0.3", "0.6", "1.2"]
+
+
+@in_virtual_time
+@pytest.mark.parametrize(
+    ("requested", "is_busy", "count"), [(0, False, 11), (2, False, 6), (0, True, 1)]
+)
+async def test_heartbeats_follow_the_leaders_interval_and_yield_to_other_messages(
+    requested: int, is_busy: bool, count: int
+) -> None:
+    loop = asyncio.get_running_loop()
+    session, sender = ManagerSession(None, ()), SimpleNamespace(sent_at=0, send=AsyncMock())
+    session._handle_heard(warren_pb2.Heard(interval=timedelta(seconds=requested)), b"")
+    heartbeats = asyncio.create_task(session._send_heartbeats(sender))
+
+    for _ in range(15):
+        await asyncio.sleep(0.7)
+        sender.sent_at = loop.time()
+        session._received_at = loop.time() if is_busy else 0
+    heartbeats.cancel()
+
+    assert sender.send.await_count == count
 
 
 def _applied_indexes(manager: FakeManager) -> list[int]:

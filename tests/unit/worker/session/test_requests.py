@@ -22,7 +22,9 @@ FIELDS = warren_pb2.ManagerMessage.DESCRIPTOR.fields
 REQUESTS = [
     field.name
     for field in FIELDS
-    if "request_id" in field.message_type.fields_by_name and field.name != "cancel"
+    if field.containing_oneof
+    and "request_id" in field.message_type.fields_by_name
+    and field.name != "cancel"
 ]
 ERRORS = [
     (DriverError("the driver failed"), "the driver failed"),

@@ -1,0 +1,291 @@
+"""Sends every worker its assignment and keeps it current, on the leader.
+
+One loop serves all sessions. When the state changes, it runs a round that sends a delta to the
+nodes that the change affects, and does not wake the other sessions. It then pauses in proportion to
+the number of messages, so in a large cluster one round covers many changes.
+
+A session that is new, has not yet written its previous messages, or needs a full assignment is
+*behind*. Rounds skip it, and its own task updates it. A slow worker therefore skips intermediate
+states instead of using up memory, and only a few full assignments are in flight at a time.
+"""
+
+import asyncio
+from collections import Counter
+from contextlib import suppress
+from dataclasses import dataclass, field
+from typing import Literal
+
+from warren.api import certificates, convert, warren_pb2
+from warren.core import assignment, assignment_deltas
+from warren.core.assignment import Assignments
+from warren.manager.context import ManagerContext, cluster_of
+from warren.manager.workers.encoder import AssignmentEncoder, delta_head
+from warren.manager.workers.liveness import NodeLiveness
+from warren.manager.workers.sessions import Session
+from warren.manager.workers.task_files import SecretDecryptor, SentFiles
+from warren.model.clusters import CaTrust
+from warren.model.errors import LeaderMoved
+from warren.state import maps
+from warren.state.cluster import ClusterState
+
+PAUSE_PER_MESSAGE = 0.0003
+"""The seconds that the loop pauses after a round for each message, which is about the CPU time that
+a message and its acknowledgment cost.
+"""
+PAUSE_MIN = 0.003
+"""The shortest pause in seconds that is worth a timer. Small clusters therefore never pause."""
+SLICE_SESSIONS = 100
+"""The number of sessions that a round updates before it lets other coroutines run."""
+CATCH_UPS_MAX = 16
+"""The number of sessions that catch up at a time."""
+CATCH_UP_SECONDS = 1.0
+"""The time after which the session of a slow worker no longer counts toward that limit."""
+_RESUMED_STATES_MAX = 64
+
+MessageKind = Literal["full", "delta"]
+
+
+@dataclass(slots=True, kw_only=True)
+class PublisherCounts:
+    """The totals of the work done since the manager started."""
+
+    updates: int = 0
+    """The number of times that a session's assignment was compared with the state."""
+    resumed: int = 0
+    """The number of sessions that started with a delta."""
+    messages: Counter[MessageKind] = field(default_factory=Counter)
+    sent_bytes: Counter[MessageKind] = field(default_factory=Counter)
+
+
+@dataclass(slots=True, kw_only=True, eq=False)
+class _Subscriber:
+    session: Session
+    files: SentFiles
+    sent: Assignments | None
+    """The assignments that the worker has once it has read all queued messages."""
+    behind: asyncio.Event = field(default_factory=asyncio.Event)
+
+
+class AssignmentPublisher:
+    """Publishes assignments. `run` is a leader loop, and each session calls `serve`."""
+
+    def __init__(self, context: ManagerContext, liveness: NodeLiveness) -> None:
+        self._context = context
+        self._liveness = liveness
+        self._decryptor = SecretDecryptor(context.keyring)
+        self._encoder = AssignmentEncoder()
+        self._newest: Assignments | None = None
+        self._ready = asyncio.Event()
+        self._subscribers: dict[Session, _Subscriber] = {}
+        self._resumed: dict[bytes, Assignments] = {}
+        """The assignments that sessions have resumed from, by token."""
+        self._catch_ups = asyncio.Semaphore(CATCH_UPS_MAX)
+        self._was_locked = False
+        self.counts = PublisherCounts()
+
+    async def run(self) -> None:
+        """Runs rounds until canceled, and then ends all sessions."""
+        store = self._context.store
+        try:
+            published = await self._prepare()
+            while True:
+                count, newest = store.changes.count, self._advance()
+                messages = self.counts.messages.total()
+                await self._publish(published, newest)
+                published = newest
+                pause = (self.counts.messages.total() - messages) * PAUSE_PER_MESSAGE
+                if pause >= PAUSE_MIN:
+                    await asyncio.sleep(pause)
+                await store.changes.wait_newer(count)
+                await self._context.write_coalescer.wait()
+        finally:
+            self._ready.clear()
+            self._newest, self._resumed, self._encoder = None, {}, AssignmentEncoder()
+            for subscriber in self._subscribers.values():
+                subscriber.behind.set()
+
+    async def serve(self, session: Session) -> None:
+        """Keeps the session's worker current until canceled.
+
+        Raises LeaderMoved when the term ends, and NotFound when the node is removed.
+        """
+        await self._ready.wait()
+        files = SentFiles(self._decryptor, session.node_id)
+        subscriber = self._subscribers[session] = _Subscriber(
+            session=session, files=files, sent=None
+        )
+        subscriber.behind.set()
+        try:
+            while True:
+                await subscriber.behind.wait()
+                self._require_running(session)
+                await session.wait_written()
+                async with self._catch_ups:
+                    self._catch_up(subscriber)
+                    with suppress(TimeoutError):
+                        async with asyncio.timeout(CATCH_UP_SECONDS):
+                            await session.wait_written()
+        finally:
+            del self._subscribers[session]
+
+    def resume_token(self, session: Session) -> bytes:
+        """Returns the token of the state that the session's queued messages bring its worker to."""
+        subscriber = self._subscribers.get(session)
+        if subscriber is None or subscriber.sent is None or not session.is_incremental:
+            return b""
+        return self._context.store.history.token(subscriber.sent.index)
+
+    def record_progress(self, session: Session) -> None:
+        """Records the node's progress. Its report is stored by the time it gets an assignment."""
+        if session.checked_index:
+            self._liveness.report(session.node_id)
+            self._liveness.set_applied_index(session.node_id, session.applied_index)
+
+    async def _prepare(self) -> Assignments:
+        """Computes and encodes all assignments, which takes too long for the event loop."""
+        state, encoder = self._context.store.state.fork(), AssignmentEncoder()
+
+        def prepare() -> Assignments:
+            built = assignment.build(state)
+            encoder.prepare(built)
+            return built
+
+        self._newest = await self._context.plan_executor.run(prepare, len(state.tasks))
+        self._encoder = encoder
+        self._ready.set()
+        return self._newest
+
+    def _advance(self) -> Assignments:
+        """Returns the assignments for the latest state."""
+        assert self._newest is not None, "the loop is running"
+        self._newest = assignment.advance(self._newest, self._context.store.state)
+        return self._newest
+
+    async def _publish(self, published: Assignments, newest: Assignments) -> None:
+        """Runs one round, after the previous one has published `published`."""
+        history = self._context.store.history
+        self._resumed = {t: each for t, each in self._resumed.items() if history.state(t)}
+        affected = self._affected_nodes(published, newest)
+        due: list[_Subscriber] = []
+        current: list[str] = []
+        for session, subscriber in self._subscribers.items():
+            if subscriber.sent is not published or affected is None or session.node_id in affected:
+                due.append(subscriber)
+                continue
+            subscriber.sent, session.checked_index = newest, newest.index
+            if session.is_acknowledged:
+                current.append(session.node_id)
+        self._liveness.set_applied_indexes(current, newest.index)
+        for number, subscriber in enumerate(due, start=1):
+            self._update(subscriber, newest)
+            if number % SLICE_SESSIONS == 0:
+                await asyncio.sleep(0)
+
+    def _affected_nodes(self, published: Assignments, newest: Assignments) -> frozenset[str] | None:
+        """Returns the nodes that may need a message, or None if that is all of them."""
+        old, state = published.state, newest.state
+        was_locked, self._was_locked = self._was_locked, self._decryptor.is_locked(state)
+        if old.cluster is None or was_locked != self._was_locked:
+            return None
+        if old.cluster.ca_step != cluster_of(state).ca_step:
+            return None
+        affected = assignment_deltas.affected_nodes(published, newest)
+        secrets = frozenset(maps.changed_keys(old.secrets, state.secrets))
+        if affected is None or not secrets:
+            return affected
+        pulling = (each for each in self._subscribers.values() if each.files.pull_secrets & secrets)
+        return affected.union(each.session.node_id for each in pulling)
+
+    def _update(self, subscriber: _Subscriber, newest: Assignments) -> None:
+        """Sends a delta, or leaves the session to its own task."""
+        session, sent = subscriber.session, subscriber.sent
+        if sent is None or subscriber.behind.is_set() or sent.index > newest.index:
+            return
+        if (
+            session.node_id not in newest.state.nodes
+            or not session.is_written
+            or self._needs_full(session, sent, newest)
+        ):
+            subscriber.behind.set()
+        else:
+            self._send(subscriber, sent, newest)
+
+    def _catch_up(self, subscriber: _Subscriber) -> None:
+        session = subscriber.session
+        self._require_running(session)
+        newest = self._advance()
+        sent = subscriber.sent or self._resume(session, newest)
+        if sent is not None and self._needs_full(session, sent, newest):
+            sent = None
+        self._send(subscriber, sent, newest)
+        subscriber.behind.clear()
+
+    def _resume(self, session: Session, newest: Assignments) -> Assignments | None:
+        """Returns the assignments that the worker has from its previous session, if known."""
+        token = session.resume_token
+        state = self._context.store.history.state(token)
+        if state is None or not 0 < session.resume_index <= state.index <= newest.index:
+            return None
+        if token not in self._resumed:
+            if len(self._resumed) >= _RESUMED_STATES_MAX:
+                return None
+            self._resumed[token] = assignment.advance(newest, state)
+        return self._resumed[token]
+
+    @staticmethod
+    def _needs_full(session: Session, sent: Assignments, newest: Assignments) -> bool:
+        return assignment_deltas.needs_full_assignment(
+            sent, newest, session.node_id, incremental=session.is_incremental
+        )
+
+    def _send(self, subscriber: _Subscriber, sent: Assignments | None, newest: Assignments) -> None:
+        """Sends what has changed since `sent`, or everything if that is None."""
+        session = subscriber.session
+        self.counts.updates += 1
+        message = self._encode(session, sent, newest)
+        _send_ca(session, newest.state)
+        for files in subscriber.files.updates(newest):
+            session.send(files)
+        self.counts.resumed += subscriber.sent is None and sent is not None
+        subscriber.sent, session.checked_index = newest, newest.index
+        if message:
+            token = warren_pb2.ManagerMessage(resume_token=self.resume_token(session))
+            message += token.SerializeToString()
+            session.send(message)
+            session.sent_index = newest.index
+            kind: MessageKind = "full" if sent is None else "delta"
+            self.counts.messages[kind] += 1
+            self.counts.sent_bytes[kind] += len(message)
+        self.record_progress(session)
+
+    def _encode(self, session: Session, sent: Assignments | None, newest: Assignments) -> bytes:
+        """Returns the session's next message, or nothing if no change affects its node."""
+        if sent is None:
+            return self._encoder.full(newest, session.node_id)
+        changes = self._encoder.changes(
+            sent, newest, session.node_id, incremental=session.is_incremental
+        )
+        if not changes and session.sent_index:
+            return b""
+        # A resumed session starts with a delta even if nothing has changed.
+        base = session.sent_index or session.resume_index
+        return delta_head(base=base, index=newest.index) + changes
+
+    def _require_running(self, session: Session) -> None:
+        self._context.require_term(session.term)
+        if not self._ready.is_set():
+            raise LeaderMoved("the leader has changed; try again")
+
+
+def _send_ca(session: Session, state: ClusterState) -> None:
+    """Sends the current CA trust bundle, also to a node that has missed earlier steps."""
+    cluster = state.cluster
+    if cluster is None or not session.follows_ca or cluster.ca_step == session.ca_step_sent:
+        return
+    session.ca_step_sent = cluster.ca_step
+    trust = CaTrust(
+        step=cluster.ca_step,
+        certificates=cluster.ca_certificate,
+        signer=certificates.key_id(cluster.ca_certificate),
+    )
+    session.send(warren_pb2.ManagerMessage(ca_trust=convert.to_message(trust)))

@@ -1,0 +1,320 @@
+"""Counts the wake-ups, messages and bytes that a change costs, in a small and a large cluster."""
+
+import asyncio
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from copy import deepcopy
+from dataclasses import dataclass, replace
+from datetime import timedelta
+
+import pytest
+from warren.api import convert, warren_pb2
+from warren.core import assignment
+from warren.manager.workers import encoder, publisher
+from warren.manager.workers.dispatcher import Dispatcher
+from warren.manager.workers.liveness import NodeLiveness
+from warren.manager.workers.reports import StatusBatcher
+from warren.manager.workers.sessions import Sessions
+from warren.model.services import Port
+from warren.model.tasks import Health
+from warren.state.cluster import ClusterState
+from warren.state.commands import AddNode, Batch, PutClusterSpec, SetTaskStatus
+from warren.testing.builders import a_node, a_service, a_task
+
+from tests.unit.manager.manager_kit import Kit, ScriptedWorker, a_cluster_state, a_kit, publishing
+
+SIZES = pytest.mark.parametrize("size", [5, 120])
+
+
+@pytest.fixture(autouse=True)
+def no_pauses(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(publisher, "PAUSE_PER_MESSAGE", 0)
+
+
+def a_fleet(size: int) -> ClusterState:
+    """Returns a cluster in which `web` has one task on every node."""
+    names = [f"w{number}" for number in range(1, size + 1)]
+    return a_cluster_state(
+        nodes=[a_node(name, number=number) for number, name in enumerate(names, start=1)],
+        services=[a_service("web", replicas=size, ports=(Port(target=80),))],
+        tasks=[a_task(slot, name) for slot, name in enumerate(names, start=1)],
+    )
+
+
+@dataclass(frozen=True)
+class Cost:
+    updates: int = 0
+    deltas: int = 0
+    full: int = 0
+
+
+class Leader:
+    """A leader with scripted workers, which keep their assignments between sessions."""
+
+    def __init__(self, kit: Kit) -> None:
+        self.kit, self.liveness = kit, NodeLiveness()
+        self.dispatcher = Dispatcher(
+            kit.context, Sessions(), self.liveness, StatusBatcher(kit.context)
+        )
+        self.workers: dict[str, ScriptedWorker] = {}
+        self.mark()
+
+    def mark(self) -> None:
+        self._marked = deepcopy(self.dispatcher.publisher.counts)
+
+    @property
+    def cost(self) -> Cost:
+        counts = self.dispatcher.publisher.counts
+        messages = counts.messages - self._marked.messages
+        return Cost(counts.updates - self._marked.updates, messages["delta"], messages["full"])
+
+    @property
+    def sent_bytes(self) -> int:
+        return (self.dispatcher.publisher.counts.sent_bytes - self._marked.sent_bytes).total()
+
+    def connect(self, name: str, *, after: ScriptedWorker | None = None, **hello) -> ScriptedWorker:
+        worker = self.workers[name] = ScriptedWorker(self.dispatcher, name)
+        if after is not None:
+            worker.assignment = after.assignment
+            hello = {"resume_index": after.assignment.index, "resume_token": after.token, **hello}
+        description = convert.to_message(self.kit.state.nodes[name].description)
+        worker.say(
+            hello=warren_pb2.Hello(description=description, **{"incremental": True, **hello})
+        )
+        return worker
+
+    async def receive(self, *names: str) -> None:
+        """Lets the workers apply their next message, and checks the resulting assignments."""
+        expected = assignment.build(self.kit.state)
+        for name in names or self.workers:
+            worker = self.workers[name]
+            await worker.hears_assignment()
+            assert worker.assignment == expected.of(name)
+            worker.say(carried=warren_pb2.Carried(index=expected.index))
+        await self.wait_applied()
+
+    async def wait_applied(self) -> None:
+        applied, progress = self.liveness.applied_indexes(), self.liveness.progress
+        async with asyncio.timeout(10):
+            while any(applied.get(name, 0) < self.kit.state.index for name in self.workers):
+                await progress.wait_newer(progress.count)
+
+    async def set_status(self, slot: int, **values) -> None:
+        task = self.kit.state.tasks[f"web-{slot}-r1"]
+        command = SetTaskStatus(task_id=task.id, status=replace(task.status, **values))
+        await self.kit.context.store.commit(command)
+
+    async def write_nothing(self) -> None:
+        await self.kit.context.store.propose(Batch(commands=()))
+
+    async def change_setting(self) -> None:
+        spec = replace(self.kit.state.cluster.spec, drain_timeout=timedelta(seconds=9))
+        await self.kit.context.store.commit(PutClusterSpec(spec=spec))
+
+
+@asynccontextmanager
+async def leading(kit: Kit) -> AsyncIterator[Leader]:
+    leader = Leader(kit)
+    async with publishing(leader.dispatcher):
+        try:
+            yield leader
+        finally:
+            sessions = [worker.session for worker in leader.workers.values()]
+            for session in sessions:
+                session.cancel()
+            await asyncio.gather(*sessions, return_exceptions=True)
+
+
+@asynccontextmanager
+async def connected(size: int, **hello) -> AsyncIterator[Leader]:
+    async with a_kit(a_fleet(size)) as kit, leading(kit) as leader:
+        await leader.write_nothing()
+        for name in kit.state.nodes:
+            leader.connect(name, **hello)
+        await leader.receive()
+        leader.mark()
+        yield leader
+
+
+def count_calls(monkeypatch: pytest.MonkeyPatch, function: str) -> list[object]:
+    calls, original = [], getattr(encoder, function)
+    monkeypatch.setattr(encoder, function, lambda value: calls.append(value) or original(value))
+    return calls
+
+
+@SIZES
+async def test_each_peer_and_service_is_encoded_once_for_all_nodes(size, monkeypatch) -> None:
+    peers = count_calls(monkeypatch, "_encode_peer")
+    services = count_calls(monkeypatch, "_encode_service")
+
+    async with connected(size):
+        assert (len(peers), len(services)) == (size, 1)
+
+
+@SIZES
+async def test_a_write_that_affects_no_node_wakes_no_session(size) -> None:
+    async with connected(size) as leader:
+        wake_ups = leader.liveness.progress.count
+
+        await leader.write_nothing()
+        await leader.wait_applied()
+
+        assert leader.cost == Cost()
+        assert leader.liveness.progress.count == wake_ups + 1
+
+
+@SIZES
+async def test_a_change_to_one_task_wakes_only_its_node(size) -> None:
+    async with connected(size) as leader:
+        await leader.set_status(3, message="of no interest to others")
+        await leader.receive("w3")
+
+        assert leader.cost == Cost(updates=1, deltas=1)
+
+
+@SIZES
+async def test_one_endpoint_costs_under_200_bytes_per_node_whatever_the_replicas(size) -> None:
+    async with connected(size) as leader:
+        await leader.set_status(3, health=Health.UNHEALTHY)
+        await leader.receive()
+
+        assert leader.cost == Cost(updates=size, deltas=size)
+        assert leader.sent_bytes < 200 * size
+
+
+@SIZES
+async def test_a_new_node_is_sent_to_the_others_as_one_peer(size) -> None:
+    async with connected(size) as leader:
+        await leader.kit.context.store.commit(AddNode(node=a_node("new", number=200)))
+        await leader.receive()
+
+        assert leader.cost == Cost(updates=size, deltas=size)
+        assert leader.sent_bytes < 200 * size
+
+
+@SIZES
+async def test_a_changed_setting_is_sent_without_peers_and_services(size) -> None:
+    async with connected(size) as leader:
+        await leader.change_setting()
+        await leader.receive()
+
+        assert leader.cost == Cost(updates=size, deltas=size)
+        assert leader.sent_bytes < 600 * size
+
+
+async def test_older_workers_get_whole_services_and_full_assignments() -> None:
+    async with connected(5, incremental=False) as leader:
+        await leader.set_status(3, health=Health.UNHEALTHY)
+        message = await leader.workers["w1"].hears()
+        await leader.change_setting()
+        after = await leader.workers["w1"].hears()
+
+        assert [each.name for each in message.delta.services] == ["web"]
+        assert (list(message.delta.endpoint_changes), message.resume_token) == ([], b"")
+        assert after.WhichOneof("message") == "assignment"
+
+
+async def test_a_slow_worker_gets_one_delta_for_all_that_it_missed() -> None:
+    async with connected(5) as leader:
+        slow = leader.workers.pop("w1")
+        slow.reading.clear()
+        for slot in (2, 3, 4, 5):
+            await leader.set_status(slot, health=Health.UNHEALTHY)
+            await leader.receive()
+
+        slow.reading.set()
+        leader.workers["w1"] = slow
+        await slow.hears_assignment()
+        await leader.receive("w1")
+
+        assert leader.cost.deltas == 4 * 4 + 2
+
+
+async def test_only_a_few_full_assignments_are_in_flight_at_a_time(monkeypatch) -> None:
+    monkeypatch.setattr(publisher, "CATCH_UP_SECONDS", 3600)
+    async with a_kit(a_fleet(40)) as kit, leading(kit) as leader:
+        for name in kit.state.nodes:
+            leader.connect(name).reading.clear()
+        async with asyncio.timeout(10):
+            while len(leader.liveness.reported()) < publisher.CATCH_UPS_MAX:
+                await leader.liveness.updates.wait_newer(leader.liveness.updates.count)
+        await leader.write_nothing()
+        in_flight = leader.cost.full
+
+        for worker in leader.workers.values():
+            worker.reading.set()
+        for worker in leader.workers.values():
+            await worker.hears_assignment()
+
+        assert (in_flight, leader.cost.full) == (publisher.CATCH_UPS_MAX, 40)
+
+
+@SIZES
+@pytest.mark.parametrize("has_changed", [False, True])
+async def test_workers_resume_with_a_new_leader(size, has_changed) -> None:
+    async with connected(size) as old:
+        await old.set_status(3, health=Health.UNHEALTHY)
+        await old.receive()
+    async with a_kit(a_fleet(size)) as kit:
+        for entry in old.kit.log.entries:
+            await kit.context.store.propose(convert.command_from_bytes(entry))
+        async with leading(kit) as new:
+            if has_changed:
+                await new.set_status(4, health=Health.UNHEALTHY)
+
+            for name, worker in old.workers.items():
+                new.connect(name, after=worker)
+            await new.receive()
+
+            assert new.cost == Cost(updates=size, deltas=size)
+            assert new.dispatcher.publisher.counts.resumed == size
+            assert new.sent_bytes < 200 * size
+
+
+async def test_a_heartbeat_keeps_an_unaffected_worker_able_to_resume() -> None:
+    async with connected(5) as leader:
+        worker = leader.workers["w1"]
+        for _ in range(50):
+            await leader.write_nothing()
+        await leader.wait_applied()
+
+        worker.say(heartbeat=warren_pb2.Heartbeat())
+        await worker.hears()
+        worker.leave()
+        await worker.session
+        leader.connect("w1", after=worker)
+        await leader.receive("w1")
+
+        assert leader.cost == Cost(updates=1, deltas=1)
+
+
+async def test_a_worker_from_another_history_of_the_log_gets_a_full_assignment() -> None:
+    """After the recovery of a lost quorum, the same index can have a different state."""
+    async with connected(5) as old:
+        await old.set_status(3, health=Health.UNHEALTHY)
+        await old.receive()
+    async with a_kit(a_fleet(5)) as kit, leading(kit) as new:
+        await new.write_nothing()
+        await new.set_status(4, health=Health.UNHEALTHY)
+
+        new.connect("w1", after=old.workers["w1"])
+        await new.receive()
+
+        assert kit.state.index == old.kit.state.index
+        assert new.cost == Cost(updates=1, full=1)
+
+
+@pytest.mark.parametrize(
+    ("size", "incremental", "seconds"), [(5, True, 0), (450, True, 1.5), (450, False, 0)]
+)
+async def test_the_leader_of_a_large_cluster_asks_for_fewer_heartbeats(
+    size, incremental, seconds
+) -> None:
+    state = a_cluster_state(nodes=[a_node(f"w{number}") for number in range(size)])
+    async with a_kit(state) as kit, leading(kit) as leader:
+        worker = leader.connect("w1", incremental=incremental)
+        await worker.hears_assignment()
+
+        worker.say(heartbeat=warren_pb2.Heartbeat())
+
+        assert (await worker.hears()).heard.interval.ToTimedelta() == timedelta(seconds=seconds)
