@@ -39,6 +39,7 @@ from warren.manager.tracing import Tracing, provider_for
 from warren.manager.workers.convergence import ConvergenceTracker
 from warren.manager.workers.dispatcher import Dispatcher
 from warren.manager.workers.liveness import NodeLiveness
+from warren.manager.workers.metrics import session_metrics
 from warren.manager.workers.reports import StatusBatcher
 from warren.manager.workers.sessions import Sessions
 from warren.model.errors import WarrenError
@@ -57,6 +58,7 @@ class Manager:
         self._credentials = CredentialFiles(context.config)
         self._forwarder = Forwarder(context, self._credentials.newest)
         sessions, liveness, reports = Sessions(), NodeLiveness(), StatusBatcher(context)
+        self._sessions = sessions
         self.gateway = Gateway(context)
         self._event_log = EventLog(context, self.gateway.on_state_change)
         streams = StreamRelays(context, sessions)
@@ -160,7 +162,8 @@ class Manager:
 
     async def _collect_metrics(self, _details: frozenset[str]) -> tuple[exposition.Metric, ...]:
         store = self._context.store
-        return metrics.manager_metrics(
+        sessions = session_metrics(len(self._sessions), self.dispatcher.publisher.counts)
+        return sessions + metrics.manager_metrics(
             await store.metrics(),
             store.status,
             store.state,

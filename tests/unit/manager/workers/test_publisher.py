@@ -8,11 +8,12 @@ from dataclasses import dataclass, replace
 from datetime import timedelta
 
 import pytest
-from warren.api import convert, warren_pb2
+from warren.api import convert, exposition, warren_pb2
 from warren.core import assignment
 from warren.manager.workers import encoder, publisher
 from warren.manager.workers.dispatcher import Dispatcher
 from warren.manager.workers.liveness import NodeLiveness
+from warren.manager.workers.metrics import session_metrics
 from warren.manager.workers.reports import StatusBatcher
 from warren.manager.workers.sessions import Sessions
 from warren.model.services import Port
@@ -108,8 +109,10 @@ class Leader:
         await self.kit.context.store.propose(Batch(commands=()))
 
     async def change_setting(self) -> None:
-        spec = replace(self.kit.state.cluster.spec, drain_timeout=timedelta(seconds=9))
-        await self.kit.context.store.commit(PutClusterSpec(spec=spec))
+        cluster = self.kit.state.cluster
+        spec = replace(cluster.spec, drain_timeout=timedelta(seconds=9))
+        command = PutClusterSpec(spec=spec, expected_version=cluster.version)
+        await self.kit.context.store.commit(command)
 
 
 @asynccontextmanager
@@ -269,6 +272,22 @@ async def test_workers_resume_with_a_new_leader(size, has_changed) -> None:
             assert new.cost == Cost(updates=size, deltas=size)
             assert new.dispatcher.publisher.counts.resumed == size
             assert new.sent_bytes < 200 * size
+
+
+async def test_the_metrics_count_sessions_messages_and_bytes() -> None:
+    async with connected(5) as leader:
+        await leader.set_status(3, message="of no interest to others")
+        await leader.receive("w3")
+
+        text = exposition.render(session_metrics(5, leader.dispatcher.publisher.counts))
+
+    assert {
+        "warren_sessions 5.0",
+        "warren_sessions_resumed_total 0.0",
+        'warren_assignment_messages_total{kind="full"} 5.0',
+        'warren_assignment_messages_total{kind="delta"} 1.0',
+        f'warren_assignment_bytes_total{{kind="delta"}} {leader.sent_bytes}.0',
+    } <= set(text.splitlines())
 
 
 async def test_a_heartbeat_keeps_an_unaffected_worker_able_to_resume() -> None:

@@ -18,13 +18,11 @@ from warren.worker.session import requests
 
 from tests.unit.worker.worker_kit import FakeManager, RunningWorker, a_task, an_assignment
 
-FIELDS = warren_pb2.ManagerMessage.DESCRIPTOR.fields
+FIELDS = warren_pb2.ManagerMessage.DESCRIPTOR.oneofs_by_name["message"].fields
 REQUESTS = [
     field.name
     for field in FIELDS
-    if field.containing_oneof
-    and "request_id" in field.message_type.fields_by_name
-    and field.name != "cancel"
+    if "request_id" in field.message_type.fields_by_name and field.name != "cancel"
 ]
 ERRORS = [
     (DriverError("the driver failed"), "the driver failed"),
