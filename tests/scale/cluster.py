@@ -27,6 +27,8 @@ from tests.scale.simulator import Progress, Simulator, SimulatorProcess
 from tests.scale.worker import NodeIdentity
 
 MANAGER_ADDRESSES = ("127.87.0.1", "127.87.0.2", "127.87.0.3")
+PLAIN_PYTHON = {"PYTHONPATH": ""}
+"""The variables that turn off the shortcuts of `tests/speed`, which change garbage collection."""
 
 _START_SECONDS = 90.0
 _POLL_SECONDS = 0.025
@@ -135,7 +137,7 @@ class ScaleCluster:
         """Starts the managers that were killed, and waits until they have caught up."""
         for host in self.managers:
             if host.process is None:
-                host.start()
+                _start(host)
                 self._wait_caught_up(host)
 
     def _wait_caught_up(self, host: Host) -> None:
@@ -174,7 +176,7 @@ def running(directory: Path, node_count: int, *, tasks_per_node: int = 0) -> Ite
             stack.callback(host.kill)
         managers[0].create()
         ca_certificate, nodes = snapshot.write(managers[0].config, directory, node_count, services)
-        managers[0].start()
+        _start(managers[0])
         addresses = tuple(f"{address}:{spec.api_port}" for address in MANAGER_ADDRESSES)
         simulator = SimulatorProcess(ca_certificate, addresses)
         stack.callback(simulator.close)
@@ -185,12 +187,16 @@ def running(directory: Path, node_count: int, *, tasks_per_node: int = 0) -> Ite
         yield cluster
 
 
+def _start(host: Host) -> None:
+    host.start(**PLAIN_PYTHON)
+
+
 def _join_managers(first: Host, *others: Host) -> None:
     manager_processes.wait_until(first.cluster, "the first manager serves", _START_SECONDS)
     token = manager_processes.manager_token(first)
     for host in others:
         host.join(token, first)
-        host.start()
+        _start(host)
     for host in others:
         manager_processes.wait_until(host.cluster, f"{host.name} serves", _START_SECONDS)
 

@@ -18,7 +18,7 @@ from pathlib import Path
 from warren.model.nodes import NodeRole
 
 from tests.scale import processes, workload
-from tests.scale.cluster import ScaleCluster, StepFailed
+from tests.scale.cluster import PLAIN_PYTHON, ScaleCluster, StepFailed
 from tests.scale.measurement import Measurement
 from tests.scale.simulator import Simulator
 
@@ -272,6 +272,7 @@ def _join_hosts(step: StepContext, count: int) -> Values:
 def _run_list_command(step: StepContext, noun: str, expected_rows: int) -> Values:
     cluster = step.cluster
     environment = os.environ | {
+        **PLAIN_PYTHON,
         "WARREN_ENDPOINTS": f"unix:{cluster.leader().config.socket_path}",
         "WARREN_CONTEXT": cluster.spec.name,
         "HOME": str(cluster.directory),

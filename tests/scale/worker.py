@@ -34,6 +34,9 @@ MTU = 1420
 
 _CONFIGURED_INTERVAL = ClusterSpec().heartbeat_interval
 _STABLE_SECONDS = leader_discovery.BACKOFF.longest.total_seconds()
+_SHORTEST_TIMEOUT_SECONDS = heartbeats.silence_timeout(
+    _CONFIGURED_INTERVAL, _CONFIGURED_INTERVAL
+).total_seconds()
 _SYN_RETRY_SECONDS = 1.0
 """The delay before Linux first repeats an unanswered SYN. It doubles with each retry."""
 _GET_LEADER = warren_pb2.GetLeaderRequest(wait=True).SerializeToString()
@@ -183,6 +186,11 @@ class SimulatedWorker:
 
     # ---------------------------------------------------------------- attempts
 
+    @property
+    def _is_calling_leader(self) -> bool:
+        """True if the target is known to be the leader. Only then does a timeout mean overload."""
+        return self._stage is not _Stage.FINDING_LEADER or self._search.redirected
+
     def _connect(self, retry_seconds: float) -> None:
         if self.is_cut_off:
             self._call_later(retry_seconds, lambda: self._connect(2 * retry_seconds))
@@ -194,21 +202,23 @@ class SimulatedWorker:
     def _check_silence(self) -> None:
         if self._connection is not None and self._connection.socket.is_queued:
             self._received_at = time.monotonic()
-        timeout = heartbeats.silence_timeout(_CONFIGURED_INTERVAL, self._interval, self._timeouts)
+        timeouts = self._timeouts if self._is_calling_leader else 0
+        timeout = heartbeats.silence_timeout(_CONFIGURED_INTERVAL, self._interval, timeouts)
         remaining = self._received_at + timeout.total_seconds() - time.monotonic()
         if remaining > 0:
-            self._call_later(remaining, self._check_silence)
+            # The timeout becomes shorter when the leader responds to a heartbeat.
+            self._call_later(min(remaining, _SHORTEST_TIMEOUT_SECONDS), self._check_silence)
             return
         self._environment.traffic.timeouts += not self.is_cut_off
-        self._end_attempt(has_timed_out=True)
+        self._timeouts += self._is_calling_leader
+        self._end_attempt()
 
-    def _end_attempt(self, leader: str = "", *, has_timed_out: bool = False) -> None:
+    def _end_attempt(self, leader: str = "") -> None:
         if self._connection is not None:
             self._connection.close()
         self.record_unanswered_heartbeat()
         if self._stage is _Stage.ASSIGNED and time.monotonic() - self._started_at > _STABLE_SECONDS:
-            self._search, self._timeouts = leader_discovery.connected(self._search), 0
-        self._timeouts += has_timed_out
+            self._search = leader_discovery.connected(self._search)
         if leader and leader != self._search.target:
             self._search = leader_discovery.redirect(self._search, leader)
         else:
@@ -249,10 +259,8 @@ class SimulatedWorker:
             self._handle_leader(warren_pb2.GetLeaderResponse.FromString(message).leader.api)
             return
         decoded = ReducedManagerMessage.FromString(message)
-        if decoded.resume_token:
-            self._resume_token = decoded.resume_token
         if decoded.HasField("heard"):
-            self._handle_heard(warren_pb2.Heard.FromString(decoded.heard))
+            self._handle_heard(warren_pb2.Heard.FromString(decoded.heard), decoded.resume_token)
         elif decoded.HasField("delta") or decoded.HasField("assignment"):
             traffic.assignment_bytes += len(message)
             self._handle_update(decoded)
@@ -268,10 +276,13 @@ class SimulatedWorker:
         self._stage = _Stage.AWAITING_ACCEPTANCE
         message = warren_pb2.WorkerMessage(hello=self._hello)
         message.hello.incremental = True
-        message.hello.resume_index, message.hello.resume_token = self.index, self._resume_token
+        if self._resume_token:
+            message.hello.resume_index, message.hello.resume_token = self.index, self._resume_token
         self._connection.call("Dispatcher/Session", message.SerializeToString(), is_unary=False)
 
-    def _handle_heard(self, heard: warren_pb2.Heard) -> None:
+    def _handle_heard(self, heard: warren_pb2.Heard, resume_token: bytes) -> None:
+        if self._stage is _Stage.ASSIGNED:
+            self._timeouts, self._resume_token = 0, resume_token or self._resume_token
         self.record_unanswered_heartbeat()
         self._unanswered.popleft()
         self._interval = max(_CONFIGURED_INTERVAL, heard.interval.ToTimedelta())
