@@ -19,7 +19,7 @@ POLLING_MODULES = (
     "conditions",
     "disk_check",
     "acme",
-    "liveness",
+    "loop_monitor",
     "ingress_monitor",
     "sync_loop",
     "log_rotation",

@@ -66,6 +66,22 @@ groups:
           summary: "{{ $value }} nodes are down."
           description: "To list the affected nodes, run: warren node ls."
           runbook_url: https://github.com/cuemby/warren-ansible/blob/HEAD/docs/troubleshooting.md
+      - alert: WarrenNodesSilent
+        expr: max(warren_nodes_silent) > 0
+        for: 20s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} nodes are silent, and the leader is waiting before it replaces their tasks."
+          description: "To see the reason, run: warren cluster info."
+          runbook_url: https://github.com/cuemby/warren-ansible/blob/HEAD/docs/nodes.md#when-many-nodes-fall-silent
+      - alert: WarrenManagerOverloaded
+        expr: rate(warren_manager_event_loop_lag_seconds_sum[5m]) > 0.2
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The event loop of manager {{ $labels.instance }} is late for more than 20 % of the time."
+          description: "Check the CPU usage of its host. An overloaded leader replaces failed nodes later."
+          runbook_url: https://github.com/cuemby/warren-ansible/blob/HEAD/docs/troubleshooting.md
       - alert: WarrenNodeConditionFailing
         expr: max by (node, subsystem) (warren_node_condition_failing) == 1
         for: 2m

@@ -47,6 +47,8 @@ cluster:
   description:
     - Summary of the cluster. Not returned if O(local=true).
     - For each manager, C(log) has the status of its replicated log. See C(docs/metrics.md).
+    - C(nodes_silent) counts the ready nodes whose heartbeats are overdue, and C(silence) says why
+      the leader has not marked them as down.
   returned: success
   type: dict
   sample:
@@ -56,6 +58,8 @@ cluster:
     managers: [{name: m1, address: 10.77.0.11, leader: true, reachable: true, state: ready}]
     nodes: 3
     nodes_ready: 3
+    nodes_silent: 0
+    silence: ""
     services: 1
     tasks_running: 3
     ca_digest: ""

@@ -20,6 +20,7 @@ from datetime import datetime, timedelta
 from warren.core import assignment, moves, orchestrator, views
 from warren.core.assignment import Assignments
 from warren.core.cluster import allocator, nodes
+from warren.core.cluster.failure_detector import FailureDetector
 from warren.core.placement import rebalancing
 from warren.core.reconcile import Decision, Reconciliation, reconcile
 from warren.core.rollouts import contexts, rollout, starts
@@ -30,7 +31,6 @@ from warren.model.nodes import (
     NodeMesh,
     NodeRole,
     NodeSpec,
-    NodeState,
     NodeStatus,
 )
 from warren.model.routes import Route
@@ -90,8 +90,7 @@ class Simulation:
         self._ids = itertools.count(1)
         self._assignments = assignment.build(self.state)
         self._reconciliation = Reconciliation()
-        self._contacts: dict[str, datetime] = {}
-        """The leader's last contact times, except for workers that are continuously connected."""
+        self._detector = FailureDetector()
         self._away: dict[str, tuple[int, datetime]] = {}
         """The nodes whose agents are restarting: which leader knows, and until when it waits."""
         self.term = 0
@@ -129,6 +128,10 @@ class Simulation:
         return next(self._sequence)
 
     # ---- time
+
+    @property
+    def _clock(self) -> float:
+        return (self.now - NOON).total_seconds()
 
     def after(self, delay: timedelta, action: Callable[[], None]) -> None:
         """Schedules an action after a delay."""
@@ -186,9 +189,11 @@ class Simulation:
         if not self.leads or self._in_flight:
             return
         sessions = [w for w in self.workers.values() if w.session == self.term]
-        ready = {n.id for n in self.state.nodes.values() if n.status.state is NodeState.READY}
-        unheard = ready - {w.node_id for w in sessions if w.reported}
-        contacts = {**self._contacts, **{w.node_id: self.now for w in sessions}}
+        for worker in sessions:  # Sessions have no gaps here. `outages.py` simulates heartbeats.
+            self._detector.excuse(worker.node_id, self._clock)
+            self._detector.record_heartbeat(worker.node_id, self._clock)
+        contacts = self._detector.check(self.state, self.now, self._clock)
+        unheard = self._detector.unreported({w.node_id for w in sessions if w.reported})
         carried = {w.node_id: w.carried for w in sessions}
         ids: list[str] = []
         decision = self._reconciliation.decide(
@@ -282,7 +287,8 @@ class Simulation:
             return
         self.term += 1
         self.leads = True
-        self._contacts = nodes.initial_heartbeats(self.state, self.now)
+        ready = nodes.initial_heartbeats(self.state, self.now)
+        self._detector = FailureDetector(self._clock, ready)
         self.say(f"leader {self.term}")
         for worker in self.workers.values():
             self._find_leader(worker)
@@ -314,7 +320,8 @@ class Simulation:
 
     def _cut_off(self, worker: Worker) -> None:
         if worker.connected:
-            self._contacts[worker.node_id] = self.now
+            if worker.session == self.term:
+                self._detector.excuse(worker.node_id, self._clock)
             worker.disconnect()
             self.say(f"{worker.node_id} is partitioned")
             self.after(self.delay(0.1, 20), lambda: self._return(worker))
@@ -328,7 +335,8 @@ class Simulation:
     def _restart_agent(self, worker: Worker) -> None:
         """Restarts an agent, which announces it first. Its tasks and rules keep running."""
         if worker.session:
-            until = self._contacts[worker.node_id] = self.now + nodes.RESTART_GRACE_PERIOD
+            until = self.now + nodes.RESTART_GRACE_PERIOD
+            self._detector.excuse(worker.node_id, (until - NOON).total_seconds())
             self._away[worker.node_id] = (self.term, until)
             worker.disconnect()
             self.say(f"{worker.node_id}: the agent restarts")

@@ -6,12 +6,13 @@ all.
 """
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
+from itertools import accumulate
 
 from prometheus_client import CollectorRegistry, ProcessCollector
-from prometheus_client.core import Metric
+from prometheus_client.core import HistogramMetricFamily, Metric
 from prometheus_client.exposition import CONTENT_TYPE_PLAIN_0_0_4 as CONTENT_TYPE
 from prometheus_client.exposition import generate_latest
 from prometheus_client.registry import Collector
@@ -85,6 +86,14 @@ def metric_family(
     for sample in samples:
         metric.add_sample(full, dict(sample.labels), sample.value)
     return metric
+
+
+def histogram(
+    name: str, text: str, bounds: Sequence[float], counts: Sequence[int], total: float
+) -> Metric:
+    """Returns a histogram. `counts` has one item per bucket, and a last one for larger values."""
+    buckets = list(zip((*map(str, bounds), "+Inf"), accumulate(counts), strict=True))
+    return HistogramMetricFamily(f"warren_{name}", text, buckets=buckets, sum_value=total)
 
 
 def certificate_expiry(end: datetime | None) -> tuple[Metric, ...]:

@@ -758,6 +758,7 @@ class _EventKindEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_EventKind.V
     EVENT_KIND_ROUTE_PROBLEM: _EventKind.ValueType  # 450
     EVENT_KIND_NODE_CONDITION_FAILING: _EventKind.ValueType  # 460
     EVENT_KIND_NODE_CONDITION_RECOVERED: _EventKind.ValueType  # 461
+    EVENT_KIND_NODE_SILENT: _EventKind.ValueType  # 462
 
 class EventKind(_EventKind, metaclass=_EventKindEnumTypeWrapper): ...
 
@@ -798,6 +799,7 @@ EVENT_KIND_CERTIFICATE_EXPIRES: EventKind.ValueType  # 342
 EVENT_KIND_ROUTE_PROBLEM: EventKind.ValueType  # 450
 EVENT_KIND_NODE_CONDITION_FAILING: EventKind.ValueType  # 460
 EVENT_KIND_NODE_CONDITION_RECOVERED: EventKind.ValueType  # 461
+EVENT_KIND_NODE_SILENT: EventKind.ValueType  # 462
 Global___EventKind: _TypeAlias = EventKind  # noqa: Y015
 
 @_typing.final
@@ -3890,22 +3892,30 @@ class NodeStatus(_message.Message):
     STATE_FIELD_NUMBER: _builtins.int
     SINCE_FIELD_NUMBER: _builtins.int
     MESSAGE_FIELD_NUMBER: _builtins.int
+    SILENT_SINCE_FIELD_NUMBER: _builtins.int
     state: Global___NodeState.ValueType
     message: _builtins.str
     @_builtins.property
     def since(self) -> _timestamp_pb2.Timestamp: ...
+    @_builtins.property
+    def silent_since(self) -> _timestamp_pb2.Timestamp:
+        """The last heartbeat of a ready node that the leader is waiting for. Unset for all other nodes."""
+
     def __init__(
         self,
         *,
         state: Global___NodeState.ValueType = ...,
         since: _timestamp_pb2.Timestamp | None = ...,
         message: _builtins.str = ...,
+        silent_since: _timestamp_pb2.Timestamp | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["since", b"since"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_silent_since", b"_silent_since", "silent_since", b"silent_since", "since", b"since"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["message", b"message", "since", b"since", "state", b"state"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_silent_since", b"_silent_since", "message", b"message", "silent_since", b"silent_since", "since", b"since", "state", b"state"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    def WhichOneof(self, oneof_group: _Never) -> None: ...
+    _WhichOneofReturnType__silent_since: _TypeAlias = _typing.Literal["silent_since"]  # noqa: Y015
+    _WhichOneofArgType__silent_since: _TypeAlias = _typing.Literal["_silent_since", b"_silent_since"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__silent_since) -> _WhichOneofReturnType__silent_since | None: ...
 
 Global___NodeStatus: _TypeAlias = NodeStatus  # noqa: Y015
 
@@ -7944,6 +7954,8 @@ class ClusterView(_message.Message):
     AUTOLOCK_FIELD_NUMBER: _builtins.int
     CA_ROTATION_FIELD_NUMBER: _builtins.int
     COMMANDS_VERSION_FIELD_NUMBER: _builtins.int
+    NODES_SILENT_FIELD_NUMBER: _builtins.int
+    SILENCE_FIELD_NUMBER: _builtins.int
     id: _builtins.str
     version: _builtins.int
     leader: _builtins.str
@@ -7958,6 +7970,9 @@ class ClusterView(_message.Message):
     autolock: _builtins.bool
     commands_version: _builtins.int
     """The newest command set that all managers support. Leaders before version 6 send 0."""
+    nodes_silent: _builtins.int
+    """The number of ready nodes whose heartbeats are overdue, and why the leader waits for them."""
+    silence: _builtins.str
     @_builtins.property
     def spec(self) -> Global___ClusterSpec: ...
     @_builtins.property
@@ -7986,10 +8001,12 @@ class ClusterView(_message.Message):
         autolock: _builtins.bool = ...,
         ca_rotation: Global___CaRotationView | None = ...,
         commands_version: _builtins.int = ...,
+        nodes_silent: _builtins.int = ...,
+        silence: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_ca_rotation", b"_ca_rotation", "ca_rotation", b"ca_rotation", "created_at", b"created_at", "spec", b"spec"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_ca_rotation", b"_ca_rotation", "autolock", b"autolock", "ca_digest", b"ca_digest", "ca_rotation", b"ca_rotation", "commands_version", b"commands_version", "created_at", b"created_at", "id", b"id", "index", b"index", "leader", b"leader", "managers", b"managers", "nodes", b"nodes", "nodes_ready", b"nodes_ready", "services", b"services", "spec", b"spec", "tasks_running", b"tasks_running", "term", b"term", "version", b"version", "warren", b"warren"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_ca_rotation", b"_ca_rotation", "autolock", b"autolock", "ca_digest", b"ca_digest", "ca_rotation", b"ca_rotation", "commands_version", b"commands_version", "created_at", b"created_at", "id", b"id", "index", b"index", "leader", b"leader", "managers", b"managers", "nodes", b"nodes", "nodes_ready", b"nodes_ready", "nodes_silent", b"nodes_silent", "services", b"services", "silence", b"silence", "spec", b"spec", "tasks_running", b"tasks_running", "term", b"term", "version", b"version", "warren", b"warren"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__ca_rotation: _TypeAlias = _typing.Literal["ca_rotation"]  # noqa: Y015
     _WhichOneofArgType__ca_rotation: _TypeAlias = _typing.Literal["_ca_rotation", b"_ca_rotation"]  # noqa: Y015

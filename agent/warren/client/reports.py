@@ -394,12 +394,14 @@ def event(value: Event) -> dict[str, Any]:
 def node(view: NodeView) -> dict[str, Any]:
     """Returns a node's spec, status, host description and workload."""
     value = view.node
+    silent_since = value.status.silent_since
     return {
         **manifest.to_dict(value.spec),
         "id": value.id,
         "version": value.version,
         "state": value.status.state.value,
         "since": time_text(value.status.since),
+        "silent_since": time_text(silent_since) if silent_since else None,
         "message": value.status.message,
         "conditions": [
             {
@@ -493,6 +495,8 @@ def cluster(view: ClusterView) -> dict[str, Any]:
         ],
         "nodes": view.nodes,
         "nodes_ready": view.nodes_ready,
+        "nodes_silent": view.nodes_silent,
+        "silence": view.silence,
         "services": view.services,
         "tasks_running": view.tasks_running,
         "autolock": view.autolock,

@@ -148,7 +148,7 @@ def _node_weight(node: Node | None) -> int | None:
     """Returns the weight of the node's endpoints, or None if the node is down or does not exist."""
     if node is None or node.status.state is NodeState.DOWN:
         return None
-    return node.spec.weight
+    return node.spec.weight if node.status.silent_since is None else 0
 
 
 def _with_traffic(

@@ -186,6 +186,11 @@ def _node_changes(old: Node | None, new: Node | None) -> Iterator[tuple[EventKin
         yield EventKind.NODE_READY, "is ready"
     if state is NodeState.DOWN and known is not NodeState.DOWN:
         yield EventKind.NODE_DOWN, _with_reason("is down", new.status.message)
+    was_silent = old is not None and old.status.silent_since is not None
+    if new.status.silent_since is not None and not was_silent:
+        yield EventKind.NODE_SILENT, _with_reason("is silent", new.status.message)
+    if was_silent and new.status.silent_since is None and state is NodeState.READY:
+        yield EventKind.NODE_READY, "is no longer silent"
 
 
 def _condition_changes(old: Node | None, new: Node | None) -> Iterator[tuple[EventKind, str]]:

@@ -38,7 +38,7 @@ def reconcile(
     state: ClusterState,
     now: datetime,
     new_id: Callable[[], str],
-    contacts: Mapping[str, datetime],
+    contacts: nodes.Contacts,
     applied: Mapping[str, int] | None = None,
     unreported: Collection[str] = (),
 ) -> Decision:
@@ -58,7 +58,7 @@ class Reconciliation:
         state: ClusterState,
         now: datetime,
         new_id: Callable[[], str],
-        contacts: Mapping[str, datetime],
+        contacts: nodes.Contacts,
         applied: Mapping[str, int] | None = None,
         unreported: Collection[str] = (),
         prepulls: Mapping[str, PrepullStatus] | None = None,
@@ -66,9 +66,7 @@ class Reconciliation:
     ) -> Decision:
         """Returns all commands that the state requires at `now`.
 
-        `contacts` is the time of each worker's last heartbeat, by node ID. A new leader starts with
-        `nodes.initial_heartbeats` and not with every node, because assuming a heartbeat from a DOWN
-        node would make it READY and give it tasks.
+        `contacts` is what the leader knows about the heartbeats of the nodes in `state`.
 
         `applied` is the log index that each worker has applied to its traffic rules. `unreported`
         holds the nodes that this leader knows only from the log, because their workers have not
@@ -83,7 +81,7 @@ class Reconciliation:
         wake_ups: list[datetime | None] = []
         awaits: frozenset[int] = frozenset()
         controllers: tuple[Callable[[ClusterState], Decision], ...] = (
-            lambda state: nodes.decide(state, now, contacts, known.tasks_on),
+            lambda state: nodes.decide(state, now, contacts),
             lambda state: vips.decide(state, among),
             lambda state: rollout.decide(state, now, applied or {}, unreported, among, prepulls),
             lambda state: orchestrator.decide(state, now, new_id, unreported, among),

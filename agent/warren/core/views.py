@@ -325,6 +325,7 @@ def cluster_view(
         ),
         nodes=len(state.nodes),
         nodes_ready=sum(n.status.state is NodeState.READY for n in state.nodes.values()),
+        nodes_silent=sum(n.status.silent_since is not None for n in state.nodes.values()),
         services=len(state.services),
         tasks_running=sum(t.status.state is TaskState.RUNNING for t in state.tasks.values()),
         term=term,

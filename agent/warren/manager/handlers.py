@@ -11,6 +11,7 @@ from google.protobuf import message_factory
 from google.protobuf.message import Message
 
 from warren.api import convert, methods, warren_pb2
+from warren.core.cluster.failure_detector import Silence
 from warren.manager.api.accesses import AccessesApi
 from warren.manager.api.audit import AuditApi
 from warren.manager.api.autolock import AutolockApi, UnlockMember, unlock_noop
@@ -64,6 +65,7 @@ def api_handlers(
     streams: StreamRelays | None = None,
     prepuller: ImagePrepuller | None = None,
     gateway: Gateway | None = None,
+    silence: Callable[[], Silence] = Silence,
 ) -> dict[str, RpcHandler]:
     """Returns the handlers of all services except `Dispatcher`, keyed by full method name."""
     streams = streams or StreamRelays(context, sessions)
@@ -72,7 +74,7 @@ def api_handlers(
         configs=ConfigsApi(context),
         volumes=VolumesApi(context, sessions),
         nodes=NodesApi(context, sessions),
-        cluster=ClusterApi(context, query_member, sessions.ca_followed),
+        cluster=ClusterApi(context, query_member, sessions.ca_followed, silence),
         services=ServicesApi(context, convergence, ImageInspector(sessions, context.now)),
         routes=RoutesApi(context, sessions),
     )

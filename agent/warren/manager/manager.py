@@ -30,6 +30,7 @@ from warren.manager.leader.reconciler import Reconciler
 from warren.manager.leader.reencryptor import SecretReencryptor
 from warren.manager.leader.volume_remover import VolumeRemover
 from warren.manager.lock_monitor import LockMonitor
+from warren.manager.loop_monitor import EventLoopMonitor
 from warren.manager.raft_membership import join_raft, refresh_managers, wait_demoted
 from warren.manager.rpc.forwarding import Forwarder
 from warren.manager.rpc.router import Router
@@ -73,6 +74,7 @@ class Manager:
             streams,
             prepuller,
             self.gateway,
+            lambda: liveness.silence,
         )
         self.dispatcher = Dispatcher(context, sessions, liveness, reports)
         handlers.update(session_handlers(self.dispatcher, streams))
@@ -85,7 +87,6 @@ class Manager:
         reconciler = Reconciler(context, liveness, prepuller)
         loops: tuple[Callable[[], Awaitable[None]], ...] = (
             lambda: initialize_cluster(context),
-            liveness.run,
             reconciler.run,
             prepuller.run,
             AnalysisLoop(context, sessions, examiner or HttpAnalysisRunner()).run,
@@ -101,6 +102,8 @@ class Manager:
         )
         self._metrics = MetricsServer(exposition.MetricsRegistry(self._collect_metrics).text)
         self._leadership = Leadership(context, liveness, loops)
+        self._liveness = liveness
+        self._loop_monitor = EventLoopMonitor(liveness.record_lag)
         self._is_demoted = False
         self._lock_monitor = LockMonitor(context, self._forwarder.member)
 
@@ -125,6 +128,7 @@ class Manager:
     async def _run_loops(self, stop: asyncio.Event, ready: Callable[[], None]) -> None:
         async with asyncio.TaskGroup() as group:
             loops = [
+                group.create_task(self._loop_monitor.run()),
                 group.create_task(self._leadership.run()),
                 group.create_task(self._join(stop)),
                 group.create_task(refresh_managers(self._context)),
@@ -173,6 +177,8 @@ class Manager:
             certificate_end=certificates.read_expiry(
                 node_files.pki_path(self._context.config) / "node.crt"
             ),
+            silent_nodes=self._liveness.silence.count if store.status.is_leader else 0,
+            loop_lag=self._loop_monitor.metric(),
         )
 
     async def _wait_first_leader(self, stop: asyncio.Event) -> None:

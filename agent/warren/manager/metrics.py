@@ -26,6 +26,8 @@ def manager_metrics(
     locked: bool,
     certificate_end: datetime | None = None,
     backup_at: datetime | None = None,
+    silent_nodes: int = 0,
+    loop_lag: Metric | None = None,
 ) -> tuple[Metric, ...]:
     """Returns all metrics of this manager."""
     is_leader = status.is_leader
@@ -85,6 +87,12 @@ def manager_metrics(
             [Sample(labels={}, value=backup_at.timestamp())] if backup_at is not None else (),
         ),
         *_objects(state),
+        *((loop_lag,) if loop_lag is not None else ()),
+        gauge(
+            "nodes_silent",
+            "Number of nodes without heartbeats that this leader has not marked as down yet.",
+            silent_nodes,
+        ),
         _conditions(state),
         *service_metrics(state),
     )

@@ -44,6 +44,7 @@ class EventKind(Enum):
     ROUTE_PROBLEM = "route_problem"
     NODE_CONDITION_FAILING = "node_condition_failing"
     NODE_CONDITION_RECOVERED = "node_condition_recovered"
+    NODE_SILENT = "node_silent"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -129,6 +129,11 @@ class NodeStatus:
     state: NodeState = NodeState.UNKNOWN
     since: datetime
     message: str = ""
+    silent_since: datetime | None = None
+    """The time of the last heartbeat of a READY node that the leader is waiting for, or None.
+
+    A silent node keeps its tasks. It gets no new ones, and no traffic that other nodes can serve.
+    """
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

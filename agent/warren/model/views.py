@@ -345,6 +345,10 @@ class ClusterView:
     ca_rotation: CaRotationView | None = None
     commands_version: int = 0
     """The newest command set that all managers support. Leaders before version 6 report 0."""
+    nodes_silent: int = 0
+    """The number of ready nodes whose heartbeats are overdue, and that the leader waits for."""
+    silence: str = ""
+    """The reason why the leader waits for silent nodes, or empty if there are none."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -24,7 +24,7 @@ from warren.model.clusters import CaRotation, Cluster, ClusterSpec
 from warren.model.conditions import NodeCondition
 from warren.model.jobs import Calendar, JobPolicy
 from warren.model.leases import Lease
-from warren.model.nodes import ImagePruning, Node, NodeDescription, NodeSpec
+from warren.model.nodes import ImagePruning, Node, NodeDescription, NodeSpec, NodeStatus
 from warren.model.provenance import Provenance
 from warren.model.rollouts import Pin, Rollout, UpdatePolicy
 from warren.model.routes import NamedRoute, Route, RouteProtocol, RouteTls, StoredRoute
@@ -157,6 +157,7 @@ FIELDS_SINCE: Mapping[tuple[type, str], int] = {
     (Security, "apparmor"): 6,
     (Allowances, "apparmor_profiles"): 6,
     (Node, "conditions"): 6,
+    (NodeStatus, "silent_since"): 6,
     (Calendar, "elapsed"): 6,
     (ClusterSpec, "ingress"): 6,
     **{(kind, name): 6 for kind in (Route, NamedRoute) for name in _ROUTE_FIELDS_V6},

@@ -8,6 +8,7 @@ from warren.api.exposition import Metric
 from warren.core.tasks.lifecycle import TaskProgress
 from warren.drivers.ports import DropCounts, IngressStats, PeerStatus, RouteStats
 from warren.manager import metrics as of_managers
+from warren.manager.loop_monitor import EventLoopMonitor
 from warren.manager.workers.metrics import session_metrics
 from warren.manager.workers.publisher import PublisherCounts
 from warren.model.assignments import Peer
@@ -62,7 +63,14 @@ def all_manager_metrics() -> tuple[Metric, ...]:
     )
     status = LogStatus(leader="10.86.0.1:7445", is_leader=True, term=3)
     return session_metrics(1, PublisherCounts()) + of_managers.manager_metrics(
-        LOG, status, state, version="0.2.0", locked=False, certificate_end=NOW, backup_at=NOW
+        LOG,
+        status,
+        state,
+        version="0.2.0",
+        locked=False,
+        certificate_end=NOW,
+        backup_at=NOW,
+        loop_lag=EventLoopMonitor(lambda _: None).metric(),
     )
 
 

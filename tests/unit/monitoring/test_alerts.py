@@ -49,6 +49,14 @@ CASES: list[tuple[str, dict[str, str], int, int, dict[str, str]]] = [
     ),
     ("WarrenSecretsLocked", {"warren_secrets_locked": "0 1x9"}, 1, 2, HOST),
     ("WarrenNodeDown", {'warren_nodes{state="down"}': "0 1x9"}, 2, 3, {}),
+    ("WarrenNodesSilent", {"warren_nodes_silent": "0 40x9"}, 1, 2, {}),
+    (
+        "WarrenManagerOverloaded",
+        {"warren_manager_event_loop_lag_seconds_sum": "0+1x9 30+30x20"},
+        14,
+        19,
+        HOST,
+    ),
     (
         "WarrenNodeConditionFailing",
         {'warren_node_condition_failing{node="w1",subsystem="mesh"}': "0 1x9"},

@@ -285,6 +285,7 @@ def _summary_rows(view: ClusterView) -> list[tuple[str, str]]:
         ("Leader", view.leader or "none"),
         ("Managers", managers),
         ("Nodes", f"{view.nodes_ready} of {view.nodes} ready"),
+        *([("Silent nodes", view.silence or str(view.nodes_silent))] if view.nodes_silent else []),
         ("Autolock", _autolock_status(view)),
         ("Services", f"{view.services} with {view.tasks_running} running tasks"),
         ("Mesh network", view.spec.mesh_network),

@@ -353,11 +353,12 @@ def _row(view: NodeView) -> tuple[str, ...]:
     disk = node.image_pruning.trouble if node.image_pruning is not None else ""
     current = node.conditions if node.status.state is NodeState.READY else ()
     problems = [each.summary for each in current if each.state is not ConditionState.OK]
+    state = node.status.state.value if node.status.silent_since is None else "silent"
     messages = (node.status.message, *problems, disk, *map(_port_conflict, node.held_ports))
     return (
         node.spec.name,
         f"{roles} (leader)" if view.leader else roles,
-        f"{node.status.state.value} {common.age(node.status.since)}",
+        f"{state} {common.age(node.status.silent_since or node.status.since)}",
         node.spec.availability.value,
         str(view.tasks),
         f"{view.reserved_cpus:g}/{node.description.cpus:g}",

@@ -1,25 +1,25 @@
 """Tracks node liveness: a node is READY while its heartbeats arrive, and DOWN when they stop.
 
-A READY node without a heartbeat for `node_down_after` becomes DOWN, and any heartbeat makes a node
-READY. A node is UNKNOWN until its first heartbeat. A worker that announces a restart counts as
-alive for another `RESTART_GRACE_PERIOD`: its tasks and traffic rules keep working, so replacing
-them would only do harm. A live task on a DOWN node becomes LOST permanently. When the node returns,
-its worker sees that the task has ended and removes the container.
+`failure_detector.py` determines the statuses, and this module turns them into commands. A node is
+UNKNOWN until its first heartbeat. A worker that announces a restart counts as alive for another
+`RESTART_GRACE_PERIOD`: its tasks and traffic rules keep working, so replacing them would only do
+harm. A live task on a DOWN node becomes LOST permanently. When the node returns, its worker sees
+that the task has ended and removes the container.
 """
 
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from datetime import datetime, timedelta
 
-from warren.core import index
-from warren.core.decisions import Decision, earliest
-from warren.model import units
-from warren.model.nodes import Node, NodeState, NodeStatus
+from warren.core.cluster.failure_detector import Findings, check_once
+from warren.core.decisions import Decision
+from warren.model.nodes import Node, NodeState
 from warren.model.tasks import TaskState
 from warren.state.cluster import ClusterState
 from warren.state.commands import Command, SetNodeStatus, SetTaskStatus
-from warren.state.task_index import TaskGroups
 
+Contacts = Findings | Mapping[str, datetime]
+"""The findings of the leader's failure detector, or only the last heartbeat times by node ID."""
 RESTART_GRACE_PERIOD = timedelta(seconds=30)
 """The grace period for a worker restart. An agent restarts within seconds even on a very busy host,
 and a longer period would delay detecting a host that fails at that moment.
@@ -44,59 +44,23 @@ def lagging_nodes(state: ClusterState, index: int, applied: Mapping[str, int]) -
     return (node for node in ready if applied.get(node.id, 0) < index)
 
 
-def decide(
-    state: ClusterState,
-    now: datetime,
-    contacts: Mapping[str, datetime],
-    tasks_on: TaskGroups | None = None,
-) -> Decision:
-    """Updates node states, and marks the tasks on down nodes as lost.
-
-    `tasks_on` holds all tasks by node ID, if the caller already has that index.
-    """
-    if state.cluster is None:
-        return Decision()
-    down_after = state.cluster.spec.node_down_after
-    commands: list[Command] = []
-    wake_ups: list[datetime] = []
-    down: dict[str, Node] = {}
-    for node in sorted(state.nodes.values(), key=lambda node: node.spec.name):
-        status = _status(node, now, contacts.get(node.id), down_after)
-        if status != node.status:
-            commands.append(SetNodeStatus(node_id=node.id, status=status))
-        if status.state is NodeState.DOWN:
-            down[node.id] = replace(node, status=status)
-        elif status.state is NodeState.READY:
-            wake_ups.append(contacts.get(node.id, status.since) + down_after)
-    losses = _mark_tasks_lost(state, down, now, tasks_on)
-    return Decision(commands=(*commands, *losses), wake_at=earliest(wake_ups))
+def decide(state: ClusterState, now: datetime, contacts: Contacts) -> Decision:
+    """Updates node statuses, and marks the tasks on down nodes as lost."""
+    found = contacts if isinstance(contacts, Findings) else check_once(state, now, contacts)
+    changed = sorted(found.statuses, key=lambda node_id: state.nodes[node_id].spec.name)
+    commands = [SetNodeStatus(node_id=each, status=found.statuses[each]) for each in changed]
+    down = {
+        node.id: replace(node, status=found.statuses.get(node.id, node.status))
+        for node in map(state.nodes.__getitem__, found.down)
+    }
+    losses = _mark_tasks_lost(state, down, now)
+    return Decision(commands=(*commands, *losses), wake_at=found.wake_at)
 
 
-def _status(
-    node: Node, now: datetime, contact: datetime | None, down_after: timedelta
-) -> NodeStatus:
-    """Returns the node's status at `now`, which is the stored one if nothing changed."""
-    ready = node.status.state is NodeState.READY
-    if contact is None and not ready:
-        return node.status
-    silence = now - (contact or node.status.since)
-    if silence < down_after:
-        return node.status if ready else NodeStatus(state=NodeState.READY, since=now)
-    if not ready:
-        return node.status
-    message = f"no heartbeat for {_format_seconds(silence)}"
-    return NodeStatus(state=NodeState.DOWN, since=now, message=message)
-
-
-def _mark_tasks_lost(
-    state: ClusterState, down: Mapping[str, Node], now: datetime, tasks_on: TaskGroups | None
-) -> list[Command]:
+def _mark_tasks_lost(state: ClusterState, down: Mapping[str, Node], now: datetime) -> list[Command]:
     """Marks every live task on a DOWN node as LOST, including one that was just assigned to it."""
-    if not down:
-        return []
     losses: list[Command] = []
-    tasks_on = index.build(state).tasks_on if tasks_on is None else tasks_on
-    tasks = (task for node_id in down for task in tasks_on.get(node_id, {}).values())
+    tasks = (task for node_id in down for task in state.tasks_on(node_id))
     for task in sorted(tasks, key=lambda task: task.id):
         node = down[task.node_id]
         if task.status.state.terminal:
@@ -111,9 +75,3 @@ def _mark_tasks_lost(
         )
         losses.append(SetTaskStatus(task_id=task.id, status=status))
     return losses
-
-
-def _format_seconds(duration: timedelta) -> str:
-    if duration < timedelta(seconds=1):
-        return units.format_duration(duration)
-    return units.format_duration(timedelta(seconds=duration // timedelta(seconds=1)))

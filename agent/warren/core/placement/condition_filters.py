@@ -6,6 +6,8 @@
                       or one pinned by a volume, running without DNS is better than pending
     ingress           blocks no task: other edge nodes still send requests to it
 
+A silent node blocks every task too, because the task would not reach its worker.
+
 A subsystem that is still starting blocks the same tasks as one that is failing. These filters do
 not decide which nodes are slots of a global service (`eligibility.py`), so they never stop a task.
 """
@@ -63,12 +65,23 @@ class NotStarting:
         return format_rejections(count, total, "every node is still starting", part)
 
 
+@dataclass(frozen=True, slots=True)
+class NotSilent:
+    """Requires that the leader is not waiting for the node's heartbeats."""
+
+    def passes(self, usage: VolumeTarget) -> bool:
+        return usage.node.status.silent_since is None
+
+    def explain(self, count: int, total: int) -> str:
+        return format_rejections(count, total, "every node is silent", ("is silent", "are silent"))
+
+
 def filters_for(
     state: ClusterState, service: str, template: TaskTemplate
-) -> tuple[NotFailing | NotStarting, ...]:
+) -> tuple[NotSilent | NotFailing | NotStarting, ...]:
     """Returns the filters for a task of the service. A healthy cluster needs none."""
     found = _cluster_conditions(state)
-    if not found.failing and not found.starting:
+    if not found.failing and not found.starting and not found.silent:
         return ()
     known = state.services.get(service)
     is_pinned = (known is not None and known.spec.is_global) or any(
@@ -77,6 +90,7 @@ def filters_for(
     needed = [each for each in _FAILURES if not (is_pinned and each is Subsystem.DNS)]
     starting = found.starting.intersection(needed)
     return (
+        *((NotSilent(),) if found.silent else ()),
         *(NotFailing(each) for each in needed if each in found.failing),
         *((NotStarting(starting),) if starting else ()),
     )
@@ -94,6 +108,8 @@ class _ConditionsCache:
     nodes: Mapping[str, Node] = field(default_factory=dict)
     failing: frozenset[Subsystem] = frozenset()
     starting: frozenset[Subsystem] = frozenset()
+    silent: bool = False
+    """True if any node is silent."""
 
 
 def _cluster_conditions(state: ClusterState) -> _ConditionsCache:
@@ -106,4 +122,5 @@ def _cluster_conditions(state: ClusterState) -> _ConditionsCache:
         )
         for wanted in (ConditionState.FAILING, ConditionState.STARTING)
     )
-    return state.cache.keep(_ConditionsCache(state.nodes, failing, starting))
+    silent = any(node.status.silent_since is not None for node in state.nodes.values())
+    return state.cache.keep(_ConditionsCache(state.nodes, failing, starting, silent))

@@ -312,7 +312,8 @@ def _squares_change(source: int, target: int) -> int:
 
 def _is_schedulable(usage: NodeInfo) -> bool:
     node = usage.node
-    return node.status.state is NodeState.READY and node.spec.availability is Availability.ACTIVE
+    is_up = node.status.state is NodeState.READY and node.status.silent_since is None
+    return is_up and node.spec.availability is Availability.ACTIVE
 
 
 def _may_move(state: ClusterState, service: Service) -> bool:

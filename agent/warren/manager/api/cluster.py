@@ -8,6 +8,7 @@ import warren
 from warren.api import convert, warren_pb2
 from warren.core import views
 from warren.core.cluster import ca_rotation
+from warren.core.cluster.failure_detector import Silence
 from warren.core.specs import merging, route_specs
 from warren.core.specs.merging import SpecEdit
 from warren.manager.api.members import QueryMember, members_of, query_unavailable
@@ -56,8 +57,10 @@ class ClusterApi:
         context: ManagerContext,
         query_member: QueryMember = query_unavailable,
         ca_followed: Callable[[], ca_rotation.AckedSteps] = dict,
+        silence: Callable[[], Silence] = Silence,
     ) -> None:
         self._context = context
+        self._silence = silence
         self._ca_followed = ca_followed
         self._query_member = query_member
 
@@ -78,6 +81,8 @@ class ClusterApi:
             ca_rotation=ca_rotation.view(state, self._ca_followed()),
             commands_version=self._context.store.commands_version,
         )
+        if self._context.is_leader() and (silence := self._silence()).count:
+            view = replace(view, nodes_silent=silence.count, silence=silence.summary)
         if request.members:
             found = await members_of(self._context, self._query_member)
             managers = (replace(each, member=found.get(each.node.id)) for each in view.managers)

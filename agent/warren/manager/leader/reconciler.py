@@ -20,7 +20,6 @@ from warren.manager.leader.prepuller import ImagePrepuller
 from warren.manager.workers.liveness import NodeLiveness
 from warren.model.backoff import Backoff
 from warren.model.errors import WarrenError
-from warren.model.nodes import NodeState
 from warren.retrying import RetryBackoff
 from warren.state import maps
 from warren.state.cluster import ClusterState
@@ -65,15 +64,14 @@ class Reconciler:
                 await retrying.wait(self._wait_changed(self._context.store.state))
 
     def _decide(self, state: ClusterState) -> Decision:
-        ready = (n.id for n in state.nodes.values() if n.status.state is NodeState.READY)
         now = self._context.now()
         decision = self._reconciliation.decide(
             state,
             now,
             self._context.new_id,
-            self._liveness.heartbeat_times(now),
+            self._liveness.check(state, now, self._context.store.commands_version),
             self._liveness.applied_indexes(),
-            unreported=frozenset(ready) - self._liveness.reported(),
+            unreported=self._liveness.unreported(),
             prepulls=self._prepuller.in_progress(state) if self._prepuller is not None else None,
             commands_version=self._context.store.commands_version,
         )

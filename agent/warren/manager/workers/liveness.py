@@ -9,19 +9,19 @@ had stalled, because its host was paused or overloaded, would find all nodes unr
 every task.
 """
 
-import asyncio
 import logging
 import time
 from collections.abc import Callable, Collection, Iterable, Mapping
+from dataclasses import replace
 from datetime import datetime, timedelta
 from types import MappingProxyType
 
+from warren.core.cluster.failure_detector import FailureDetector, Findings, Silence
+from warren.manager.loop_monitor import IDLE_INTERVAL
+from warren.state.cluster import ClusterState
 from warren.store.watch import Watch
 
 logger = logging.getLogger(__name__)
-
-_TICK = 0.5
-"""The seconds between the leader's own ticks. A gap of twice this length counts as a stall."""
 
 
 class NodeLiveness:
@@ -31,9 +31,11 @@ class NodeLiveness:
 
     def __init__(self, monotonic: Callable[[], float] = time.monotonic) -> None:
         self._monotonic = monotonic
-        self._heartbeat_at: dict[str, float] = {}
+        self._detector = FailureDetector()
+        self._stalled = 0.0
+        """The total seconds for which this process did not run."""
         self._awake_at: float | None = None
-        """The last time that this process is known to have run, or None if it is not the leader."""
+        """The last time that this process is known to have run, or None if nothing samples it."""
         self._reported: set[str] = set()
         self._applied: dict[str, int] = {}
         self._unguarded: set[str] = set()
@@ -50,32 +52,26 @@ class NodeLiveness:
 
     def reset(self, node_ids: Iterable[str]) -> None:
         """Starts a new term, and assumes that the given nodes have just sent a heartbeat."""
-        self._heartbeat_at = dict.fromkeys(node_ids, self._monotonic())
+        self._detector = FailureDetector(self._clock(), node_ids)
         self._reported.clear()
         self._applied.clear()
         self.late_since.clear()
         self._unguarded.clear()
 
-    async def run(self) -> None:
-        """Detects stalls of this process while it is the leader. Runs until canceled."""
-        self._awake_at = self._monotonic()
-        try:
-            while True:
-                await asyncio.sleep(_TICK)
-                self._compensate_stall()
-        finally:
-            self._awake_at = None
+    def record_lag(self, lag: float) -> None:
+        """Records a sample of the event loop's lag. One is due at least every `IDLE_INTERVAL`."""
+        if self._awake_at is None:
+            self._awake_at = self._monotonic()
+        self._detector.record_lag(lag, self._clock())
 
     def record_heartbeat(self, node_id: str, *, notify: bool) -> None:
         """Records a message from a worker. `notify` means that it may make the node ready."""
-        self._compensate_stall()
-        self._heartbeat_at[node_id] = self._monotonic()
-        if notify:
+        if self._detector.record_heartbeat(node_id, self._clock()) or notify:
             self.updates.set(node_id)
 
     def grant_grace_period(self, node_id: str, length: timedelta) -> None:
         """Gives a worker that has stopped cleanly `length` more time before it counts as down."""
-        self._heartbeat_at[node_id] = self._monotonic() + length.total_seconds()
+        self._detector.excuse(node_id, self._clock() + length.total_seconds())
 
     def heartbeat_times(self, now: datetime) -> Mapping[str, datetime]:
         """Returns the last heartbeat time by node ID, computed relative to `now`.
@@ -83,12 +79,31 @@ class NodeLiveness:
         The intervals are unaffected by changes of the wall clock. A node with a grace period has a
         time in the future.
         """
-        self._compensate_stall()
-        passed = self._monotonic()
+        clock = self._clock()
         return {
-            node_id: now - timedelta(seconds=passed - heartbeat_at)
-            for node_id, heartbeat_at in self._heartbeat_at.items()
+            node_id: now - timedelta(seconds=clock - heard_at)
+            for node_id, heard_at in self._detector.heard_at().items()
         }
+
+    def check(self, state: ClusterState, now: datetime, commands_version: int) -> Findings:
+        """Returns the node statuses that have to change, and logs when a wait begins or ends."""
+        before = self.silence
+        found = self._detector.check(state, now, self._clock(), commands_version)
+        after = self.silence
+        if after.count and (not before.count or replace(before, count=after.count) != after):
+            logger.warning("%s", after.summary)
+        elif before.count and not after.count:
+            logger.info("no longer waiting for silent nodes: each is back or down")
+        return found
+
+    @property
+    def silence(self) -> Silence:
+        """The nodes that the last check did not mark as down, although they are overdue."""
+        return self._detector.silence
+
+    def unreported(self) -> frozenset[str]:
+        """Returns the ready nodes of the last check that are silent or have not reported yet."""
+        return self._detector.unreported(self._reported)
 
     def report(self, node_id: str) -> None:
         """Records that the state includes the worker's report on all of its tasks."""
@@ -129,13 +144,15 @@ class NodeLiveness:
         """Returns a live view of the applied index by node ID."""
         return MappingProxyType(self._applied)
 
-    def _compensate_stall(self) -> None:
-        """Excludes a stall of this process from the time since each node's last heartbeat."""
-        if self._awake_at is None:
-            return
+    def _clock(self) -> float:
+        """Returns the monotonic time without the stalls of this process.
+
+        A stall is detected here, because any callback may be the first to run after it.
+        """
         now = self._monotonic()
-        lost = now - self._awake_at - _TICK
-        self._awake_at = now
-        if lost > _TICK:
-            logger.warning("this manager stalled for %.1f s", lost)
-            self._heartbeat_at = {node_id: at + lost for node_id, at in self._heartbeat_at.items()}
+        if self._awake_at is not None:
+            lost, self._awake_at = now - self._awake_at - IDLE_INTERVAL, now
+            if lost > IDLE_INTERVAL:
+                self._stalled += lost
+                self._detector.record_lag(lost, now - self._stalled)
+        return now - self._stalled

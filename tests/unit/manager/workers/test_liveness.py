@@ -1,6 +1,5 @@
 """Tests that heartbeat timeouts use the monotonic clock, not the wall clock."""
 
-import asyncio
 from datetime import timedelta
 
 from warren.core.cluster.nodes import RESTART_GRACE_PERIOD
@@ -69,13 +68,12 @@ def test_a_node_whose_agent_restarts_is_marked_down_later() -> None:
     assert (back_in_time, stays_away, is_back) == (0, 1, 0)
 
 
-async def test_a_leader_that_stalled_marks_no_node_down() -> None:
+def test_a_leader_that_stalled_marks_no_node_down() -> None:
     state = a_state(nodes=[a_node("w1"), a_node("w2")])
     stopwatch = Stopwatch()
     contacts = NodeLiveness(stopwatch.read)
     contacts.reset(["w1", "w2"])
-    running = asyncio.create_task(contacts.run())
-    await asyncio.sleep(0)
+    contacts.record_lag(0.0)
 
     stopwatch.seconds += 7.0
     contacts.record_heartbeat("w1", notify=False)
@@ -83,7 +81,6 @@ async def test_a_leader_that_stalled_marks_no_node_down() -> None:
 
     assert decision.commands == ()
     assert contacts.heartbeat_times(NOON) == {"w1": NOON, "w2": NOON - timedelta(seconds=0.5)}
-    running.cancel()
 
 
 def test_an_assumed_heartbeat_counts_as_received_now() -> None:

@@ -27,7 +27,7 @@ const COLUMNS = [
     <span class="quiet"> ${row.leader ? "leader" : row.roles.includes("manager") ? "manager" : ""}</span>
     ${Object.keys(row.labels || {}).length > 0 && html`<ul class="labels">${Object.entries(row.labels).map(([key, value]) => html`
       <li key=${key}>${key}=${value}</li>`)}</ul>`}`],
-  ["State", row => html`<${State} of=${row.state} /> <${Time} at=${row.since} />
+  ["State", row => html`<${State} of=${row.silent_since ? "silent" : row.state} /> <${Time} at=${row.silent_since || row.since} />
     ${(row.message || row.disk_trouble) && html` <span class="why">${row.message || row.disk_trouble}</span>`}
     ${row.state === "ready" && html`<${Conditions} node=${row} />`}
     ${row.availability && row.availability !== "active" && html`<${DrainStatus} node=${row} />`}`],

@@ -29,6 +29,7 @@ export function Overview() {
   const lost = cluster.data.nodes - cluster.data.nodes_ready;
   const problems = [
     lost && `${count(lost, "node")} of ${cluster.data.nodes} not ready`,
+    cluster.data.nodes_silent && `${count(cluster.data.nodes_silent, "node")} silent`,
     unconvergedCount && `${count(unconvergedCount, "service")} not converged`,
     jobs.data.total && `${count(jobs.data.total, "job")} failed`,
     waiting.length && `${count(waiting.length, "rollout")} awaiting action`,

@@ -63,7 +63,7 @@ export function Time({at}) {
 
 const STATUS_CLASSES = {
   good: ["running", "ready", "complete", "healthy", "converged"],
-  bad: ["failed", "restarting", "lost", "down", "rolled_back", "rolling_back", "unhealthy"],
+  bad: ["failed", "restarting", "lost", "down", "silent", "rolled_back", "rolling_back", "unhealthy"],
   busy: ["pending", "assigned", "preparing", "starting", "waiting", "paused", "drain", "pause"],
 };
 
@@ -161,7 +161,7 @@ export function Events({items, withService = true}) {
 }
 
 const eventClass = kind =>
-  /failed|unhealthy|restarting|lost|down|full|problem|expires|pending/.test(kind) ? "bad" : "";
+  /failed|unhealthy|restarting|lost|down|silent|full|problem|expires|pending/.test(kind) ? "bad" : "";
 
 // ---- actions
 
