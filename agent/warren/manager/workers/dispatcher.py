@@ -312,7 +312,9 @@ async def _hello(requests: Messages) -> warren_pb2.Hello:
 @lru_cache(maxsize=4)
 def _heard(interval: timedelta | None, token: bytes) -> bytes:
     """Encodes the response to a heartbeat, which is the same for most nodes."""
-    heard = warren_pb2.Heard(interval=interval)
+    heard = warren_pb2.Heard()
+    if interval is not None:
+        heard.interval.FromTimedelta(interval)
     return warren_pb2.ManagerMessage(heard=heard, resume_token=token).SerializeToString()
 
 
