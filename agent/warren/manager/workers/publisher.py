@@ -4,9 +4,9 @@ One loop serves all sessions. When the state changes, it runs a round that sends
 nodes that the change affects, and does not wake the other sessions. It then pauses in proportion to
 the number of messages, so in a large cluster one round covers many changes.
 
-A session that is new, has not yet written its previous messages, or needs a full assignment is
-*behind*. Rounds skip it, and its own task updates it. A slow worker therefore skips intermediate
-states instead of using up memory, and only a few full assignments are in flight at a time.
+A round skips a session that has not written its previous messages yet, so a slow worker misses
+intermediate states instead of using up memory. A session's first message and all full assignments
+are sent by its own task instead, and only a few of these are in flight at a time.
 """
 
 import asyncio
@@ -27,6 +27,7 @@ from warren.model.clusters import CaTrust
 from warren.model.errors import LeaderMoved
 from warren.state import maps
 from warren.state.cluster import ClusterState
+from warren.store.watch import Watch, wait_any_newer
 
 PAUSE_PER_MESSAGE = 0.0003
 """The seconds that the loop pauses after a round for each message, which is about the CPU time that
@@ -36,10 +37,10 @@ PAUSE_MIN = 0.003
 """The shortest pause in seconds that is worth a timer. Small clusters therefore never pause."""
 SLICE_SESSIONS = 100
 """The number of sessions that a round updates before it lets other coroutines run."""
-CATCH_UPS_MAX = 16
-"""The number of sessions that catch up at a time."""
-CATCH_UP_SECONDS = 1.0
-"""The time after which the session of a slow worker no longer counts toward that limit."""
+STARTS_MAX = 16
+"""The number of first messages and full assignments that are in flight at a time."""
+START_SECONDS = 1.0
+"""The time after which a message to a slow worker no longer counts toward that limit."""
 _RESUMED_STATES_MAX = 64
 
 MessageKind = Literal["full", "delta"]
@@ -61,9 +62,12 @@ class PublisherCounts:
 class _Subscriber:
     session: Session
     files: SentFiles
-    sent: Assignments | None
+    sent: Assignments | None = None
     """The assignments that the worker has once it has read all queued messages."""
-    behind: asyncio.Event = field(default_factory=asyncio.Event)
+    is_skipped: bool = False
+    """True if a round could not update the session, and no later one has."""
+    wake: asyncio.Event = field(default_factory=asyncio.Event)
+    """Is set while the session's own task has work to do."""
 
 
 class AssignmentPublisher:
@@ -79,7 +83,9 @@ class AssignmentPublisher:
         self._subscribers: dict[Session, _Subscriber] = {}
         self._resumed: dict[bytes, Assignments] = {}
         """The assignments that sessions have resumed from, by token."""
-        self._catch_ups = asyncio.Semaphore(CATCH_UPS_MAX)
+        self._starts = asyncio.Semaphore(STARTS_MAX)
+        self._unblocked: Watch[None] = Watch(None)
+        """Fires when a session that a round has skipped can take a message again."""
         self._was_locked = False
         self.counts = PublisherCounts()
 
@@ -89,20 +95,24 @@ class AssignmentPublisher:
         try:
             published = await self._prepare()
             while True:
-                count, newest = store.changes.count, self._advance()
+                seen = (
+                    (store.changes, store.changes.count),
+                    (self._unblocked, self._unblocked.count),
+                )
+                newest = self._advance()
                 messages = self.counts.messages.total()
                 await self._publish(published, newest)
                 published = newest
                 pause = (self.counts.messages.total() - messages) * PAUSE_PER_MESSAGE
                 if pause >= PAUSE_MIN:
                     await asyncio.sleep(pause)
-                await store.changes.wait_newer(count)
+                await wait_any_newer(*seen)
                 await self._context.write_coalescer.wait()
         finally:
             self._ready.clear()
             self._newest, self._resumed, self._encoder = None, {}, AssignmentEncoder()
             for subscriber in self._subscribers.values():
-                subscriber.behind.set()
+                subscriber.wake.set()
 
     async def serve(self, session: Session) -> None:
         """Keeps the session's worker current until canceled.
@@ -111,20 +121,19 @@ class AssignmentPublisher:
         """
         await self._ready.wait()
         files = SentFiles(self._decryptor, session.node_id)
-        subscriber = self._subscribers[session] = _Subscriber(
-            session=session, files=files, sent=None
-        )
-        subscriber.behind.set()
+        subscriber = self._subscribers[session] = _Subscriber(session=session, files=files)
         try:
+            await self._start(subscriber)
             while True:
-                await subscriber.behind.wait()
+                await subscriber.wake.wait()
                 self._require_running(session)
                 await session.wait_written()
-                async with self._catch_ups:
-                    self._catch_up(subscriber)
-                    with suppress(TimeoutError):
-                        async with asyncio.timeout(CATCH_UP_SECONDS):
-                            await session.wait_written()
+                subscriber.wake.clear()
+                self._require_running(session)
+                if self._needs_full(subscriber, self._advance()):
+                    await self._start(subscriber)
+                else:
+                    self._unblocked.set(None)
         finally:
             del self._subscribers[session]
 
@@ -169,7 +178,8 @@ class AssignmentPublisher:
         due: list[_Subscriber] = []
         current: list[str] = []
         for session, subscriber in self._subscribers.items():
-            if subscriber.sent is not published or affected is None or session.node_id in affected:
+            is_in_step = subscriber.sent is published and not subscriber.is_skipped
+            if not is_in_step or affected is None or session.node_id in affected:
                 due.append(subscriber)
                 continue
             subscriber.sent, session.checked_index = newest, newest.index
@@ -197,28 +207,32 @@ class AssignmentPublisher:
         return affected.union(each.session.node_id for each in pulling)
 
     def _update(self, subscriber: _Subscriber, newest: Assignments) -> None:
-        """Sends a delta, or leaves the session to its own task."""
-        session, sent = subscriber.session, subscriber.sent
-        if sent is None or subscriber.behind.is_set() or sent.index > newest.index:
+        """Sends a delta if that is possible, and otherwise wakes the session's own task."""
+        sent = subscriber.sent
+        if sent is None or sent.index > newest.index:
             return
-        if (
-            session.node_id not in newest.state.nodes
-            or not session.is_written
-            or self._needs_full(session, sent, newest)
-        ):
-            subscriber.behind.set()
+        subscriber.is_skipped = (
+            not subscriber.session.is_written
+            or subscriber.session.node_id not in newest.state.nodes
+            or self._needs_full(subscriber, newest)
+        )
+        if subscriber.is_skipped:
+            subscriber.wake.set()
         else:
             self._send(subscriber, sent, newest)
 
-    def _catch_up(self, subscriber: _Subscriber) -> None:
+    async def _start(self, subscriber: _Subscriber) -> None:
+        """Sends a full assignment, or the delta with which a new session resumes."""
         session = subscriber.session
-        self._require_running(session)
-        newest = self._advance()
-        sent = subscriber.sent or self._resume(session, newest)
-        if sent is not None and self._needs_full(session, sent, newest):
-            sent = None
-        self._send(subscriber, sent, newest)
-        subscriber.behind.clear()
+        async with self._starts:
+            self._require_running(session)
+            newest = self._advance()
+            resumed = self._resume(session, newest) if subscriber.sent is None else None
+            self._send(subscriber, resumed, newest)
+            self.counts.resumed += resumed is not None
+            with suppress(TimeoutError):
+                async with asyncio.timeout(START_SECONDS):
+                    await session.wait_written()
 
     def _resume(self, session: Session, newest: Assignments) -> Assignments | None:
         """Returns the assignments that the worker has from its previous session, if known."""
@@ -230,12 +244,16 @@ class AssignmentPublisher:
             if len(self._resumed) >= _RESUMED_STATES_MAX:
                 return None
             self._resumed[token] = assignment.advance(newest, state)
-        return self._resumed[token]
+        needs_full = assignment_deltas.needs_full_assignment(
+            self._resumed[token], newest, session.node_id, incremental=session.is_incremental
+        )
+        return None if needs_full else self._resumed[token]
 
     @staticmethod
-    def _needs_full(session: Session, sent: Assignments, newest: Assignments) -> bool:
-        return assignment_deltas.needs_full_assignment(
-            sent, newest, session.node_id, incremental=session.is_incremental
+    def _needs_full(subscriber: _Subscriber, newest: Assignments) -> bool:
+        session = subscriber.session
+        return subscriber.sent is None or assignment_deltas.needs_full_assignment(
+            subscriber.sent, newest, session.node_id, incremental=session.is_incremental
         )
 
     def _send(self, subscriber: _Subscriber, sent: Assignments | None, newest: Assignments) -> None:
@@ -246,7 +264,6 @@ class AssignmentPublisher:
         _send_ca(session, newest.state)
         for files in subscriber.files.updates(newest):
             session.send(files)
-        self.counts.resumed += subscriber.sent is None and sent is not None
         subscriber.sent, session.checked_index = newest, newest.index
         if message:
             token = warren_pb2.ManagerMessage(resume_token=self.resume_token(session))

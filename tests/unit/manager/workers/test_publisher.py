@@ -234,12 +234,12 @@ async def test_a_slow_worker_gets_one_delta_for_all_that_it_missed() -> None:
 
 
 async def test_only_a_few_full_assignments_are_in_flight_at_a_time(monkeypatch) -> None:
-    monkeypatch.setattr(publisher, "CATCH_UP_SECONDS", 3600)
+    monkeypatch.setattr(publisher, "START_SECONDS", 3600)
     async with a_kit(a_fleet(40)) as kit, leading(kit) as leader:
         for name in kit.state.nodes:
             leader.connect(name).reading.clear()
         async with asyncio.timeout(10):
-            while len(leader.liveness.reported()) < publisher.CATCH_UPS_MAX:
+            while len(leader.liveness.reported()) < publisher.STARTS_MAX:
                 await leader.liveness.updates.wait_newer(leader.liveness.updates.count)
         await leader.write_nothing()
         in_flight = leader.cost.full
@@ -249,7 +249,7 @@ async def test_only_a_few_full_assignments_are_in_flight_at_a_time(monkeypatch) 
         for worker in leader.workers.values():
             await worker.hears_assignment()
 
-        assert (in_flight, leader.cost.full) == (publisher.CATCH_UPS_MAX, 40)
+        assert (in_flight, leader.cost.full) == (publisher.STARTS_MAX, 40)
 
 
 @SIZES
