@@ -24,6 +24,7 @@ POLLING_MODULES = (
     "sync_loop",
     "log_rotation",
     "reader",
+    "reconciler",
     "master",
     "mesh",
     "plain_mesh",

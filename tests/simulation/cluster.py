@@ -201,10 +201,10 @@ class Simulation:
         )
         self._awaits = decision.awaits
         again = iter(ids)
-        if self._compares and decision != reconcile(
-            self.state, self.now, lambda: next(again), contacts, carried, unheard
-        ):
-            self.fail("incremental and full reconciliation disagree")
+        if self._compares:
+            full = reconcile(self.state, self.now, lambda: next(again), contacts, carried, unheard)
+            if full.commands != decision.commands or (not full.commands and full != decision):
+                self.fail("incremental and full reconciliation disagree")
         if decision.wake_at is not None and decision.wake_at <= self.now:
             self.fail(f"the leader would wake at {decision.wake_at}, which is not in the future")
         if decision.commands:

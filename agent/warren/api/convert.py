@@ -18,7 +18,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import fields, is_dataclass, replace
 from datetime import UTC, datetime, timedelta
 from enum import Enum
-from functools import cache
+from functools import cache, partial
 from operator import attrgetter
 from typing import (
     TYPE_CHECKING,
@@ -198,7 +198,7 @@ def _codec(hint: Any) -> tuple[Encoder, Decoder]:
         item = get_args(hint)[1]
         return _MAP_OF_OPTIONAL_TEXT if _is_optional(item) else _map(_unwrap(item))
     if is_dataclass(hint):
-        return _nested(hint)
+        return _nested_or_shared(hint)
     if hint is datetime:
         return _TIME
     if hint is timedelta:
@@ -291,6 +291,56 @@ def _write_optional_texts(message: Any, value: Mapping[str, str | None], name: s
 def _optional_texts(message: Any, name: str) -> dict[str, str | None]:
     items = getattr(message, name).items()
     return {key: item.value if item.HasField("value") else None for key, item in items}
+
+
+def _nested_or_shared(kind: Any) -> tuple[Encoder, Decoder]:
+    if kind.__name__ != "TaskTemplate":
+        return _nested(kind)
+    return _TEMPLATES.write, partial(_TEMPLATES.read, kind)
+
+
+class _TemplateCodec:
+    """Converts each task template once, and makes equal templates one object when it reads them.
+
+    A template is most of a task, and all tasks of a revision have the same. Several threads use the
+    caches without a lock: a race only makes them forget a template earlier or later.
+    """
+
+    BYTES_MAX = 4 * 2**20
+    """The estimated size of the templates after which the caches start again."""
+
+    def __init__(self) -> None:
+        self._by_data: dict[bytes, object] = {}
+        self._by_id: dict[int, tuple[object, bytes]] = {}
+        """The serialized templates by `id`. Holding the object keeps its `id` from being reused."""
+        self._size = 0
+
+    def write(self, message: Any, value: object, name: str) -> None:
+        known = self._by_id.get(id(value))
+        if known is None:
+            known = value, to_message(value).SerializeToString(deterministic=True)
+            self._make_room(known[1])
+            self._by_id[id(value)] = known
+        getattr(message, name).MergeFromString(known[1])
+
+    def read(self, kind: type, message: Any, name: str) -> object:
+        inner = getattr(message, name)
+        data = inner.SerializeToString(deterministic=True)
+        value = self._by_data.get(data)
+        if value is None:
+            value = from_message(inner, kind)
+            self._make_room(data)
+            self._by_data[data] = value
+        return value
+
+    def _make_room(self, data: bytes) -> None:
+        size = len(data) + 2048  # This is about what the objects of a small template take.
+        if self._size + size > self.BYTES_MAX:
+            self._by_data, self._by_id, self._size = {}, {}, 0
+        self._size += size
+
+
+_TEMPLATES = _TemplateCodec()
 
 
 def _nested(kind: Any) -> tuple[Encoder, Decoder]:

@@ -4,8 +4,8 @@ A controller is a stateless function of the cluster state. A leader change there
 handover: the new leader computes the same result from the same data.
 """
 
-from collections.abc import Iterable
-from dataclasses import dataclass
+from collections.abc import Generator, Iterable, Sequence
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
 from warren.state.commands import Command
@@ -25,6 +25,44 @@ class Decision:
     """
     awaits: frozenset[int] = frozenset()
     """The log indexes that could change the decision once all nodes have applied one of them."""
+
+
+Pauses = Generator[None, None, None]
+"""A computation that yields wherever its caller may pause it to do other work."""
+Steps = Generator[None, None, Decision]
+"""A computation like `Pauses` that returns a decision."""
+
+
+def complete(steps: Steps) -> Decision:
+    """Runs a computation without pausing, and returns its decision."""
+    try:
+        while True:
+            next(steps)
+    except StopIteration as end:
+        decision: Decision = end.value
+        return decision
+
+
+def truncate(decision: Decision, count: int) -> Decision:
+    """Returns the decision with its first `count` commands, and any that belong to them."""
+    commands = decision.commands
+    while count < len(commands) and not can_split(commands, count):
+        count += 1
+    return decision if count >= len(commands) else replace(decision, commands=commands[:count])
+
+
+def can_split(commands: Sequence[Command], position: int) -> bool:
+    """Returns whether the commands before `position` may be committed without the others.
+
+    Consecutive commands for one task or service belong together. For example, a pending task is
+    stopped with two commands, and would never end if only the first were committed.
+    """
+    subject = _subject(commands[position])
+    return subject is None or subject != _subject(commands[position - 1])
+
+
+def _subject(command: Command) -> object:
+    return getattr(command, "task_id", None) or getattr(command, "service", None)
 
 
 def merge_decisions(decisions: Iterable[Decision]) -> Decision:

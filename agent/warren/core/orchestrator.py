@@ -26,7 +26,8 @@ stopped. Tasks on nodes that have not reported to this leader yet (`unreported`)
 stable, because their status may be stale.
 """
 
-from collections.abc import Callable, Collection, Container, Iterable, Mapping, Sequence
+import sys
+from collections.abc import Callable, Collection, Container, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 
@@ -39,7 +40,7 @@ from warren.core.placement.slots import Slot, is_expendable, is_stable
 from warren.core.rollouts import capacity, desired_revisions
 from warren.core.rollouts.desired_revisions import DesiredRevision
 from warren.core.traffic import drain
-from warren.model.nodes import Availability, Node
+from warren.model.nodes import Availability
 from warren.model.rollouts import UpdatePolicy
 from warren.model.services import Service, TaskTemplate
 from warren.model.tasks import Task, TaskState, TaskStatus
@@ -55,14 +56,16 @@ def decide(
     new_id: NewId,
     unreported: Collection[str] = (),
     among: TasksByService | None = None,
+    limit: int = sys.maxsize,
 ) -> Decision:
-    """Creates and stops tasks for the services in `nodes` or for all services.
+    """Creates and stops tasks for the services in `among` or for all services.
 
-    Jobs are skipped, because `jobs/runs.py` manages their tasks.
+    Jobs are skipped, because `jobs/runs.py` manages their tasks. Once a service has `limit`
+    commands, its remaining slots are left for the next decision.
     """
     among = index.all_services(state) if among is None else among
     decisions = [
-        decide_service(state, service, tasks.values(), now, new_id, unreported)
+        decide_service(state, service, tasks.values(), now, new_id, unreported, limit)
         for name, tasks in sorted(among.items())
         if (service := state.services.get(name)) is not None and not service.spec.is_job
     ]
@@ -76,10 +79,11 @@ def decide_service(
     now: datetime,
     new_id: NewId,
     unreported: Collection[str] = (),
+    limit: int = sys.maxsize,
 ) -> Decision:
     """Returns the decision for one service, given all of its tasks."""
     groups = slots.group_by_slot(state, service, tasks)
-    return decide_slots(state, service, groups, now, new_id, unreported)
+    return decide_slots(state, service, groups, now, new_id, unreported, limit)
 
 
 def decide_slots(
@@ -89,10 +93,11 @@ def decide_slots(
     now: datetime,
     new_id: NewId,
     unreported: Collection[str] = (),
+    limit: int = sys.maxsize,
 ) -> Decision:
     """Returns the decision for one service whose tasks are already grouped by slot."""
     within, beyond = groups
-    leaving = _leaving_nodes(state)
+    leaving = eligibility.leaving_nodes(state)
     all_slots = [_unsettle_if_leaving(slot, leaving) for slot in within] if leaving else within
     reconciler = _SlotReconciler(
         state=state,
@@ -107,6 +112,8 @@ def decide_slots(
         if task.wanted or slots.has_ended_permanently(task):
             reconciler.stop(task)
     for slot, desired in desired_revisions.for_slots(service, all_slots):
+        if len(reconciler.commands) >= limit:
+            break
         reconciler.reconcile(slot, desired)
     return Decision(commands=tuple(reconciler.commands), wake_at=earliest(reconciler.wake_ups))
 
@@ -134,6 +141,8 @@ class _SlotReconciler:
     wake_ups: list[datetime | None] = field(default_factory=list)
     stopped: int = 0
     """The number of slots that lose their running task before they have a replacement."""
+    stop_budget: int | None = None
+    """The result of `_stop_budget`, which goes over all slots."""
     templates: dict[int, TaskTemplate | None] = field(default_factory=dict)
     """A cache of templates by revision, so that the tasks of a revision share one object."""
     room: Headroom = field(init=False)
@@ -249,8 +258,10 @@ class _SlotReconciler:
 
     def _stop_budget(self) -> int:
         """Returns the number of available slots above the required minimum."""
-        floor = capacity.min_available(self._policy, self.slots, self.room)
-        return capacity.available_slots(self.slots) - floor
+        if self.stop_budget is None:
+            floor = capacity.min_available(self._policy, self.slots, self.room)
+            self.stop_budget = capacity.available_slots(self.slots) - floor
+        return self.stop_budget
 
     @property
     def _policy(self) -> UpdatePolicy:
@@ -371,20 +382,3 @@ class _SlotTasks:
     undecided: bool
     """True if one of several apparently ready tasks must stop, but their status may be stale."""
     surplus: list[Task]
-
-
-@dataclass(frozen=True, slots=True)
-class _LeavingNodesCache:
-    """Caches the IDs of the nodes that should no longer run tasks."""
-
-    nodes: Mapping[str, Node] = field(default_factory=dict)
-    ids: frozenset[str] = frozenset()
-
-
-def _leaving_nodes(state: ClusterState) -> frozenset[str]:
-    """Returns the IDs of the nodes being vacated. Every service needs them, so they are cached."""
-    known = state.cache.newest(_LeavingNodesCache)
-    if known.nodes is not state.nodes:
-        ids = frozenset(node.id for node in state.nodes.values() if eligibility.is_leaving(node))
-        known = state.cache.keep(_LeavingNodesCache(state.nodes, ids))
-    return known.ids

@@ -41,13 +41,17 @@ def decide(state: ClusterState, now: datetime, among: TasksByService | None = No
     if state.cluster is None:
         return Decision()
     among = index.all_services(state) if among is None else among
-    decisions = [
+    expired = (_expired_tokens(state, now), _expired_credentials(state, now))
+    return merge_decisions((decide_services(state, now, among), *expired))
+
+
+def decide_services(state: ClusterState, now: datetime, among: TasksByService) -> Decision:
+    """Deletes the obsolete tasks of the services in `among`, and those that have been removed."""
+    return merge_decisions(
         decide_service(state, service, tasks.values(), now)
         for name, tasks in sorted(among.items())
         if (service := state.services.get(name)) is not None
-    ]
-    decisions.extend((_expired_tokens(state, now), _expired_credentials(state, now)))
-    return merge_decisions(decisions)
+    )
 
 
 def decide_service(
@@ -64,7 +68,7 @@ def decide_service(
     for task in tasks:
         if task.status.state.terminal:
             ended[task.slot].append(task)
-    within = eligibility.slot_numbers(state, service, tasks)
+    within = eligibility.slot_numbers(state, service, tasks) if ended else ()
     commands: list[Command] = []
     wake_ups: list[datetime] = []
     for slot in sorted(ended):

@@ -4,34 +4,55 @@ The leader's loop calls this whenever the state or a worker's liveness changes, 
 Each controller sees the effects of the previous ones, so losing a node, creating the replacement
 task and placing it are one log entry. A settled state produces no commands.
 
-A service is idle if it has no active rollout, each slot has a ready task of the current revision,
-and there is nothing to garbage-collect. It then needs no decision until it, one of its tasks or one
-of their nodes changes. A job is idle if it has no tasks, active runs or schedule. Most services are
-idle most of the time, and a caller that reuses a `Reconciliation` pays only for the others.
+A caller that reuses a `Reconciliation` pays only for the services that a change affects
+(`work_queue.py`). With a limit, the services take turns in groups, by priority, and the decision
+ends once it has enough commands for a log entry. The others stay queued for the next decision.
 """
 
+import sys
+from collections import deque
 from collections.abc import Callable, Collection, Iterable, Mapping
+from dataclasses import dataclass, field
 from datetime import datetime
 
-from warren.core import index, orchestrator, reaper
+from warren.core import decisions, orchestrator, reaper
 from warren.core.cluster import mesh, nodes
-from warren.core.decisions import Decision, earliest
-from warren.core.index import TaskIndex, TasksByService
+from warren.core.decisions import Decision, Steps, merge_decisions
+from warren.core.index import TasksByService
 from warren.core.jobs import cron, runs
-from warren.core.placement import eligibility, scheduler
+from warren.core.placement import loads, scheduler
 from warren.core.rollouts import rollout
 from warren.core.rollouts.prepull import PrepullStatus
 from warren.core.traffic import drain, vips
-from warren.model.nodes import Node
-from warren.model.services import Service
-from warren.model.tasks import Task
-from warren.state import maps
+from warren.core.work_queue import SessionFacts, WorkQueue
 from warren.state.apply import apply
 from warren.state.cluster import ClusterState
-from warren.state.commands import Batch, Command
+from warren.state.commands import Batch
 from warren.state.versions import COMMANDS_VERSION
 
-__all__ = ["Decision", "Reconciliation", "reconcile"]
+__all__ = ["Decision", "Inputs", "Reconciliation", "reconcile"]
+
+_GROUPS_MAX = 20
+"""The number of groups after which a decision that has commands ends, so that they do not wait."""
+_NOTHING = Decision()
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Inputs:
+    """Everything that a decision depends on, apart from the state."""
+
+    now: datetime
+    new_id: Callable[[], str]
+    contacts: nodes.Contacts
+    """What the leader knows about the heartbeats of the nodes."""
+    applied: Mapping[str, int] = field(default_factory=dict)
+    """The log index that each worker has applied to its traffic rules, by node ID."""
+    unreported: frozenset[str] = frozenset()
+    """The nodes that this leader knows only from the log, because they have not reported yet."""
+    prepulls: Mapping[str, PrepullStatus] = field(default_factory=dict)
+    """The rollouts that wait for their image, by ID."""
+    commands_version: int = COMMANDS_VERSION
+    """The newest version of the command set that all managers support."""
 
 
 def reconcile(
@@ -42,16 +63,20 @@ def reconcile(
     applied: Mapping[str, int] | None = None,
     unreported: Collection[str] = (),
 ) -> Decision:
-    """Returns all commands that the state requires at `now`. See `Reconciliation.decide`."""
+    """Returns all commands that the state requires at `now`. See `Inputs`."""
     return Reconciliation().decide(state, now, new_id, contacts, applied, unreported)
 
 
 class Reconciliation:
-    """Computes the same result as `reconcile`, but faster, because it remembers idle services."""
+    """Computes the same commands as `reconcile`, but only for services that may need some."""
 
-    def __init__(self) -> None:
-        self._index: TaskIndex | None = None
-        self._active: TasksByService = {}
+    def __init__(self, limit: int = sys.maxsize) -> None:
+        """`limit` is the number of slots in a group of services, and the number of commands after
+        which no further group starts. A decision has at most a small multiple of it.
+        """
+        self._limit = limit
+        self._queue = WorkQueue()
+        self._has_loads = False
 
     def decide(
         self,
@@ -61,130 +86,147 @@ class Reconciliation:
         contacts: nodes.Contacts,
         applied: Mapping[str, int] | None = None,
         unreported: Collection[str] = (),
-        prepulls: Mapping[str, PrepullStatus] | None = None,
-        commands_version: int = COMMANDS_VERSION,
     ) -> Decision:
-        """Returns all commands that the state requires at `now`.
+        """Returns the result of `steps` without pausing."""
+        inputs = Inputs(
+            now=now,
+            new_id=new_id,
+            contacts=contacts,
+            applied=applied or {},
+            unreported=frozenset(unreported),
+        )
+        return decisions.complete(self.steps(state, inputs))
 
-        `contacts` is what the leader knows about the heartbeats of the nodes in `state`.
-
-        `applied` is the log index that each worker has applied to its traffic rules. `unreported`
-        holds the nodes that this leader knows only from the log, because their workers have not
-        reported to it yet. `prepulls` holds the rollouts that wait for their image, by ID.
-        `commands_version` is the newest version of the command set that all managers support.
-        """
+    def steps(self, state: ClusterState, inputs: Inputs) -> Steps:
+        """Computes the commands that the state requires. It may be abandoned after any step."""
         if state.cluster is None:
             return Decision()
-        known = self._refresh(state)
-        among = self._active
-        commands: list[Command] = []
-        wake_ups: list[datetime | None] = []
-        awaits: frozenset[int] = frozenset()
-        controllers: tuple[Callable[[ClusterState], Decision], ...] = (
-            lambda state: nodes.decide(state, now, contacts),
-            lambda state: vips.decide(state, among),
-            lambda state: rollout.decide(state, now, applied or {}, unreported, among, prepulls),
-            lambda state: orchestrator.decide(state, now, new_id, unreported, among),
-            lambda state: cron.decide(state, now, among, commands_version),
-            lambda state: runs.decide(state, now, new_id, among),
-            lambda state: drain.decide(state, now, applied or {}, among),
-            lambda state: mesh.decide(state, now, applied or {}),
-            lambda state: scheduler.decide(state, now, among),
-            lambda state: reaper.decide(state, now, among),
-        )
-        for decide in controllers:
-            decision = decide(state)
-            commands.extend(decision.commands)
-            wake_ups.append(decision.wake_at)
-            awaits |= decision.awaits
-            if decision.commands:
-                state, _ = apply(state, Batch(commands=decision.commands))
-                known, affected = _advance(known, state)
-                among = _tasks(known, (*among, *affected))
-        return Decision(commands=tuple(commands), wake_at=earliest(wake_ups), awaits=awaits)
+        if not self._has_loads:
+            yield from loads.catch_up(state)
+            self._has_loads = True
+        return (yield from _Pass(self._queue, state, inputs, self._limit).run())
 
     @property
     def active_services(self) -> tuple[str, ...]:
-        """Returns the sorted names of the services that were not idle."""
-        return tuple(sorted(self._active))
-
-    def _refresh(self, state: ClusterState) -> TaskIndex:
-        """Updates the index for the state, and determines which services are not idle."""
-        names: Iterable[str]
-        if self._index is None:
-            known, names = index.build(state), state.services
-        else:
-            known, affected = _advance(self._index, state)
-            names = {**self._active, **affected}
-        candidates = _tasks(known, names)
-        self._index = known
-        self._active = {
-            name: tasks
-            for name, tasks in candidates.items()
-            if not _is_idle(state, state.services[name], tasks)
-        }
-        return known
+        """Returns the sorted names of the services that are queued or not steady."""
+        return self._queue.active
 
 
-def _advance(before: TaskIndex, state: ClusterState) -> tuple[TaskIndex, dict[str, None]]:
-    """Extends `index.advance` to include all global services when any node's eligibility may
-    change.
-    """
-    known, affected = index.advance(before, state, node_key=eligibility.is_leaving)
-    old, new = before.state.nodes, state.nodes
-    changed = maps.changed_keys(old, new) if old is not new else ()
-    if any(_eligibility_key(old.get(each)) != _eligibility_key(new.get(each)) for each in changed):
-        affected |= {name: None for name, each in state.services.items() if each.spec.is_global}
-    return known, affected
+class _Pass:
+    """One run of all controllers."""
+
+    def __init__(self, queue: WorkQueue, state: ClusterState, inputs: Inputs, limit: int) -> None:
+        self._queue = queue
+        self._state = state
+        """The state with all commands so far applied."""
+        self._inputs = inputs
+        self._limit = limit
+        self._decisions: list[Decision] = []
+        self._command_count = 0
+
+    def run(self) -> Steps:
+        queue, inputs, now = self._queue, self._inputs, self._inputs.now
+        queue.observe(self._state)
+        queue.observe_time(now)
+        yield
+        of_nodes = nodes.decide(self._state, now, inputs.contacts)
+        self._apply(decisions.truncate(of_nodes, 4 * self._limit))
+        queue.observe_facts(
+            SessionFacts(
+                applied=drain.applied_by_all(self._state, inputs.applied),
+                unreported=inputs.unreported,
+                prepulls=inputs.prepulls,
+                commands_version=inputs.commands_version,
+            )
+        )
+        yield
+        yield from self._decide_services()
+        self._apply(mesh.decide(self._state, now, inputs.applied))
+        scheduled = queue.scheduled
+        if scheduled is None:
+            scheduled = yield from scheduler.steps(self._state, now, limit=2 * self._limit)
+            if not scheduled.commands:
+                queue.finish_scheduling(scheduled)
+        expired = reaper.decide(self._state, now, among={})
+        return merge_decisions((*self._decisions, scheduled, expired, queue.waiting_for()))
+
+    def _decide_services(self) -> decisions.Pauses:
+        ranks = scheduler.service_ranks(self._state, self._queue.queued)
+        waiting = deque(sorted(self._queue.queued, key=ranks.__getitem__))
+        enough, groups = self._command_count + self._limit, 0
+        while waiting and self._command_count < enough:
+            yield from self._decide_group(waiting)
+            groups += 1
+            if self._command_count and groups >= _GROUPS_MAX:
+                break
+
+    def _decide_group(self, waiting: deque[str]) -> decisions.Pauses:
+        """Runs the controllers for the next services, and for those that their commands affect."""
+        group = _Group(room=self._limit)
+        yield from self._fill(group, waiting)
+        if not group.decisions:
+            return
+        count = self._command_count
+        yield from self._fill(group, self._apply(vips.decide(self._state, group.decisions)))
+        for controller in self._controllers():
+            found = []
+            for name, own in sorted(group.decisions.items()):
+                decision = controller(self._state, {name: self._queue.tasks_of(name)})
+                if decision != _NOTHING:
+                    own.append(decision)
+                    found.append(decisions.truncate(decision, self._limit))
+                yield
+            if found:
+                yield from self._fill(group, self._apply(merge_decisions(found)))
+        if self._command_count > count:
+            self._queue.postpone(group.decisions)
+            return
+        for name, own in group.decisions.items():
+            self._queue.finish(self._state.services[name], merge_decisions(own), self._inputs.now)
+
+    def _controllers(self) -> Iterable[Callable[[ClusterState, TasksByService], Decision]]:
+        """Returns the controllers that decide for each service separately, in order."""
+        inputs, limit = self._inputs, self._limit
+        now, new_id, unreported = inputs.now, inputs.new_id, inputs.unreported
+        return (
+            lambda state, among: rollout.decide(
+                state, now, inputs.applied, unreported, among, inputs.prepulls
+            ),
+            lambda state, among: orchestrator.decide(state, now, new_id, unreported, among, limit),
+            lambda state, among: cron.decide(state, now, among, inputs.commands_version),
+            lambda state, among: runs.decide(state, now, new_id, among),
+            lambda state, among: drain.decide(state, now, inputs.applied, among),
+            lambda state, among: reaper.decide_services(state, now, among),
+        )
+
+    def _fill(self, group: "_Group", names: deque[str]) -> decisions.Pauses:
+        """Moves queued services from `names` to the group while it has room."""
+        while names and group.room > 0:
+            name = names.popleft()
+            if name in group.decisions or name not in self._queue.queued:
+                continue
+            service = self._state.services[name]
+            if not self._queue.finish_if_converged(service):
+                slots = len(self._state.nodes) if service.spec.is_global else service.spec.replicas
+                group.room -= max(1, slots, len(self._queue.tasks_of(name)))
+                group.decisions[name] = []
+            yield
+
+    def _apply(self, decision: Decision) -> deque[str]:
+        """Adds a decision to the result, and returns the services that its commands affect."""
+        self._decisions.append(decision)
+        if not decision.commands:
+            return deque()
+        self._command_count += len(decision.commands)
+        self._state, _ = apply(self._state, Batch(commands=decision.commands))
+        return deque(self._queue.observe(self._state))
 
 
-def _eligibility_key(node: Node | None) -> object:
-    """Returns the node attributes that determine its eligibility."""
-    return node and (node.spec, node.status.state, node.description)
+@dataclass(slots=True, kw_only=True)
+class _Group:
+    """The services that go through the controllers together."""
 
-
-def _tasks(known: TaskIndex, names: Iterable[str]) -> TasksByService:
-    services = known.state.services
-    return {name: known.tasks_of.get(name, {}) for name in names if name in services}
-
-
-def _is_idle(state: ClusterState, service: Service, tasks: Mapping[str, Task]) -> bool:
-    if service.live_rollout is not None:
-        return False
-    if service.removing or not service.vip:
-        return False
-    if service.spec.is_job:
-        return service.calendar is None and not service.live_runs and not tasks
-    within = eligibility.slot_numbers(state, service, tasks.values())
-    live = [task for task in tasks.values() if not task.status.state.terminal]
-    if service.spec.is_global:
-        on = (state.nodes.get(task.node_id) for task in live if task.slot not in within)
-        if any(node is not None and eligibility.holds_global_tasks(state, node) for node in on):
-            return False  # The global task is waiting for the tasks of other services.
-        live = [t for t in live if t.slot in within or not eligibility.is_held(state, service, t)]
-    if len(live) != len(within):
-        return False
-    if not all(_is_settled(service, task, state.nodes.get(task.node_id)) for task in live):
-        return False
-    if any(task.slot not in within for task in live):
-        return False
-    if len({task.slot for task in live}) != len(live):
-        return False
-    if len(live) == len(tasks):
-        return True
-    # The orchestrator may have to record that an ended task is outside of all slots, and the reaper
-    # may have to delete some. Both can depend on the time.
-    ended = (task for task in tasks.values() if task.status.state.terminal)
-    return all(task.slot in within for task in ended) and (
-        reaper.decide_service(state, service, tasks.values(), service.updated_at) == Decision()
-    )
-
-
-def _is_settled(service: Service, task: Task, node: Node | None) -> bool:
-    return (
-        task.wanted
-        and task.ready
-        and not task.leaving
-        and task.revision == service.revision
-        and not eligibility.is_leaving(node)
-    )
+    room: int
+    """The number of slots that may still be added. The last service may exceed it."""
+    decisions: dict[str, list[Decision]] = field(default_factory=dict)
+    """The decisions of the controllers so far, by service."""

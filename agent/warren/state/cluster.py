@@ -105,6 +105,14 @@ class ClusterState(Cached):
         """Returns the nodes with the manager role, sorted by name."""
         return self._node_index().managers
 
+    def ready_node_ids(self) -> frozenset[str]:
+        """Returns the IDs of the ready nodes."""
+        return self._node_index().ready
+
+    def offers_mesh_key(self) -> bool:
+        """Returns whether any node has offered its next mesh key."""
+        return bool(self._node_index().offering)
+
     def meshes(self) -> mesh_index.MeshIndex:
         """Returns the mesh addresses, task subnets and mesh keys that are in use."""
         known = self.cache.newest(mesh_index.MeshIndex)

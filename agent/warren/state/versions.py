@@ -12,9 +12,11 @@ new behavior needs a new command.
 """
 
 import re
-from collections.abc import Mapping
-from dataclasses import MISSING, Field, fields, is_dataclass
+from collections.abc import Iterable, Mapping
+from dataclasses import MISSING, Field, fields
+from datetime import datetime, timedelta
 from enum import Enum
+from functools import cache
 from typing import Any
 
 from warren.model.accesses import Access
@@ -183,28 +185,52 @@ They treat any other constraint as matching no node, and would stop the tasks of
 
 def version_of(value: Command | ClusterState) -> int:
     """Returns the oldest command set version that supports everything in `value`."""
-    return _required_version(value)
+    return _required_version(value, {})
 
 
-def _required_version(value: object) -> int:
-    if isinstance(value, Mapping):
-        return max((_required_version(item) for item in value.values()), default=1)
-    if isinstance(value, tuple | frozenset):
-        return max((_required_version(item) for item in value), default=1)
+_PLAIN_TYPES = frozenset((str, int, float, bool, bytes, type(None), datetime, timedelta))
+
+
+def _required_version(value: object, templates: dict[int, int]) -> int:
+    """`templates` holds the result for each template by its `id`, because tasks share them."""
     if isinstance(value, Enum):
         return VALUES_SINCE.get(value, 1)
-    if not is_dataclass(value) or isinstance(value, type):
-        return 1
-    newest = SINCE.get(type(value), 1)
+    if isinstance(value, TaskTemplate):
+        if id(value) not in templates:
+            templates[id(value)] = _record_version(value, templates)
+        return templates[id(value)]
+    if isinstance(value, tuple | frozenset):
+        return _newest_of(value, templates)
+    if hasattr(value, "__dataclass_fields__"):
+        return _record_version(value, templates)
+    return _newest_of(value.values(), templates) if isinstance(value, Mapping) else 1
+
+
+def _newest_of(values: Iterable[object], templates: dict[int, int]) -> int:
+    found = [_required_version(v, templates) for v in values if type(v) not in _PLAIN_TYPES]
+    return max(found, default=1)
+
+
+def _record_version(value: object, templates: dict[int, int]) -> int:
+    kind: type = type(value)
+    newest = SINCE.get(kind, 1)
     if isinstance(value, Placement):
         newest = max((_constraint_version(text) for text in value.constraints), default=1)
-    for field in fields(value):
-        inside = getattr(value, field.name)
-        since = FIELDS_SINCE.get((type(value), field.name), 1)
-        if since > newest and inside != _default(field):
+    names, added = _fields_of(kind)
+    for name, since, default in added:
+        if since > newest and getattr(value, name) != default:
             newest = since
-        newest = max(newest, _required_version(inside))
-    return newest
+    return max(newest, _newest_of([getattr(value, name) for name in names], templates))
+
+
+@cache
+def _fields_of(kind: Any) -> tuple[tuple[str, ...], tuple[tuple[str, int, object], ...]]:
+    """Returns a class's field names, and the name, version and default of each added field."""
+    added = (each for each in fields(kind) if (kind, each.name) in FIELDS_SINCE)
+    return (
+        tuple(each.name for each in fields(kind)),
+        tuple((each.name, FIELDS_SINCE[kind, each.name], _default(each)) for each in added),
+    )
 
 
 def _constraint_version(text: str) -> int:

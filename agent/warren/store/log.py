@@ -12,6 +12,9 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import Protocol, runtime_checkable
 
+COMMAND_BYTES_MAX = 4 << 20
+"""The size of the largest command that an engine accepts."""
+
 
 class StateMachine(Protocol):
     """The state machine that the log drives. `apply` and `restore` never run concurrently."""

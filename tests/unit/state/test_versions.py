@@ -72,6 +72,7 @@ def test_a_listed_command_needs_its_set_inside_of_a_batch_too(
 
 def test_a_listed_field_counts_where_it_is_used(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(versions, "FIELDS_SINCE", {(ServiceSpec, "labels"): 2})
+    monkeypatch.setattr(versions, "_fields_of", versions._fields_of.__wrapped__)
     labelled = PutService(spec=a_spec(labels={"a": "b"}), expected_version=0, now=NOON)
 
     assert versions.version_of(labelled) == 2

@@ -65,6 +65,8 @@ def decide(state: ClusterState, now: datetime, applied: Mapping[str, int]) -> De
 
     `applied` is the log index that each node has applied, by node ID.
     """
+    if not state.offers_mesh_key():
+        return Decision()
     nodes = sorted(state.nodes.values(), key=lambda node: node.spec.name)
     if any(node.mesh.switching and node.status.state is not NodeState.DOWN for node in nodes):
         return Decision()

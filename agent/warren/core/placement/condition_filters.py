@@ -12,6 +12,7 @@ A subsystem that is still starting blocks the same tasks as one that is failing.
 not decide which nodes are slots of a global service (`eligibility.py`), so they never stop a task.
 """
 
+from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
@@ -20,7 +21,7 @@ from warren.core.placement.volume_filters import VolumeTarget
 from warren.model.conditions import ConditionState, Subsystem, subsystems_in
 from warren.model.nodes import Node
 from warren.model.services import TaskTemplate
-from warren.state import mounts
+from warren.state import maps, mounts
 from warren.state.cluster import ClusterState
 
 _FAILURES = {
@@ -106,21 +107,29 @@ class _ConditionsCache:
     """The subsystems that are failing or starting on any of the nodes."""
 
     nodes: Mapping[str, Node] = field(default_factory=dict)
+    counts: Counter[tuple[ConditionState, Subsystem]] = field(default_factory=Counter)
+    """The number of nodes that report each state of each subsystem."""
     failing: frozenset[Subsystem] = frozenset()
     starting: frozenset[Subsystem] = frozenset()
-    silent: bool = False
-    """True if any node is silent."""
+    silent: int = 0
+    """The number of silent nodes."""
 
 
 def _cluster_conditions(state: ClusterState) -> _ConditionsCache:
     known = state.cache.newest(_ConditionsCache)
     if known.nodes is state.nodes:
         return known
+    counts, silent = known.counts.copy(), known.silent
+    for _, old, node in maps.changes(known.nodes, state.nodes):
+        for each, sign in ((old, -1), (node, 1)):
+            if each is None:
+                continue
+            silent += sign * (each.status.silent_since is not None)
+            for condition in each.conditions:
+                if condition.state is not ConditionState.OK:
+                    counts[condition.state, condition.subsystem] += sign
     failing, starting = (
-        frozenset(
-            each for node in state.nodes.values() for each in subsystems_in(wanted, node.conditions)
-        )
+        frozenset(subsystem for subsystem in Subsystem if counts[wanted, subsystem])
         for wanted in (ConditionState.FAILING, ConditionState.STARTING)
     )
-    silent = any(node.status.silent_since is not None for node in state.nodes.values())
-    return state.cache.keep(_ConditionsCache(state.nodes, failing, starting, silent))
+    return state.cache.keep(_ConditionsCache(state.nodes, counts, failing, starting, silent))

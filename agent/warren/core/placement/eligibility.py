@@ -15,7 +15,7 @@ A held task keeps running unchanged: it belongs to no slot, is not counted, and 
 resources and ports do not affect eligibility. Without them, the task is pending with a reason.
 """
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from ipaddress import IPv4Address, IPv4Network
@@ -24,6 +24,7 @@ from warren.core.placement import filters
 from warren.model.nodes import Availability, Node, NodeRole
 from warren.model.services import Service, TaskTemplate
 from warren.model.tasks import Task
+from warren.state import maps
 from warren.state.cluster import ClusterState
 
 
@@ -43,7 +44,7 @@ def slot_nodes(state: ClusterState, service: Service, tasks: Iterable[Task]) -> 
     """Returns the node for each slot number of a global service."""
     if service.removing:
         return {}
-    matching, numbers = _matching_nodes(state, service.spec), _cache(state).numbers
+    matching, numbers = _matching_nodes(state, service.spec), _slot_numbers(state)
     revision = service.revision
     keeping = {t.node_id for t in tasks if t.wanted and t.node_id and t.revision == revision}
     found = (
@@ -103,6 +104,15 @@ def is_leaving(node: Node | None) -> bool:
     return drained or NodeRole.WORKER not in node.spec.roles
 
 
+def leaving_nodes(state: ClusterState) -> frozenset[str]:
+    """Returns the IDs of the nodes that should no longer run tasks."""
+    known = state.cache.newest(_EligibilityCache)
+    if known.leaving.nodes is not state.nodes:
+        leaving = known.leaving.advance(state.nodes, is_leaving)
+        known = state.cache.keep(replace(known, leaving=leaving))
+    return known.leaving.ids
+
+
 def drain_deadline(state: ClusterState, task: Task) -> datetime | None:
     """Returns when the task must leave its node even without a replacement, or None if never."""
     node = state.nodes.get(task.node_id)
@@ -129,27 +139,51 @@ _Requirements = tuple[tuple[str, ...], tuple[str, ...]]
 
 
 @dataclass(frozen=True, slots=True)
+class _NodeSet:
+    """The IDs of the nodes that meet a condition."""
+
+    nodes: Mapping[str, Node] = field(default_factory=dict)
+    ids: frozenset[str] = frozenset()
+
+    def advance(self, nodes: Mapping[str, Node], meets: Callable[[Node], bool]) -> "_NodeSet":
+        """Returns the set for `nodes`, and evaluates the condition only for changed nodes."""
+        changed = {key: node for key, _, node in maps.changes(self.nodes, nodes)}
+        added = (key for key, node in changed.items() if node is not None and meets(node))
+        return _NodeSet(nodes, self.ids.difference(changed).union(added))
+
+
+@dataclass(frozen=True, slots=True)
 class _EligibilityCache:
-    """Caches eligibility results. Every decision repeats the same queries, and nodes rarely
-    change.
+    """Caches eligibility results, because every decision repeats the same queries."""
+
+    leaving: _NodeSet = _NodeSet()
+    matching: Mapping[_Requirements, _NodeSet] = field(default_factory=dict)
+
+
+@dataclass(frozen=True, slots=True)
+class _SlotNumbers:
+    """The slot number of each node, which is the offset of its address in the mesh network.
+
+    It is unique among the current nodes and never changes for a node.
     """
 
     nodes: Mapping[str, Node] = field(default_factory=dict)
-    numbers: Mapping[str, int] = field(default_factory=dict)
-    """The slot number by node ID, which is the offset of the node's address in the mesh network. It
-    is unique among the current nodes and never changes for a node.
-    """
-    matching: Mapping[_Requirements, frozenset[str]] = field(default_factory=dict)
+    by_id: Mapping[str, int] = field(default_factory=dict)
 
 
-def _cache(state: ClusterState) -> _EligibilityCache:
-    known = state.cache.newest(_EligibilityCache)
+def _slot_numbers(state: ClusterState) -> Mapping[str, int]:
+    known = state.cache.newest(_SlotNumbers)
     if known.nodes is state.nodes:
-        return known
+        return known.by_id
     assert state.cluster is not None, "a service exists only in an initialized cluster"
     first = int(IPv4Network(state.cluster.spec.mesh_network).network_address)
-    numbers = {n.id: int(IPv4Address(n.mesh.address)) - first for n in state.nodes.values()}
-    return state.cache.keep(_EligibilityCache(state.nodes, numbers))
+    numbers = dict(known.by_id)
+    for node_id, _, node in maps.changes(known.nodes, state.nodes):
+        if node is None:
+            del numbers[node_id]
+        else:
+            numbers[node_id] = int(IPv4Address(node.mesh.address)) - first
+    return state.cache.keep(_SlotNumbers(state.nodes, numbers)).by_id
 
 
 def _matching_nodes(state: ClusterState, template: TaskTemplate) -> frozenset[str]:
@@ -157,15 +191,17 @@ def _matching_nodes(state: ClusterState, template: TaskTemplate) -> frozenset[st
     active.
     """
     requirements = template.placement.constraints, template.architectures
-    known = _cache(state)
-    if requirements in known.matching:
-        return known.matching[requirements]
+    known = state.cache.newest(_EligibilityCache)
+    found = known.matching.get(requirements) or _NodeSet()
+    if found.nodes is state.nodes:
+        return found.ids
     needs = filters.static_filters(template)
-    usage = (filters.NodeInfo(node=_as_active(node)) for node in state.nodes.values())
-    found = frozenset(each.node.id for each in usage if filters.passes_all(needs, each))
+    found = found.advance(
+        state.nodes, lambda node: filters.passes_all(needs, filters.NodeInfo(node=_as_active(node)))
+    )
     others = known.matching if len(known.matching) < _CACHE_SIZE_MAX else {}
     state.cache.keep(replace(known, matching={**others, requirements: found}))
-    return found
+    return found.ids
 
 
 def _as_active(node: Node) -> Node:

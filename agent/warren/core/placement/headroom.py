@@ -51,8 +51,17 @@ class Headroom:
         """Returns an explanation if conditions block every node for the slot's new task, or ""."""
         if not self._conditions:
             return ""
-        nodes = [each for each in self._suitable if slot.node in ("", each.node.spec.name)]
-        nodes = [each for each in nodes if filters.passes_all(self._static, each)]
+        if not slot.node:
+            return self._blocked_everywhere
+        usage = self._by_name.get(slot.node)
+        return self._blocked_on([usage] if usage is not None else [])
+
+    @cached_property
+    def _blocked_everywhere(self) -> str:
+        return self._blocked_on(self._suitable)
+
+    def _blocked_on(self, candidates: Sequence[NodeInfo]) -> str:
+        nodes = [each for each in candidates if filters.passes_all(self._static, each)]
         if not nodes or any(filters.passes_all(self._conditions, each) for each in nodes):
             return ""
         if len(nodes) == 1:

@@ -4,9 +4,11 @@ The scheduler and the capacity checks read this. Like the task index, it is upda
 from the last computed state, so the cost is proportional to the change.
 """
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
+from itertools import islice
 
+from warren.model.records import replace
 from warren.model.services import Port, PortMode, Protocol, Service
 from warren.model.tasks import DesiredState, Task, TaskState
 from warren.state import maps, mounts
@@ -14,6 +16,7 @@ from warren.state.cluster import ClusterState
 
 HostPort = tuple[int, Protocol]
 
+_TASKS_PER_STEP = 1000
 _UNPLACED_STATES = (TaskState.PENDING, *(state for state in TaskState if state.terminal))
 """The states without a placement. This is a tuple because hashing an enum member is slow."""
 
@@ -57,6 +60,19 @@ class Loads:
 def for_state(state: ClusterState) -> Loads:
     """Returns the loads for this state, updated from the cached ones."""
     return state.cache.keep(advance(state.cache.newest(Loads), state))
+
+
+def catch_up(state: ClusterState) -> Iterator[None]:
+    """Updates the cached loads for this state, and yields after every thousand tasks.
+
+    A new leader has to count all tasks, which takes too long to do without a pause.
+    """
+    known, partial = state.cache.newest(Loads), state.fork()
+    changes = maps.changes(known.tasks, state.tasks)
+    while some := {key: task for key, _, task in islice(changes, _TASKS_PER_STEP)}:
+        known = advance(known, replace(partial, tasks=maps.updated(known.tasks, some)))
+        yield
+    state.cache.keep(advance(known, state))
 
 
 def build(state: ClusterState) -> Loads:

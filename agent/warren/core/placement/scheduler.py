@@ -10,13 +10,16 @@ When a cluster starts after a restore or a full shutdown, scheduling waits brief
 nodes. Otherwise the first node would get every task.
 """
 
+import sys
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
+from functools import cached_property
+from itertools import islice
 
-from warren.core import index
-from warren.core.decisions import Decision, earliest
+from warren.core import decisions, index
+from warren.core.decisions import Decision, Steps, earliest
 from warren.core.index import TasksByService
 from warren.core.placement import (
     affinity_filters,
@@ -55,6 +58,16 @@ def decide(state: ClusterState, now: datetime, among: TasksByService | None = No
 
     A task that cannot be placed gets a reason, and may preempt tasks with a lower priority.
     """
+    return decisions.complete(steps(state, now, among))
+
+
+def steps(
+    state: ClusterState,
+    now: datetime,
+    among: TasksByService | None = None,
+    limit: int = sys.maxsize,
+) -> Steps:
+    """Computes the result of `decide` in steps, and ends once it has `limit` commands."""
     if among is None:
         tasks: Iterable[Task] = loads.for_state(state).pending.values()
     else:
@@ -62,19 +75,24 @@ def decide(state: ClusterState, now: datetime, among: TasksByService | None = No
     pending = _scheduling_order(state, tasks)
     if not pending:
         return Decision()
+    yield
     settled_at = _startup_deadline(state.nodes.values(), now)
     if settled_at is not None:
-        return Decision(commands=tuple(_set_reason(pending, STARTUP_MESSAGE)), wake_at=settled_at)
+        reasons = islice(_set_reason(pending, STARTUP_MESSAGE), min(limit, len(pending)))
+        return Decision(commands=tuple(reasons), wake_at=settled_at)
     nodes = filters.node_infos(state, _related_services(state, pending))
     waiting = preemption.hold(state, nodes)
     needs = _RequirementsCache(state, nodes)
     commands: list[Command] = []
     unplaced: list[Task] = []
     for task in pending:
+        if len(commands) >= limit:  # Preemptions and reasons wait until all that fits is placed.
+            return Decision(commands=tuple(commands))
+        yield
         if task.id in waiting:
             commands += _set_reason([task], waiting[task.id])
             continue
-        place = _bound_node(task, needs.of(task)) if task.node else _select_node(task, needs)
+        place = _bound_node(task, needs) if task.node else _select_node(task, needs)
         if place is None:
             unplaced.append(task)
         else:
@@ -84,34 +102,32 @@ def decide(state: ClusterState, now: datetime, among: TasksByService | None = No
             if mounts.volume_mounts(task.template):  # This may bind a volume to the node.
                 state, _ = apply(state, assign)
                 needs = _RequirementsCache(state, nodes)
-    preemptor = preemption.Preemptor(state, now)
-    for task in tuple(unplaced):
-        need = needs.of(task)
-        candidate = preemptor.find(task, need.dynamic, needs.suitable_nodes(task.template))
-        if candidate is not None:
-            unplaced.remove(task)
-            commands += (*candidate.commands, *_set_reason([task], candidate.message))
-    commands += _explanations(unplaced, needs, nodes)
-    return Decision(commands=tuple(commands), wake_at=earliest(preemptor.wake_ups))
+    rest = yield from _handle_unplaced(preemption.Preemptor(state, now), unplaced, needs, limit)
+    return replace(rest, commands=(*commands, *rest.commands))
 
 
-def _scheduling_order(state: ClusterState, tasks: Iterable[Task]) -> list[Task]:
-    """Sorts tasks by priority, then by age.
+def service_ranks(state: ClusterState, names: Collection[str]) -> Mapping[str, tuple[int, int]]:
+    """Returns a sort key for each of the services that puts those to place first at the front.
 
     A service that is placed `with` another comes after it, and the other inherits its priority.
     """
-    tasks = list(tasks)
     levels: defaultdict[str, int] = defaultdict(int)
     after = {}
-    for name in {task.service for task in tasks}:
+    for name in names:
         awaited = affinity_filters.dependencies(state.services, [name])
         after[name] = len(awaited)
         for each in awaited:
             levels[each] = max(levels[each], preemption.priority_level(state, name))
+    return {name: (-levels[name], after[name]) for name in names}
 
-    def place(task: Task) -> tuple[int, int, datetime, str, int, str]:
-        name = task.service
-        return -levels[name], after[name], task.created_at, name, task.slot, task.id
+
+def _scheduling_order(state: ClusterState, tasks: Iterable[Task]) -> list[Task]:
+    """Sorts tasks by the rank of their service, then by age."""
+    tasks = list(tasks)
+    ranks = service_ranks(state, {task.service for task in tasks})
+
+    def place(task: Task) -> tuple[tuple[int, int], datetime, str, int, str]:
+        return ranks[task.service], task.created_at, task.service, task.slot, task.id
 
     return sorted(tasks, key=place)
 
@@ -133,8 +149,10 @@ def _startup_deadline(nodes: Collection[Node], now: datetime) -> datetime | None
     cluster was already up.
     """
     ready = [node.status.since for node in nodes if node.status.state is NodeState.READY]
+    if not ready or max(ready) > now or min(ready) + max(STARTUP_TIMEOUTS.values()) <= now:
+        return None
     awaited = [STARTUP_TIMEOUTS[node.status.state] for node in nodes if _is_awaited(node)]
-    if not ready or not awaited or max(ready) > now:
+    if not awaited:
         return None
     settled_at = min(ready) + max(awaited)
     return settled_at if settled_at > now else None
@@ -153,10 +171,8 @@ class _Requirements:
     all_filters: tuple[filters.Filter, ...]
     dynamic: tuple[filters.Filter, ...]
     """The filters whose result depends on node conditions or on tasks placed so far."""
-    suitable: tuple[filters.NodeInfo, ...]
-    """The nodes that pass all other filters."""
     selector: preferences.NodeSelector
-    """The selector that chooses among the suitable nodes."""
+    """The selector that chooses among the nodes that pass all other filters."""
 
 
 class _RequirementsCache:
@@ -172,6 +188,7 @@ class _RequirementsCache:
         self._suitable: dict[_StaticRequirements, tuple[filters.NodeInfo, ...]] = {}
         self._paths: dict[tuple[str, ...], Mapping[str, preferences.TopologyPath]] = {}
         """The topology paths for each combination of spread levels."""
+        self._reasons: dict[tuple[filters.Filter, ...], str] = {}
         self.unsatisfiable: set[tuple[filters.Filter, ...]] = set()
         """The filter sets that no node passes. Capacity only shrinks during a decision, and in a
         full cluster many services may have the same requirements.
@@ -183,18 +200,35 @@ class _RequirementsCache:
             self._cache[key] = self._new(task)
         return self._cache[key]
 
+    def named(self, name: str) -> filters.NodeInfo | None:
+        """Returns the node with this name, if any."""
+        return self._by_name.get(name)
+
+    def explain(self, task: Task) -> str:
+        """Explains why no node can run the task. No task may be placed afterward."""
+        every = self.of(task).all_filters
+        if task.node and (usage := self.named(task.node)) is not None:
+            return filters.explain_one(every, usage)
+        reason = self._reasons.get(every)
+        if reason is None:
+            reason = self._reasons[every] = filters.explain(every, self._nodes)
+        return reason
+
+    @cached_property
+    def _by_name(self) -> Mapping[str, filters.NodeInfo]:
+        return {usage.node.spec.name: usage for usage in self._nodes}
+
     def _new(self, task: Task) -> _Requirements:
         ports = self._state.services[task.service].spec.ports
         every = filters.filters_for(task.service, task.template, ports, self._state)
-        suitable = self.suitable_nodes(task.template) if every not in self.unsatisfiable else ()
-        among = () if task.node else suitable
+        selects = not task.node and every not in self.unsatisfiable
+        among = self.suitable_nodes(task.template) if selects else ()
         levels = task.template.placement.spread
         if levels not in self._paths:
             self._paths[levels] = preferences.paths(self._nodes, levels)
         return _Requirements(
             all_filters=every,
             dynamic=filters.dynamic_filters(task.service, task.template, ports, self._state),
-            suitable=suitable,
             selector=preferences.NodeSelector(task, among, self._nodes, self._paths[levels]),
         )
 
@@ -222,29 +256,35 @@ def _select_node(task: Task, needs: _RequirementsCache) -> filters.NodeInfo | No
     return found
 
 
-def _bound_node(task: Task, need: _Requirements) -> filters.NodeInfo | None:
+def _bound_node(task: Task, needs: _RequirementsCache) -> filters.NodeInfo | None:
     """Returns the node that a global service's task is bound to, if it can run the task now."""
-    usage = next((each for each in need.suitable if each.node.spec.name == task.node), None)
-    return usage if usage is not None and filters.passes_all(need.dynamic, usage) else None
+    usage = needs.named(task.node)
+    is_suitable = usage is not None and filters.passes_all(needs.of(task).all_filters, usage)
+    return usage if is_suitable else None
 
 
-def _explanations(
-    unplaced: Sequence[Task], needs: _RequirementsCache, nodes: Sequence[filters.NodeInfo]
-) -> list[Command]:
-    """Returns the commands that update changed reasons. It runs after placement, so they are
-    final.
-    """
-    reasons: dict[tuple[tuple[filters.Filter, ...], str], str] = {}
+def _handle_unplaced(
+    preemptor: preemption.Preemptor, unplaced: Sequence[Task], needs: _RequirementsCache, limit: int
+) -> Steps:
+    """Preempts tasks, and updates changed reasons. It runs after placement, so they are final."""
     commands: list[Command] = []
+    remaining: list[Task] = []
     for task in unplaced:
-        key = needs.of(task).all_filters, task.node
-        if key not in reasons:
-            named = [usage for usage in nodes if usage.node.spec.name == task.node]
-            reasons[key] = (
-                filters.explain_one(key[0], named[0]) if named else filters.explain(key[0], nodes)
-            )
-        commands += _set_reason([task], reasons[key])
-    return commands
+        candidate = None
+        if preemptor.state.services[task.service].spec.preempts:
+            suitable = needs.suitable_nodes(task.template)
+            candidate = preemptor.find(task, needs.of(task).dynamic, suitable)
+            yield
+        if candidate is None:
+            remaining.append(task)
+        else:
+            commands += (*candidate.commands, *_set_reason([task], candidate.message))
+    for task in remaining:
+        if len(commands) >= limit:
+            break
+        commands += _set_reason([task], needs.explain(task))
+        yield
+    return Decision(commands=tuple(commands), wake_at=earliest(preemptor.wake_ups))
 
 
 def _set_reason(tasks: Iterable[Task], reason: str) -> Iterator[Command]:

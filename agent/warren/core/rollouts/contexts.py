@@ -5,12 +5,12 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 from functools import cached_property
 
-from warren.core.cluster import nodes
 from warren.core.placement import slots
 from warren.core.placement.headroom import Headroom
 from warren.core.placement.slots import Slot
 from warren.core.rollouts import capacity
 from warren.core.rollouts.prepull import PrepullStatus
+from warren.core.traffic import drain
 from warren.model.rollouts import Rollout
 from warren.model.services import Service
 from warren.model.tasks import Task, TaskState
@@ -143,7 +143,7 @@ class RolloutContext:
             return True
         in_log = self.rollout == self.service.rollout
         index = self.rollout.version if in_log else self.state.index + 1
-        return next(nodes.lagging_nodes(self.state, index, self.applied), None) is None
+        return index <= drain.applied_by_all(self.state, self.applied)
 
     def wait_for_nodes(self, what: str) -> "RolloutStep":
         """Returns a step that waits until all nodes have applied the last one."""

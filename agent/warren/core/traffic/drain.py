@@ -13,9 +13,11 @@ from its own node before that node learns of the drain. The timeout keeps a node
 not down yet, from blocking all others.
 """
 
+import sys
 from collections.abc import Mapping
 from dataclasses import replace
 from datetime import datetime
+from itertools import repeat
 
 from warren.core import index
 from warren.core.cluster import nodes
@@ -63,10 +65,11 @@ def decide(
     commands: list[Command] = []
     wake_ups: list[datetime] = []
     awaits: set[int] = set()
-    draining = (task for task in index.tasks_of(state, among) if is_draining(task))
+    draining = [task for task in index.tasks_of(state, among) if is_draining(task)]
+    everywhere = applied_by_all(state, applied) if draining else 0
     for stored in sorted(draining, key=lambda task: task.id):
         task = _without_future_times(stored, now)
-        withdrawn_at = _withdrawn_at(state, task, now, applied)
+        withdrawn_at = _withdrawn_at(state, task, now, everywhere)
         if withdrawn_at > now:
             wake_ups.append(withdrawn_at)
             awaits.add(task.version)
@@ -86,6 +89,11 @@ def is_draining(task: Task) -> bool:
     return task.desired is DesiredState.DRAINING and not task.status.state.terminal
 
 
+def applied_by_all(state: ClusterState, applied: Mapping[str, int]) -> int:
+    """Returns the highest log index that all ready nodes have applied to their traffic rules."""
+    return min(map(applied.get, state.ready_node_ids(), repeat(0)), default=sys.maxsize)
+
+
 def waiting_for(state: ClusterState, task: Task, applied: Mapping[str, int]) -> tuple[Node, ...]:
     """Returns the nodes that may still send connections to the draining task, sorted by name."""
     behind = nodes.lagging_nodes(state, task.version, applied)
@@ -101,15 +109,13 @@ def _without_future_times(task: Task, now: datetime) -> Task:
     return task
 
 
-def _withdrawn_at(
-    state: ClusterState, task: Task, now: datetime, applied: Mapping[str, int]
-) -> datetime:
+def _withdrawn_at(state: ClusterState, task: Task, now: datetime, everywhere: int) -> datetime:
     """Returns when the last node stopped sending connections. A future time is the drain
     timeout.
     """
     if task.withdrawn_at is not None:
         return task.withdrawn_at
-    if task.draining_since is None or not waiting_for(state, task, applied):
+    if task.draining_since is None or task.version <= everywhere:
         return now
     assert state.cluster is not None, "a task exists only in an initialized cluster"
     ceiling = task.draining_since + state.cluster.spec.drain_timeout

@@ -18,6 +18,7 @@ from typing import Any, Generic, TypeVar
 
 from warren.api import convert
 from warren.core.specs.merging import SpecEdit
+from warren.manager import log_entries
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
 from warren.model.errors import Conflict, NotFound, WarrenError
@@ -110,6 +111,8 @@ async def execute_write(context: ManagerContext, options: WriteOptions, decide: 
     """Executes a write and returns its response. Retries of the call make the change only once."""
     for attempt in range(1, ATTEMPTS + 1):
         intent = await _decide(context, options, decide, attempt)
+        if intent.command is not None:
+            log_entries.require_fits(intent.command)
         if options.dry_run:
             return intent.respond(intent.needed, intent.version)
         try:

@@ -375,7 +375,8 @@ def _labels(certificate: Certificate) -> dict[str, str]:
 def _affects_certificates(one: ClusterState, other: ClusterState) -> bool:
     """Returns whether the states differ in anything that affects which certificates are due."""
     parts = ("cluster", "routes", "certificates", "secrets")
-    if one.nodes is not other.nodes and edge_nodes(one) != edge_nodes(other):
+    changed = (node for _, *both in maps.changes(one.nodes, other.nodes) for node in both)
+    if any(node and node.spec.edge for node in changed) and edge_nodes(one) != edge_nodes(other):
         return True
     return any(getattr(one, part) is not getattr(other, part) for part in parts) or any(
         service is not None and service.spec.routes

@@ -8,13 +8,17 @@ After a failure, or commands that changed nothing, it backs off until something 
 that a bug cannot become a busy loop.
 """
 
+import asyncio
 import logging
+import time
 from collections.abc import Mapping
 from dataclasses import fields
 from datetime import datetime, timedelta
 
-from warren.core.decisions import Decision
-from warren.core.reconcile import Reconciliation
+from warren.core.decisions import Decision, Steps
+from warren.core.reconcile import Inputs, Reconciliation
+from warren.core.traffic import drain
+from warren.manager import log_entries
 from warren.manager.context import ManagerContext
 from warren.manager.leader.prepuller import ImagePrepuller
 from warren.manager.workers.liveness import NodeLiveness
@@ -23,13 +27,14 @@ from warren.model.errors import WarrenError
 from warren.retrying import RetryBackoff
 from warren.state import maps
 from warren.state.cluster import ClusterState
-from warren.state.commands import Batch
 from warren.store.watch import wait_any_newer
 
 logger = logging.getLogger(__name__)
 
-COMMANDS_MAX = 500
-"""The maximum number of commands per log entry. The rest are decided again on the new state."""
+GROUP_SIZE = 200
+"""The number of slots that are decided together. The others wait for the next decision."""
+TIME_SLICE = 0.01
+"""The seconds for which a decision runs before it lets the event loop do other work."""
 BACKOFF = Backoff(longest=timedelta(seconds=10))
 
 
@@ -45,17 +50,18 @@ class Reconciler:
         self._context = context
         self._prepuller = prepuller
         self._liveness = liveness
-        self._reconciliation = Reconciliation()
+        self._reconciliation = Reconciliation(GROUP_SIZE)
 
     async def run(self) -> None:
         """Runs until canceled."""
+        self._reconciliation = Reconciliation(GROUP_SIZE)
         retrying = RetryBackoff(BACKOFF)
         while True:
             await self._context.write_coalescer.wait()
             changes = self._context.store.changes.count
             updates = self._liveness.updates.count
             state = self._context.store.state
-            decision = self._decide(state)
+            decision = await self._decide(state)
             if not decision.commands:
                 await self._wait(changes, updates, decision.wake_at)
             elif await self._propose(state, decision):
@@ -63,26 +69,31 @@ class Reconciler:
             else:
                 await retrying.wait(self._wait_changed(self._context.store.state))
 
-    def _decide(self, state: ClusterState) -> Decision:
+    async def _decide(self, state: ClusterState) -> Decision:
         now = self._context.now()
-        decision = self._reconciliation.decide(
-            state,
-            now,
-            self._context.new_id,
-            self._liveness.check(state, now, self._context.store.commands_version),
-            self._liveness.applied_indexes(),
+        inputs = Inputs(
+            now=now,
+            new_id=self._context.new_id,
+            contacts=self._liveness.check(state, now, self._context.store.commands_version),
+            applied=self._liveness.applied_indexes(),
             unreported=self._liveness.unreported(),
-            prepulls=self._prepuller.in_progress(state) if self._prepuller is not None else None,
+            prepulls=self._prepuller.in_progress(state) if self._prepuller is not None else {},
             commands_version=self._context.store.commands_version,
         )
+        applied = drain.applied_by_all(state, inputs.applied)
+        decision = await _run_in_slices(self._reconciliation.steps(state, inputs))
         self._liveness.awaited = decision.awaits
+        if decision.awaits and drain.applied_by_all(state, inputs.applied) != applied:
+            # Nodes reported during a pause, when their reports did not wake this loop yet.
+            self._liveness.updates.set("")
         return decision
 
     async def _propose(self, state: ClusterState, decision: Decision) -> bool:
         """Proposes the decision's commands, and returns whether they changed the state."""
-        commands = decision.commands[:COMMANDS_MAX]
+        commands = decision.commands
         try:
-            await self._context.store.propose(Batch(commands=commands))
+            for batch in log_entries.batches(commands):
+                await self._context.store.propose(batch)
         except WarrenError as error:
             logger.warning("could not commit %d decisions: %s", len(commands), error)
             return False
@@ -108,6 +119,20 @@ class Reconciler:
         await wait_any_newer(
             (store.changes, changes), (self._liveness.updates, updates), timeout=timeout
         )
+
+
+async def _run_in_slices(steps: Steps) -> Decision:
+    """Runs a decision to its end. Pausing is safe, because the state that it reads is immutable."""
+    try:
+        while True:
+            until = time.perf_counter() + TIME_SLICE
+            next(steps)
+            while time.perf_counter() < until:
+                next(steps)
+            await asyncio.sleep(0)
+    except StopIteration as end:
+        decision: Decision = end.value
+        return decision
 
 
 def _is_same(one: ClusterState, other: ClusterState) -> bool:

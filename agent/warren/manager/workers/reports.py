@@ -14,14 +14,16 @@ from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import replace
 from datetime import timedelta
+from itertools import islice
 
+from warren.manager import log_entries
 from warren.manager.context import ManagerContext
 from warren.model.backoff import Backoff
 from warren.model.constraints import Address
 from warren.model.errors import WarrenError
 from warren.model.tasks import Task, TaskState, TaskStatus
 from warren.retrying import RetryBackoff
-from warren.state.commands import Batch, SetTaskStatus
+from warren.state.commands import SetTaskStatus
 
 logger = logging.getLogger(__name__)
 
@@ -96,14 +98,13 @@ class StatusBatcher:
         self._urgent.clear()
 
     async def _write_batch(self) -> None:
-        batch = dict(list(self._statuses.items())[:BATCH_MAX])
-        for task_id in batch:
-            del self._statuses[task_id]
-        commands = tuple(
-            SetTaskStatus(task_id=task_id, status=status) for task_id, status in batch.items()
-        )
+        oldest = islice(self._statuses.items(), BATCH_MAX)
+        commands = [SetTaskStatus(task_id=task_id, status=status) for task_id, status in oldest]
+        entry = next(log_entries.batches(commands))
+        taken = commands[: len(entry.commands)]
+        batch = {each.task_id: self._statuses.pop(each.task_id) for each in taken}
         try:
-            await self._context.store.propose(Batch(commands=commands))
+            await self._context.store.propose(entry)
         except WarrenError as error:
             logger.warning("could not commit %d task statuses: %s", len(batch), error)
             self._statuses = {**batch, **self._statuses}

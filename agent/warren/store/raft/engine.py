@@ -23,7 +23,14 @@ from pathlib import Path
 from warren.model.backoff import Backoff
 from warren.model.errors import DeadlineExceeded, FailedPrecondition, Unavailable, WarrenError
 from warren.store.idempotency import IdempotentStateMachine, UnsupportedVersion, proposal
-from warren.store.log import LogMember, LogMetrics, LogStatus, MemberMetrics, StateMachine
+from warren.store.log import (
+    COMMAND_BYTES_MAX,
+    LogMember,
+    LogMetrics,
+    LogStatus,
+    MemberMetrics,
+    StateMachine,
+)
 from warren.store.raft import gc_tuning
 from warren.store.raft.compaction import SnapshotLimits, ThreadJob, throttled
 from warren.store.raft.disks import DiskUnwritable, RealDisk, require_free_space
@@ -42,7 +49,6 @@ logger = logging.getLogger(__name__)
 
 _Response = tuple[asyncio.Future[RequestResult], RequestResult]
 
-COMMAND_BYTES_MAX = 4 << 20
 _RETRY_DISK = Backoff(longest=timedelta(seconds=10))
 _RETRY_INTERVAL = 0.05
 DELAY_WARNING = 0.3
