@@ -34,6 +34,8 @@ POLLING_MODULES = (
     "publisher",
     "unbound",
     "volumes",
+    "fan_out",
+    "time_slices",
     "watches",
     "worker",
 )

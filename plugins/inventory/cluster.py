@@ -126,17 +126,16 @@ def nodes(connection: dict[str, Any]) -> list[dict[str, Any]]:
     with connect(**connection) as client:
         found = client.list_nodes()
         services = client.list_services()
-    tasks = [
-        (node, view.service.spec.name)
-        for view in services
-        for task, node in zip(view.tasks, view.node_names, strict=True)
-        if task.wanted
-    ]
+    services_on: dict[str, set[str]] = {}
+    for view in services:
+        for task, node in zip(view.tasks, view.node_names, strict=True):
+            if task.wanted:
+                services_on.setdefault(node, set()).add(view.service.spec.name)
     return [
         {
             "ansible_host": reports.address(view),
             "warren_node": reports.node(view),
-            "warren_services": sorted({name for at, name in tasks if at == view.node.spec.name}),
+            "warren_services": sorted(services_on.get(view.node.spec.name, ())),
         }
         for view in found
     ]

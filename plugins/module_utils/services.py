@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from warren.client import Client
     from warren.model.route_views import RouteView
     from warren.model.services import ServiceSpec
-    from warren.model.views import Change, ServiceApplied, ServiceView
+    from warren.model.views import Change, NodeView, ServiceApplied, ServiceView
 
 EMPTY_RESULT: dict[str, Any] = {
     "service": {},
@@ -119,18 +119,28 @@ def to_yaml(data: object) -> str:
 
 def current(client: Client, view: ServiceView) -> dict[str, Any]:
     """Returns the full state of a service, with its tasks, latest rollout, endpoints and routes."""
+    return current_of_all(client, [view])[0]
+
+
+def current_of_all(client: Client, views: Sequence[ServiceView]) -> list[dict[str, Any]]:
+    """Returns the result of `current` for each service, and reads nodes and routes at most once."""
+    specs = [view.service.spec for view in views]
+    routes = client.list_routes() if any(spec.routes for spec in specs) else ()
+    published = any(port.published for spec in specs for port in spec.ports)
+    nodes = client.list_nodes() if published else ()
+    return [_current(view, nodes, routes) for view in views]
+
+
+def _current(
+    view: ServiceView, nodes: tuple[NodeView, ...], routes: Sequence[RouteView]
+) -> dict[str, Any]:
     spec = view.service.spec
-    published = any(port.published for port in spec.ports)
-    own = (
-        [each for each in client.list_routes() if _is_inline_route(each, spec)]
-        if spec.routes
-        else []
-    )
+    own = [each for each in routes if _is_inline_route(each, spec)] if spec.routes else []
     return {
         "service": reports.service(view),
         "tasks": reports.tasks(view),
         "rollout": reports.rollout(view.rollout) if view.rollout is not None else {},
-        "endpoints": reports.endpoints(view, client.list_nodes()) if published else [],
+        "endpoints": reports.endpoints(view, nodes),
         "routes": [reports.route(each) for each in own],
     }
 

@@ -13,12 +13,22 @@ description:
   - Makes all nodes concurrently probe every other node through the mesh, and returns the results.
   - For each pair of nodes, reports reachability, round-trip time, path MTU and the age of the last
     WireGuard handshake.
-  - With O(label_selectors), only the matching nodes and the links between them are returned.
+  - With more than 50 nodes, each node probes only the managers and four other nodes, and
+    RV(sampled) is true. Use O(nodes) to test all links of particular nodes.
+  - With O(label_selectors), only the matching nodes and the links between them are tested.
 author:
   - The Warren authors (@warren)
 options:
+  nodes:
+    description:
+      - Names of the nodes whose incoming and outgoing links are all tested. No other links are
+        tested.
+      - With more than 50 nodes, the list can have at most 10 names.
+    type: list
+    elements: str
+    default: []
   timeout:
-    description: Timeout for each API call, in seconds. Probing takes up to eight seconds.
+    description: Timeout for each API call, in seconds. Probing takes up to 16 seconds.
     type: float
     default: 20.0
 extends_documentation_fragment:
@@ -40,6 +50,10 @@ EXAMPLES = r"""
 - name: Test the links between the nodes of one zone
   warren.core.warren_mesh_info:
     label_selectors: [zone=north]
+
+- name: Test all links of one node
+  warren.core.warren_mesh_info:
+    nodes: [w17]
 """
 
 RETURN = r"""
@@ -67,8 +81,8 @@ nodes:
       trouble: ""
 links:
   description:
-    - The links, one from each probing node to each other node. C(latency_ms) is omitted if there
-      was no response, and C(handshake_age_s) if there has never been a handshake.
+    - The links, one from each probing node to each of its targets. C(latency_ms) is omitted if
+      there was no response, and C(handshake_age_s) if there has never been a handshake.
   returned: success
   type: list
   elements: dict
@@ -88,6 +102,17 @@ problems:
   type: list
   elements: str
   sample: ["nothing comes from m1 to m3 through the mesh (endpoint 10.77.0.13:51820)"]
+sampled:
+  description: Whether RV(links) is only a sample of the links.
+  returned: success
+  type: bool
+skipped_nodes:
+  description:
+    - Names of the nodes that probed no peers, because their agents are too old to probe a sample.
+      Other nodes still probe them.
+  returned: success
+  type: list
+  elements: str
 duration:
   description: Time that the module took, in seconds.
   returned: always
@@ -105,7 +130,6 @@ path:
 """
 
 import contextlib
-from dataclasses import replace
 from typing import Any
 
 from ansible_collections.warren.core.plugins.module_utils.warren import (
@@ -121,23 +145,26 @@ with contextlib.suppress(ImportError):  # module_utils/warren.py reports the err
 
 def main() -> None:
     """Runs the module."""
-    module = WarrenModule({"timeout": {"type": "float", "default": 20.0}, **SELECTOR_ARGUMENTS})
+    module = WarrenModule(
+        {
+            "nodes": {"type": "list", "elements": "str", "default": []},
+            "timeout": {"type": "float", "default": 20.0},
+            **SELECTOR_ARGUMENTS,
+        }
+    )
     run(module, lambda: read(module))
 
 
 def read(module: WarrenModule) -> dict[str, Any]:
     """Probes the mesh and returns the results for the selected nodes."""
     matches = label_matcher(module)
+    nodes, among = module.params["nodes"], []
     with module.client() as client:
-        view = client.measure_mesh(timeout=module.params["timeout"])
         if module.params["label_selectors"]:
             specs = [each.node.spec for each in client.list_nodes()]
-            names = {spec.name for spec in specs if matches(spec.labels)}
-            view = replace(
-                view,
-                nodes=tuple(node for node in view.nodes if node.name in names),
-                links=tuple(link for link in view.links if {link.source, link.target} <= names),
-            )
+            # An empty list would select all nodes, but no node has an empty name.
+            among = [spec.name for spec in specs if matches(spec.labels)] or [""]
+        view = client.measure_mesh(nodes=nodes, among=among, timeout=module.params["timeout"])
     return {"changed": False, **reports.mesh(view)}
 
 

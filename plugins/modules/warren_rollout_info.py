@@ -178,7 +178,8 @@ def matching_services(module: WarrenModule, client: Client) -> set[str] | None:
     matches = label_matcher(module)
     if not module.params["label_selectors"]:
         return None
-    specs = [view.service.spec for view in client.list_services(stale=module.params["stale"])]
+    views = client.list_services(stale=module.params["stale"], summary=True)
+    specs = [view.service.spec for view in views]
     return {spec.name for spec in specs if matches(spec.labels)}
 
 

@@ -71,7 +71,7 @@ path:
 
 from typing import Any
 
-from ansible_collections.warren.core.plugins.module_utils.services import current
+from ansible_collections.warren.core.plugins.module_utils.services import current_of_all
 from ansible_collections.warren.core.plugins.module_utils.warren import (
     INFO_ARGUMENTS,
     WarrenModule,
@@ -93,7 +93,7 @@ def read(module: WarrenModule) -> dict[str, Any]:
         views = find(
             module, client.get_service, client.list_services, lambda view: view.service.spec
         )
-        services = [current(client, view) for view in views]
+        services = current_of_all(client, views)
     return {"changed": False, "exists": bool(services), "services": services}
 
 

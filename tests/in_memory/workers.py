@@ -81,6 +81,7 @@ class SimulatedWorker:
                 examines_images=True,
                 measures_usage=True,
                 incremental=True,
+                samples_mesh=True,
             )
         )
         try:

@@ -40,6 +40,14 @@ def test_the_mesh_is_reported_as_a_matrix_with_its_problems(
     ]
 
 
+def test_only_the_links_of_named_nodes_are_reported(call: Call) -> None:
+    found = call(task("warren_mesh_info", {"nodes": ["m3"]})).result
+
+    links = [(link["source"], link["target"]) for link in found["links"]]
+    assert links == [("m1", "m3"), ("m2", "m3"), ("m3", "m1"), ("m3", "m2")]
+    assert (found["sampled"], found["skipped_nodes"]) == (False, [])
+
+
 def test_keys_that_are_old_are_replaced_once(call: Call, manager: InMemoryManager) -> None:
     checked, first, second = call(
         task("warren_mesh_keys", {"max_age": "1h"}, check=True),

@@ -120,7 +120,7 @@ class Simulator:
     def _measure_mesh(self, command: warren_pb2.MeasureCommand) -> bytes:
         """Reports healthy links. Concatenated protobuf messages decode as one merged message."""
         measured = warren_pb2.MeshMeasured(request_id=command.request_id)
-        targets: Collection[str] = self._links
+        targets: Collection[str] = command.targets or self._links
         links = (self._links[name] for name in targets if name in self._links)
         return warren_pb2.WorkerMessage(measured=measured).SerializeToString() + b"".join(links)
 

@@ -112,6 +112,7 @@ def hello_of(node: NodeIdentity, started_at: datetime) -> warren_pb2.Hello:
         endpoint=f"{node.address}:{ClusterSpec().mesh_port}",
         follows_ca=True,
         guards=True,
+        samples_mesh=True,
         conditions=map(convert.to_message, conditions),
     )
 

@@ -16,7 +16,7 @@ from typing import Any, TypeVar
 import grpc
 
 from warren.api import channels, context_fingerprint, convert, status, warren_pb2
-from warren.client import answers, diagnosis, origins, renewal
+from warren.client import answers, diagnosis, mesh_reports, origins, renewal
 from warren.client.access_calls import AccessCalls
 from warren.client.attempts import Attempts, never_sent
 from warren.client.bookmarks import START, Bookmark
@@ -177,9 +177,21 @@ class Client(
         """Returns the service with its tasks. Raises NotFound if it does not exist."""
         return self._rpc("GetService", ServiceView, name=name, stale=stale)
 
-    def list_services(self, *, stale: bool = False) -> tuple[ServiceView, ...]:
-        """Returns all services with their tasks."""
-        return self._rpc_list("ListServices", ServiceView, stale=stale)
+    def list_services(
+        self, *, stale: bool = False, summary: bool = False
+    ) -> tuple[ServiceView, ...]:
+        """Returns all services with their tasks, sorted by name. A long list is read in pages.
+
+        `summary` is much faster in a large cluster. It lets the manager omit each view's `tasks`,
+        `node_names` and `rollout`, the stored revisions, and all stored rollouts but the latest.
+        """
+        return self._rpc_pages(
+            "ListServices",
+            ServiceView,
+            lambda view: view.service.spec.name,
+            stale=stale,
+            summary=summary,
+        )
 
     def delete_service(
         self, name: str, *, expected_version: int = 0, dry_run: bool = False
@@ -202,11 +214,18 @@ class Client(
 
     # ------------------------------------------------------------ mesh
 
-    def measure_mesh(self, *, timeout: float = 20.0) -> MeshView:
-        """Returns the current mesh measurements of every node."""
-        request = warren_pb2.MeasureMeshRequest()
+    def measure_mesh(
+        self, *, nodes: Sequence[str] = (), among: Sequence[str] = (), timeout: float = 20.0
+    ) -> MeshView:
+        """Probes the mesh links between all nodes, or a sample of them in a large cluster.
+
+        `nodes` selects all links from and to the named nodes instead. `among` ignores all nodes
+        that neither argument names. Raises NotFound for an unknown name in `nodes`.
+        """
+        request = warren_pb2.MeasureMeshRequest(nodes=nodes, among=among)
         response = self._call("MeasureMesh", request, timeout=timeout)
-        return convert.from_message(response, MeshView)
+        # Managers of older releases ignore the selection.
+        return mesh_reports.select(convert.from_message(response, MeshView), nodes, among)
 
     def rotate_keys(
         self,

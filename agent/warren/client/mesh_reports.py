@@ -1,11 +1,30 @@
 """Converts mesh measurements to plain data and lists problems. `reports.py` re-exports this."""
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
+from dataclasses import replace
 from datetime import timedelta
 from typing import Any
 
+from warren.model.errors import NotFound
 from warren.model.nodes import NodeState
 from warren.model.views import MeshView
+
+
+def select(view: MeshView, nodes: Collection[str], among: Collection[str]) -> MeshView:
+    """Returns the part of a view that these arguments of `Client.measure_mesh` ask for."""
+    named = frozenset(nodes)
+    if unknown := named - {each.name for each in view.nodes}:
+        raise NotFound(f"node {min(unknown)} not found")
+    if among:
+        names = named.union(among)
+        view = replace(
+            view,
+            nodes=tuple(each for each in view.nodes if each.name in names),
+            links=tuple(each for each in view.links if {each.source, each.target} <= names),
+        )
+    if not named:
+        return view
+    return replace(view, links=tuple(e for e in view.links if named & {e.source, e.target}))
 
 
 def mesh(view: MeshView) -> dict[str, Any]:
@@ -45,6 +64,8 @@ def mesh(view: MeshView) -> dict[str, Any]:
             for each in view.links
         ],
         "problems": list(mesh_problems(view)),
+        "sampled": view.sampled,
+        "skipped_nodes": list(view.skipped),
     }
 
 

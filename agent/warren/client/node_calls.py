@@ -46,8 +46,8 @@ class NodeCalls(RpcCalls):
         return self._rpc("GetNode", NodeView, name=name, stale=stale)
 
     def list_nodes(self, *, stale: bool = False) -> tuple[NodeView, ...]:
-        """Returns all nodes."""
-        return self._rpc_list("ListNodes", NodeView, stale=stale)
+        """Returns all nodes, sorted by name. A long list is read in pages."""
+        return self._rpc_pages("ListNodes", NodeView, lambda view: view.node.spec.name, stale=stale)
 
     def rebalance(self, *, budget: int = 0, dry_run: bool = False) -> Rebalanced:
         """Starts the first batch of task moves to less loaded nodes. A dry run lists all moves.

@@ -1,7 +1,7 @@
 """The base class of the mixins that make up `Client`. It is internal to this package."""
 
 from abc import abstractmethod
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import is_dataclass
 from datetime import timedelta
 from typing import Any, TypeVar
@@ -12,6 +12,9 @@ from warren.api import convert, warren_pb2
 
 _T = TypeVar("_T")
 _METHODS = warren_pb2.DESCRIPTOR.services_by_name["Control"].methods_by_name
+
+PAGE_SIZE = 1000
+"""The number of objects that the client requests at a time."""
 
 
 class RpcCalls:
@@ -40,6 +43,23 @@ class RpcCalls:
         response = self._send(method, **fields)
         items = getattr(response, response.DESCRIPTOR.fields[0].name)
         return tuple(convert.from_message(each, item) for each in items)
+
+    def _rpc_pages(
+        self, method: str, item: type[_T], name_of: Callable[[_T], str], /, **fields: object
+    ) -> tuple[_T, ...]:
+        """Works like `_rpc_list` for a list that has pages, and returns all items sorted by name.
+
+        A manager of an older release returns the whole list for any page, so items may repeat.
+        """
+        found: dict[str, _T] = {}
+        token = ""
+        while True:
+            response = self._send(method, page_size=PAGE_SIZE, page_token=token, **fields)
+            for message in getattr(response, response.DESCRIPTOR.fields[0].name):
+                converted = convert.from_message(message, item)
+                found[name_of(converted)] = converted
+            if not (token := response.next_page_token):
+                return tuple(found[name] for name in sorted(found))
 
     def _rpc_changed(self, method: str, /, **fields: object) -> bool:
         """Calls `method` and returns the `changed` field of the response."""

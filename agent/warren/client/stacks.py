@@ -6,6 +6,7 @@ same.
 """
 
 from collections.abc import Iterable
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import timedelta
 from typing import TYPE_CHECKING
@@ -45,6 +46,18 @@ def named(views: Iterable[ServiceView], name: str) -> Stack:
     raise NotFound(f"stack {name} not found")
 
 
+def read(client: "Client", name: str, *, stale: bool = False) -> Stack:
+    """Returns the named stack with its tasks, without reading those of other services.
+
+    Raises NotFound if no service belongs to it.
+    """
+    views = []
+    for each in named(client.list_services(stale=stale, summary=True), name).services:
+        with suppress(NotFound):  # The service was removed in the meantime.
+            views.append(client.get_service(each.service.spec.name, stale=stale))
+    return named(views, name)
+
+
 def owner_of(view: ServiceView) -> str:
     """Returns the owner of the declaration that contains the service, or "" if it has none."""
     provenance = view.service.provenance
@@ -63,7 +76,7 @@ def remove(
     planned = client.apply_declaration(Declaration(), ownership, dry_run=True).pruned
     undeclared = [
         view
-        for view in client.list_services()
+        for view in client.list_services(summary=True)
         if view.service.spec.stack == name and owner_of(view) != name and not view.service.removing
     ]
     if not planned and not undeclared:

@@ -36,7 +36,7 @@ def convert_for(client: Client, project: Project, owner: str = "") -> ConvertedP
     if not any(folders.binds(project)):
         return convert(project)
     owners = ("", owner, stack(project))
-    specs = (view.service.spec for view in client.list_services())
+    specs = (view.service.spec for view in client.list_services(summary=True))
     volumes = (view.volume for view in client.list_volumes(usage=False))
     deployed = folders.DeployedState(
         mounts={(spec.name, each.target): each for spec in specs for each in spec.mounts},

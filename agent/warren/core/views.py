@@ -7,8 +7,8 @@ single line that a waiting user sees, so it names the first blocker.
 import base64
 import binascii
 import hashlib
-from collections.abc import Collection, Iterable, Iterator
-from dataclasses import replace
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 
 from warren.core import drain_status, names, redaction
@@ -22,6 +22,7 @@ from warren.model.pem import certificates_in
 from warren.model.services import Bytes, Service
 from warren.model.tasks import Health, Task, TaskState
 from warren.model.views import ClusterView, NodeView, RolloutView, ServiceStatus, ServiceView
+from warren.state import maps
 from warren.state.cluster import ClusterState
 
 
@@ -40,6 +41,16 @@ def service_view(
         tasks=tuple(_task_view(task) for task in tasks),
         node_names=tuple(names.node_name(state, task) for task in tasks),
         rollout=_rollout(state, service, tasks, now),
+    )
+
+
+def service_summary(state: ClusterState, name: str, behind: Collection[Node] = ()) -> ServiceView:
+    """Returns the view of a service without its tasks and its history, or raises NotFound."""
+    service = state.require_service(name)
+    latest = replace(service, revisions=(), rollouts=service.rollouts[-1:])
+    return ServiceView(
+        service=redaction.redact_service(latest),
+        status=service_status(state, service, state.tasks_of(name), behind),
     )
 
 
@@ -66,7 +77,8 @@ def _rollout(
 
 def _task_view(task: Task) -> Task:
     """Redacts the task for the API, and adds the drain progress to a draining task's message."""
-    task = replace(task, template=redaction.redact(task.template))
+    if (redacted := redaction.redact(task.template)) is not task.template:
+        task = replace(task, template=redacted)
     if not drain.is_draining(task) or task.status.state is not TaskState.RUNNING:
         return task
     return replace(task, status=replace(task.status, message=_draining_message(task)))
@@ -84,27 +96,30 @@ def service_status(
     within = eligibility.slot_numbers(state, service, tasks)
     desired = len(within)
     held = [t for t in tasks if t.slot not in within and eligibility.is_held(state, service, t)]
-    tasks = tuple(task for task in tasks if task not in held) if held else tasks
-    live = [task for task in tasks if not task.status.state.terminal]
-    running = [task for task in live if task.ready]
+    if held_ids := {task.id for task in held}:
+        tasks = tuple(task for task in tasks if task.id not in held_ids)
+    running = [task for task in tasks if task.ready]
     up_to_date = [t for t in running if t.wanted and t.revision == service.revision]
-    complete = slots.completed_tasks(service, tasks, within)
+    # In the usual case, every task is up to date, and so none has ended or is failing.
+    others = () if len(up_to_date) == len(tasks) else tasks
+    live = len(tasks) - sum([task.status.state.terminal for task in others])
+    complete = slots.completed_tasks(service, others, within)
     settled = not service.removing and not vips.explain_none(state, service)
     settled = settled and service.live_rollout is None
-    converged = len(up_to_date) == len(live) == desired - len(complete) and settled and not behind
+    converged = len(up_to_date) == live == desired - len(complete) and settled and not behind
     return ServiceStatus(
         desired=desired,
         running=len(running),
         up_to_date=len(up_to_date),
-        failing=len(_failing(service, tasks, within)),
+        failing=len(_failing(service, others, within)),
         converged=converged,
         converged_since=_converged_since(service, (*up_to_date, *complete)) if converged else None,
-        reason="" if converged else _reason(state, service, tasks, within, behind),
+        reason="" if converged else _reason(state, service, _sort_tasks(tasks), within, behind),
         complete=len(complete),
         warnings=(
             *_warnings(state, service),
             *_unknown_callers(state, service),
-            *_global_warnings(state, service, desired, held),
+            *_global_warnings(state, service, desired, _sort_tasks(held)),
         ),
     )
 
@@ -112,11 +127,35 @@ def service_status(
 def _warnings(state: ClusterState, service: Service) -> tuple[str, ...]:
     published = {(port.published, port.protocol) for port in service.spec.ports}
     return tuple(
-        _port_warning(held, node.spec.name)
-        for node in sorted(state.nodes.values(), key=lambda node: node.spec.name)
-        for held in node.held_ports
-        if held.service == service.spec.name and (held.port, held.protocol) in published
+        _port_warning(held, node)
+        for node, held in _node_summary(state).held_ports.get(service.spec.name, ())
+        if (held.port, held.protocol) in published
     )
+
+
+@dataclass(frozen=True, slots=True)
+class _NodeSummary:
+    """What views need from all nodes. It is cached, because nodes change much less than tasks."""
+
+    nodes: Mapping[str, Node] = field(default_factory=dict)
+    ready: int = 0
+    silent: int = 0
+    held_ports: Mapping[str, list[tuple[str, HeldPort]]] = field(default_factory=dict)
+    """The ports that nodes cannot serve, by service, with the node names in order."""
+
+
+def _node_summary(state: ClusterState) -> _NodeSummary:
+    known = state.cache.newest(_NodeSummary)
+    if known.nodes is state.nodes:
+        return known
+    held_ports: dict[str, list[tuple[str, HeldPort]]] = {}
+    holding = (node for node in state.nodes.values() if node.held_ports)
+    for node in sorted(holding, key=lambda node: node.spec.name):
+        for held in node.held_ports:
+            held_ports.setdefault(held.service, []).append((node.spec.name, held))
+    ready = sum(node.status.state is NodeState.READY for node in state.nodes.values())
+    silent = sum(node.status.silent_since is not None for node in state.nodes.values())
+    return state.cache.keep(_NodeSummary(state.nodes, ready, silent, held_ports))
 
 
 def _port_warning(held: HeldPort, node: str) -> str:
@@ -324,16 +363,33 @@ def cluster_view(
             for node in state.managers()
         ),
         nodes=len(state.nodes),
-        nodes_ready=sum(n.status.state is NodeState.READY for n in state.nodes.values()),
-        nodes_silent=sum(n.status.silent_since is not None for n in state.nodes.values()),
+        nodes_ready=_node_summary(state).ready,
+        nodes_silent=_node_summary(state).silent,
         services=len(state.services),
-        tasks_running=sum(t.status.state is TaskState.RUNNING for t in state.tasks.values()),
+        tasks_running=_count_running(state),
         term=term,
         index=state.index,
         ca_digest=_digest(cluster.ca_certificate),
         warren=warren,
         autolock=state.secret_keys is not None and state.secret_keys.lock is not None,
     )
+
+
+@dataclass(frozen=True, slots=True)
+class _RunningCount:
+    """The number of running tasks. It is updated incrementally, because clients poll it."""
+
+    tasks: Mapping[str, Task] = field(default_factory=dict)
+    count: int = 0
+
+
+def _count_running(state: ClusterState) -> int:
+    known = state.cache.newest(_RunningCount)
+    count = known.count
+    for _, old, new in maps.changes(known.tasks, state.tasks):
+        count -= old is not None and old.status.state is TaskState.RUNNING
+        count += new is not None and new.status.state is TaskState.RUNNING
+    return state.cache.keep(_RunningCount(state.tasks, count)).count
 
 
 def _digest(pem: str) -> str:

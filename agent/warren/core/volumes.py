@@ -1,7 +1,8 @@
 """Validates changes to volumes, and builds their API views."""
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
+from itertools import chain
 
 from warren.core.placement import filters, volume_filters
 from warren.core.specs import merging, mount_specs
@@ -140,8 +141,8 @@ def view(state: ClusterState, name: str, usage: VolumeUsage | None = None) -> Vo
     return found
 
 
-def views(state: ClusterState, usages: Mapping[str, VolumeUsage]) -> list[VolumeView]:
-    """Returns the views of all volumes, sorted by name. `usages` has the nodes' reports by volume
+def views(state: ClusterState, usages: Mapping[str, VolumeUsage]) -> Iterator[VolumeView]:
+    """Yields the views of all volumes, sorted by name. `usages` has the nodes' reports by volume
     ID.
     """
     return _views(state, [volume for _, volume in sorted(state.volumes.items())], usages)
@@ -149,9 +150,10 @@ def views(state: ClusterState, usages: Mapping[str, VolumeUsage]) -> list[Volume
 
 def _views(
     state: ClusterState, asked: Iterable[Volume], usages: Mapping[str, VolumeUsage]
-) -> list[VolumeView]:
-    uses, nodes = mounts.uses(state), filters.node_infos(state, ())
-    return [
+) -> Iterator[VolumeView]:
+    uses = mounts.uses(state)
+    nodes = {each.node.id: each for each in filters.node_infos(state, ())}
+    return (
         VolumeView(
             volume=volume,
             services=tuple(sorted(uses.services.get(volume.spec.name, ()))),
@@ -160,10 +162,12 @@ def _views(
             trouble=_volume_problem(state, volume, nodes),
         )
         for volume in asked
-    ]
+    )
 
 
-def _volume_problem(state: ClusterState, volume: Volume, nodes: Sequence[filters.NodeInfo]) -> str:
+def _volume_problem(
+    state: ClusterState, volume: Volume, nodes: Mapping[str, filters.NodeInfo]
+) -> str:
     name = volume.spec.name
     if volume.removing:
         node = state.nodes.get(volume.node_id)
@@ -175,6 +179,8 @@ def _volume_problem(state: ClusterState, volume: Volume, nodes: Sequence[filters
         )
     template = TaskTemplate(image="-", mounts=(MountSpec(source=name, target="/volume"),))
     needs = (filters.Ready(), *volume_filters.node_filters(state, template))
-    if any(filters.passes_all(needs, each) for each in nodes):
+    # The volume's own node is tried first, because it is usually the only one that passes.
+    own = [nodes[volume.node_id]] if volume.node_id in nodes else []
+    if any(filters.passes_all(needs, each) for each in chain(own, nodes.values())):
         return ""
-    return filters.explain(needs, nodes)
+    return filters.explain(needs, list(nodes.values()))

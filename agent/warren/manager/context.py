@@ -50,6 +50,10 @@ class ManagerContext:
     new_call: Callable[[], str] = lambda: secrets.token_hex(16)
     """Generates an ID for a call that has none."""
     plan_executor: PlanExecutor = field(default_factory=PlanExecutor)
+    exclusive_write: asyncio.Lock = field(default_factory=asyncio.Lock)
+    """Held while a large declaration is decided and committed. It yields to the event loop, and
+    another write must not take one of its ports in the meantime.
+    """
     write_coalescer: WriteCoalescer = field(default_factory=WriteCoalescer)
     keyring: Keyring = field(default_factory=Keyring)
     """Holds the unlock key for autolock, once a user has supplied it."""

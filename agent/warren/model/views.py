@@ -386,7 +386,7 @@ class MeshNodeView:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class MeshView:
-    """The mesh, measured between all pairs of nodes.
+    """The mesh, measured between all pairs of nodes or a sample of them.
 
     Nodes are sorted by name, and links by source and then target.
     """
@@ -395,6 +395,10 @@ class MeshView:
     """The MTU that all nodes use."""
     nodes: tuple[MeshNodeView, ...] = ()
     links: tuple[MeshLink, ...] = ()
+    sampled: bool = False
+    """True if the cluster is too large to probe all links, so `links` is a sample."""
+    skipped: tuple[str, ...] = ()
+    """The nodes that probed no peers, because their agents are too old to probe a sample."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -125,8 +125,15 @@ def uses(state: ClusterState) -> FileUses:
         for template in _retained_templates(service):
             for key in _all_keys(state, template):
                 by_key[key].add(service.spec.name)
+    visited: set[object] = set()
     for task in _live_tasks(state):
-        for key in _all_keys(state, task.template):
+        # The tasks of a service mostly have the same references, which are resolved only once.
+        template = task.template
+        references = task.service, template.registry_secret, template.secrets, template.configs
+        if references in visited:
+            continue
+        visited.add(references)
+        for key in _all_keys(state, template):
             by_name[key.kind, key.name].add(task.service)
             by_key[key].add(task.service)
     for name, users in routes.users_of_secrets(state).items():

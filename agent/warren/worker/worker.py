@@ -7,7 +7,7 @@ and interfaces in place.
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Collection, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 
@@ -375,16 +375,17 @@ class Worker:
             follows_ca=True,
             guards=drivers.traffic.guard is not None,
             measures_usage=True,
+            samples_mesh=True,
             conditions=map(convert.to_message, self._conditions.current),
         )
 
-    async def _measure_mesh(self) -> Sequence[MeshLink]:
+    async def _measure_mesh(self, targets: Collection[str]) -> Sequence[MeshLink]:
         assignment = self._assignment
         if assignment is None:
             return ()
         return await mesh_probe.measure(
             self._drivers.network.mesh,
-            assignment.peers,
+            tuple(peer for peer in assignment.peers if not targets or peer.name in targets),
             source=self._member.name,
             mtu=assignment.mtu,
             now=_now(),

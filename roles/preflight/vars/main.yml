@@ -21,3 +21,4 @@ __preflight_packages:
 __preflight_members: "{{ (ansible_play_hosts | warren.core.hosts_by_answer(hostvars)).members }}"
 __preflight_mesh_message: >-
   {{ __preflight_mesh.problems | default([]) | join('; ') | default('the mesh is healthy', true) }}
+  {{- ' (a sample of the links was tested)' if __preflight_mesh.sampled | default(false) else '' }}

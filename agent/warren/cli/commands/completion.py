@@ -117,21 +117,21 @@ def _service_names() -> list[str]:
     from warren.client import connect
 
     with connect(timeout=1.0) as client:
-        return [view.service.spec.name for view in client.list_services()]
+        return [view.service.spec.name for view in client.list_services(summary=True)]
 
 
 def _stack_names() -> list[str]:
     from warren.client import connect, stacks
 
     with connect(timeout=1.0) as client:
-        return [stack.name for stack in stacks.of_services(client.list_services())]
+        return [stack.name for stack in stacks.of_services(client.list_services(summary=True))]
 
 
 def _job_names() -> list[str]:
     from warren.client import connect
 
     with connect(timeout=1.0) as client:
-        views = client.list_services()
+        views = client.list_services(summary=True)
     return [view.service.spec.name for view in views if view.service.spec.is_job]
 
 

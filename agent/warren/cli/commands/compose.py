@@ -268,8 +268,8 @@ def _services(options: Options) -> Sequence["ServiceView"]:
 
     name = _stack_name(options)
     with common.client(options) as client:
-        views = client.list_services(stale=getattr(options, "stale", False))
-    found = {view.service.spec.name: view for view in stacks.named(views, name).services}
+        stack = stacks.read(client, name, stale=getattr(options, "stale", False))
+    found = {view.service.spec.name: view for view in stack.services}
     requested = []
     for given in options.compose_service:
         known = given if given in found else names.label(f"{name}-{given}")

@@ -143,7 +143,7 @@ def list_runs(options: Options) -> int:
     with common.client(options) as client:
         views = client.list_runs(options.job, stale=options.stale)
         lists_jobs = options.output == "table" and not (options.quiet or options.job)
-        services = client.list_services(stale=options.stale) if lists_jobs else ()
+        services = client.list_services(stale=options.stale, summary=True) if lists_jobs else ()
     rows: list[tuple[str, ...]] = [
         (
             view.service,

@@ -172,9 +172,8 @@ def ls(options: Options) -> int:
         "ADDRESS",
         "MESSAGE",
     )
-    return listing.show(
-        options, [reports.node(view) for view in views], headers, [_row(view) for view in views]
-    )
+    data = [reports.node(view) if listing.needs_data(options) else {} for view in views]
+    return listing.show(options, data, headers, [_row(view) for view in views])
 
 
 def inspect(options: Options) -> int:

@@ -99,7 +99,7 @@ def register_restart(commands: Subparsers, shared: argparse.ArgumentParser) -> N
 def ls(options: Options) -> int:
     """Lists services."""
     with common.client(options) as client:
-        views = client.list_services(stale=options.stale)
+        views = client.list_services(stale=options.stale, summary=True)
     return show(options, views)
 
 
@@ -118,7 +118,7 @@ def show(options: Options, views: Sequence[ServiceView]) -> int:
         )
         for view in views
     ]
-    data = [reports.service(view) for view in views]
+    data = [reports.service(view) if listing.needs_data(options) else {} for view in views]
     headers = ("NAME", "REVISION", "TASKS", "IMAGE", "PORTS", "STATUS")
     return listing.show(options, data, headers, rows)
 

@@ -50,7 +50,7 @@ def ls(options: Options) -> int:
     from warren.client import stacks
 
     with common.client(options) as client:
-        found = stacks.of_services(client.list_services(stale=options.stale))
+        found = stacks.of_services(client.list_services(stale=options.stale, summary=True))
     data = [_data(stack) for stack in found]
     rows = [
         (
@@ -88,19 +88,20 @@ def _data(stack: "Stack") -> dict[str, Any]:
 
 def list_services(options: Options) -> int:
     """Lists the services of a stack."""
-    return service.show(options, _find(options).services)
+    from warren.client import stacks
+
+    with common.client(options) as client:
+        views = client.list_services(stale=options.stale, summary=True)
+    return service.show(options, stacks.named(views, options.stack).services)
 
 
 def ps(options: Options) -> int:
     """Lists the tasks of a stack."""
-    return service.show_tasks(options, _find(options).services)
-
-
-def _find(options: Options) -> "Stack":
     from warren.client import stacks
 
     with common.client(options) as client:
-        return stacks.named(client.list_services(stale=options.stale), options.stack)
+        stack = stacks.read(client, options.stack, stale=options.stale)
+    return service.show_tasks(options, stack.services)
 
 
 def rm(options: Options) -> int:

@@ -65,6 +65,11 @@ def show(
     return common.show(options, [each for each, _ in kept], headers, [row for _, row in kept])
 
 
+def needs_data(options: Options) -> bool:
+    """Returns False if only the table is printed, so that a long list can skip its reports."""
+    return bool(options.output != "table" or options.filter or options.quiet)
+
+
 def filters(options: Options, known: Iterable[str]) -> tuple[tuple[str, str], ...]:
     """Parses the `--filter` options into pairs of field and pattern.
 

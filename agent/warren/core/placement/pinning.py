@@ -11,8 +11,9 @@ Another worker that is down, drained, full or at `max_per_node` does not pin a t
 change, and the drain waits for it. Being on the only worker does not pin a task either.
 """
 
-from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from operator import is_
 
 from warren.core.placement import affinity_filters, filters, loads, volume_filters
 from warren.core.placement.filters import Filter, NodeInfo
@@ -35,12 +36,32 @@ class Pinning:
 
 def for_task(state: ClusterState, service: Service, task: Task) -> Pinning | None:
     """Returns why the task is pinned, or None. During a rollout, both revisions must be pinned."""
-    usage = filters.node_infos(state, (), stopping=False)
-    own = next(each for each in usage if each.node.id == task.node_id)
-    others = [u for u in usage if u is not own and NodeRole.WORKER in u.node.spec.roles]
+    usage = _node_usage(state)
+    own = usage.by_id[task.node_id]
+    others = [each for each in usage.workers if each is not own]
     if _for_template(state, service, task.template, own, others) is None:
         return None
     return _for_template(state, service, service.spec, own, others)
+
+
+@dataclass(frozen=True, slots=True)
+class _NodeUsage:
+    """The usage of all nodes. It is cached, because a drain asks about each service on its node."""
+
+    sources: tuple[object, ...] = (None, None, None, None)
+    """The mappings of the state that the usage was computed from."""
+    by_id: Mapping[str, NodeInfo] = field(default_factory=dict)
+    workers: Sequence[NodeInfo] = ()
+
+
+def _node_usage(state: ClusterState) -> _NodeUsage:
+    known = state.cache.newest(_NodeUsage)
+    sources = state.nodes, state.tasks, state.services, state.volumes
+    if all(map(is_, known.sources, sources)):
+        return known
+    usage = filters.node_infos(state, (), stopping=False)
+    workers = [each for each in usage if NodeRole.WORKER in each.node.spec.roles]
+    return state.cache.keep(_NodeUsage(sources, {each.node.id: each for each in usage}, workers))
 
 
 def _for_template(

@@ -11,6 +11,7 @@ from typing import TypeVar
 
 from warren.core import names
 from warren.core.jobs import cron
+from warren.core.placement import loads
 from warren.core.plans import rollouts as rollout_plans
 from warren.core.plans.simulation import Simulation, SimulationRound, TaskCreation, TaskStop
 from warren.core.specs import (
@@ -47,6 +48,10 @@ from warren.state.commands import PutService, RemoveService, StartRollout
 
 Template = TypeVar("Template", bound=TaskTemplate)
 PLAN_LINES_MAX = 200
+PENDING_TASKS_MAX = 100
+"""The number of pending tasks up to which a plan also places those of other services. With more,
+each call during a large deployment would repeat the scheduler's work on the entire backlog.
+"""
 
 
 def merge(before: ServiceSpec | None, spec: ServiceSpec, fields: Iterable[str]) -> ServiceSpec:
@@ -278,7 +283,8 @@ def _lines(
 ) -> tuple[str, ...]:
     """Returns one line per changed slot for each round of the simulation."""
     lines: list[str] = []
-    simulation = Simulation(state, name, now, new_id, ignore_other_services=False)
+    has_backlog = len(loads.for_state(state).pending) > PENDING_TASKS_MAX
+    simulation = Simulation(state, name, now, new_id, ignore_other_services=has_backlog)
     simulation.start_all()
     while len(lines) < PLAN_LINES_MAX:
         found = simulation.step()

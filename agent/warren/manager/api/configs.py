@@ -3,6 +3,7 @@
 from warren.api import convert, warren_pb2
 from warren.core import secrets
 from warren.core.specs.merging import SpecEdit
+from warren.manager import time_slices
 from warren.manager.api import versioned_files
 from warren.manager.api.writes import Decide, WriteIntent, WriteOptions, execute_write
 from warren.manager.authorization import ApiCaller
@@ -83,7 +84,8 @@ class ConfigsApi:
         uses = references.uses(state)
         views = (secrets.config_view(state, name, uses) for name in sorted(state.configs))
         found = map(secrets.without_contents, views)
-        return warren_pb2.ListConfigsResponse(configs=map(convert.to_message, found))
+        messages = await time_slices.map_sliced(convert.to_message, found)
+        return warren_pb2.ListConfigsResponse(configs=messages)
 
     async def delete_config(
         self, request: warren_pb2.DeleteConfigRequest, caller: ApiCaller

@@ -12,6 +12,7 @@ from typing import Any
 from warren.api import convert, status
 from warren.core import handovers
 from warren.manager.api.writes import Decide, WriteIntent, WriteOptions
+from warren.manager.time_slices import TimeSlicer, map_sliced
 from warren.model.errors import WarrenError
 from warren.model.provenance import ObjectKey, ObjectKind
 from warren.model.records import replace
@@ -69,13 +70,13 @@ class DeclarationDraft:
         self.state = state
         self.commands.append(command)
 
-    def decide(
+    async def decide(
         self, parts: Sequence[DeclarationPart], options: WriteOptions
     ) -> list[WriteIntent[Any]]:
         """Adds the parts' commands and returns their intents, or raises the first part's error."""
         intents: dict[int, WriteIntent[Any]] = {}
         pending = dict(enumerate(parts))
-        may_release = self._is_atomic
+        may_release, slicer = self._is_atomic, TimeSlicer()
         while pending:
             errors: dict[int, WarrenError] = {}
             for position, part in pending.items():
@@ -83,12 +84,14 @@ class DeclarationDraft:
                     intents[position] = self._decide(position, part, options)
                 except WarrenError as error:
                     errors[position] = error
+                await slicer.checkpoint()
             has_progressed = len(errors) < len(pending)
             # Reversing resolves a chain in two rounds, whichever way it runs through the file.
             pending = {position: parts[position] for position in reversed(errors)}
             if may_release:
                 may_release = False
-                has_progressed |= sum(map(self._release, pending, pending.values())) > 0
+                released = await map_sliced(lambda each: self._release(*each), pending.items())
+                has_progressed |= any(released)
             if not has_progressed:
                 raise errors[min(errors)]
         return [intents[position] for position in range(len(parts))]

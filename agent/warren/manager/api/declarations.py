@@ -4,7 +4,6 @@ Each part is decided by the API of its own kind, in the order that `declaration_
 result is one transaction, and a dry run reports one diff.
 """
 
-import asyncio
 import copy
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace
@@ -12,7 +11,7 @@ from typing import Any
 
 from warren.api import convert, warren_pb2
 from warren.core import declarations, declared_keys, handovers
-from warren.manager.api import writes
+from warren.manager.api import fan_out, writes
 from warren.manager.api.cluster import ClusterApi
 from warren.manager.api.configs import ConfigsApi
 from warren.manager.api.declaration_draft import DeclarationDraft, DeclarationPart
@@ -24,12 +23,20 @@ from warren.manager.api.volumes import VolumesApi
 from warren.manager.api.writes import Decide, WriteIntent, WriteOptions, execute_write
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext, ensure_secret_keys
+from warren.manager.time_slices import TimeSlicer, detached, map_sliced
 from warren.model.declarations import Ownership, PrunedObject
 from warren.model.errors import FailedPrecondition, InvalidInput
 from warren.model.provenance import ManifestKeys, ObjectKey, ObjectKind, Provenance
 from warren.state import provenances, versions
 from warren.state.cluster import ClusterState
 from warren.state.commands import Transaction
+
+SECTION_ITEMS_MAX = 1000
+"""The maximum number of objects of one kind. A declaration is one log entry, and other writes wait
+while it is decided.
+"""
+LARGE_DECLARATION_PARTS = 20
+"""The number of objects from which a decision takes several time slices, and so is exclusive."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -55,6 +62,7 @@ class DeclarationsApi:
     async def apply_declaration(
         self, request: warren_pb2.ApplyDeclarationRequest, caller: ApiCaller
     ) -> warren_pb2.DeclarationApplied:
+        _check_size(request)
         ownership = Ownership(
             owner=request.owner,
             prune=request.prune,
@@ -79,7 +87,8 @@ class DeclarationsApi:
                     "prune_keys and forget_keys require all managers to be upgraded"
                 )
             if ownership.prune_keys:
-                request = _with_resets(request, await writes.state_for(self._context, options))
+                state = await writes.state_for(self._context, options)
+                request = await _with_resets(request, state)
         parts = await self._read_parts(request)
         keys = [ObjectKey(kind=part.kind, name=part.name) for part in parts]
         _check_unique(keys)
@@ -87,10 +96,13 @@ class DeclarationsApi:
         if request.secrets and not request.dry_run:
             await ensure_secret_keys(self._context)
 
-        def decide(state: ClusterState, options: WriteOptions) -> WriteIntent[_DeclarationResult]:
-            return self._combined_intent(state, options, parts, ownership, declared)
+        async def decide(
+            state: ClusterState, options: WriteOptions
+        ) -> WriteIntent[_DeclarationResult]:
+            return await self._combined_intent(detached(state), options, parts, ownership, declared)
 
-        result = await execute_write(self._context, options, decide)
+        exclusive = len(parts) >= LARGE_DECLARATION_PARTS
+        result = await execute_write(self._context, options, decide, exclusive=exclusive)
         return await self._to_response(result)
 
     async def _read_parts(
@@ -101,12 +113,14 @@ class DeclarationsApi:
         for each in request.nodes:
             _check_node(each)
         parts = [
-            *_parts_of(ObjectKind.SECRET, request.secrets, found.secrets.decider),
-            *_parts_of(ObjectKind.CONFIG, request.configs, found.configs.decider),
-            *_parts_of(ObjectKind.VOLUME, request.volumes, found.volumes.decider),
-            *(
-                DeclarationPart(ObjectKind.NODE, each.name, each, found.nodes.decider(each))
-                for each in request.nodes
+            *await _parts_of(ObjectKind.SECRET, request.secrets, found.secrets.decider),
+            *await _parts_of(ObjectKind.CONFIG, request.configs, found.configs.decider),
+            *await _parts_of(ObjectKind.VOLUME, request.volumes, found.volumes.decider),
+            *await map_sliced(
+                lambda each: DeclarationPart(
+                    ObjectKind.NODE, each.name, each, found.nodes.decider(each)
+                ),
+                request.nodes,
             ),
         ]
         if request.HasField("cluster"):
@@ -114,13 +128,16 @@ class DeclarationsApi:
             parts.append(DeclarationPart(ObjectKind.CLUSTER, "", request.cluster, decider))
         # Each service may query a registry, so they are prepared concurrently.
         secrets = {each.spec.name: each.value for each in request.secrets if each.HasField("value")}
-        services = (found.services.decider(each, secrets) for each in request.services)
-        deciders = iter(await asyncio.gather(*services))
-        parts += _parts_of(ObjectKind.SERVICE, request.services, lambda _: next(deciders))
-        parts += _parts_of(ObjectKind.ROUTE, request.routes, found.routes.decider)
+        deciders = iter(
+            await fan_out.gather(
+                lambda each: found.services.decider(each, secrets), request.services
+            )
+        )
+        parts += await _parts_of(ObjectKind.SERVICE, request.services, lambda _: next(deciders))
+        parts += await _parts_of(ObjectKind.ROUTE, request.routes, found.routes.decider)
         return parts
 
-    def _combined_intent(
+    async def _combined_intent(
         self,
         state: ClusterState,
         options: WriteOptions,
@@ -136,19 +153,22 @@ class DeclarationsApi:
         draft = DeclarationDraft(state, now, is_atomic=is_atomic)
         pruned = [PrunedObject(key=key) for key in to_prune if key.kind in _PRUNED_FIRST]
         adds_edges = any(each.kind is ObjectKind.NODE and each.request.spec.edge for each in parts)
+        slicer = TimeSlicer()
         for each in pruned:
+            await slicer.checkpoint()
             if adds_edges and each.key.kind is ObjectKind.SERVICE:
                 draft.add(handovers.release_edge_ports(state, each.key.name, now))
             draft.add(declarations.removal_command(each.key, now))
-        intents = draft.decide(parts, options)
+        intents = await draft.decide(parts, options)
         for key in to_prune:
             if key.kind in _PRUNED_FIRST:
                 continue
+            await slicer.checkpoint()
             found = declarations.plan_prune(draft.state, key, ownership)
             pruned.append(found)
             if not found.later and not found.stays:
                 draft.add(declarations.removal_command(key, now))
-        records, undeclared = self._keys(draft.state, declared, ownership)
+        records, undeclared = await self._keys(draft.state, declared, ownership)
         command = writes.transaction(
             self._context,
             options.caller,
@@ -173,20 +193,22 @@ class DeclarationsApi:
                 undeclared,
             ),
             summary=_summary(command),
-            during_commit=lambda: asyncio.gather(*(each.during_commit() for each in intents)),
+            during_commit=lambda: _during_commit(intents),
         )
 
     def _tracks_keys(self) -> bool:
         return self._context.store.knows(versions.FIELDS_SINCE[Transaction, "declared"])
 
-    def _keys(
+    async def _keys(
         self, after: ClusterState, declared: list[ManifestKeys], ownership: Ownership
     ) -> tuple[tuple[ManifestKeys, ...], tuple[ManifestKeys, ...]]:
         """Returns the records of keys that change, and the dropped keys that keep their values."""
         if not ownership.owner or not self._tracks_keys():
             return (), ()
         records, undeclared = [], []
+        slicer = TimeSlicer()
         for each in declared:
+            await slicer.checkpoint()
             still_set = (
                 () if ownership.forget_keys else tuple(declared_keys.dropped_keys(after, each))
             )
@@ -204,7 +226,9 @@ class DeclarationsApi:
         )
         for key, provenance in result.provenances.items():
             made.provenances[key].CopyFrom(convert.to_message(provenance))
+        slicer = TimeSlicer()
         for part, response in result.each():
+            await slicer.checkpoint()
             match part.kind:
                 case ObjectKind.SERVICE:
                     made.services.append(await self._parts.services.to_response(response))
@@ -225,6 +249,31 @@ the objects that they used can be pruned too.
 """
 
 
+def _check_size(request: warren_pb2.ApplyDeclarationRequest) -> None:
+    for name in ("secrets", "configs", "volumes", "nodes", "services", "routes"):
+        check_section_size(name, len(getattr(request, name)))
+
+
+def check_section_size(name: str, items: int) -> None:
+    """Raises InvalidInput if a section of a declaration has too many items."""
+    if items > SECTION_ITEMS_MAX:
+        message = f"has more than {SECTION_ITEMS_MAX:,} items; split the declaration"
+        raise InvalidInput(message, path=name)
+
+
+async def _during_commit(intents: list[WriteIntent[Any]]) -> None:
+    """Computes the plans one by one. Concurrent ones would all run without a pause.
+
+    Those of a large declaration are left to the response, so that other writes need not wait.
+    """
+    if len(intents) >= LARGE_DECLARATION_PARTS:
+        return
+    slicer = TimeSlicer()
+    for each in intents:
+        await slicer.checkpoint()
+        await each.during_commit()
+
+
 def _owned(request: warren_pb2.ApplyDeclarationRequest) -> Iterator[tuple[ObjectKey, Any]]:
     """Yields the requests for objects that can have an owner."""
     for kind in declarations.OWNED_KINDS:
@@ -232,12 +281,13 @@ def _owned(request: warren_pb2.ApplyDeclarationRequest) -> Iterator[tuple[Object
             yield ObjectKey(kind=kind, name=each.spec.name), each
 
 
-def _with_resets(
+async def _with_resets(
     request: warren_pb2.ApplyDeclarationRequest, state: ClusterState
 ) -> warren_pb2.ApplyDeclarationRequest:
     """Returns a request that also declares the default of every key that the owner has dropped."""
-    request = copy.deepcopy(request)
+    request, slicer = copy.deepcopy(request), TimeSlicer()
     for key, each in _owned(request):
+        await slicer.checkpoint()
         defaults = declared_keys.dropped_keys(
             state, ManifestKeys(object=key, keys=tuple(each.fields))
         )
@@ -248,10 +298,12 @@ def _with_resets(
     return request
 
 
-def _parts_of(
+async def _parts_of(
     kind: ObjectKind, requests: Iterable[Any], decider: Callable[[Any], Decide[Any]]
 ) -> list[DeclarationPart]:
-    return [DeclarationPart(kind, each.spec.name, each, decider(each)) for each in requests]
+    return await map_sliced(
+        lambda each: DeclarationPart(kind, each.spec.name, each, decider(each)), requests
+    )
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,14 +1,37 @@
 """Sends one request to many nodes concurrently."""
 
 import asyncio
-from collections.abc import AsyncGenerator, Awaitable, Callable, Sequence
+from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable, Sequence
 from typing import TypeVar
 
 from warren.model.nodes import Node
 
 T = TypeVar("T")
+R = TypeVar("R")
 
 _CONCURRENCY = 50
+WIDE = 250
+"""The concurrency for requests with small responses that may each take seconds."""
+
+
+async def gather(
+    query: Callable[[T], Awaitable[R]], items: Iterable[T], *, concurrency: int = _CONCURRENCY
+) -> list[R]:
+    """Returns the response for each item, in order. An error cancels the remaining queries."""
+    semaphore = asyncio.Semaphore(concurrency)
+
+    async def limited(item: T) -> R:
+        async with semaphore:
+            # Queries that never wait would otherwise all run in one iteration of the event loop.
+            await asyncio.sleep(0)
+            return await query(item)
+
+    pending = [asyncio.create_task(limited(item)) for item in items]
+    try:
+        return await asyncio.gather(*pending)
+    finally:
+        for each in pending:
+            each.cancel()
 
 
 async def query_nodes(

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from warren.api import convert, status, warren_pb2
 from warren.core.jobs import runs, views
 from warren.core.specs import file_references
+from warren.manager import time_slices
 from warren.manager.api import watches
 from warren.manager.api.writes import WriteIntent, WriteOptions, execute_write
 from warren.manager.authorization import ApiCaller
@@ -93,7 +94,9 @@ class JobsApi:
             found = [(service, run) for run in reversed(service.runs)]
         else:
             found = [(s, s.runs[-1]) for _, s in sorted(state.services.items()) if s.runs]
-        return warren_pb2.ListRunsResponse(runs=[_view(state, *each) for each in found])
+        state = time_slices.detached(state)
+        listed = await time_slices.map_sliced(lambda each: _view(state, *each), found)
+        return warren_pb2.ListRunsResponse(runs=listed)
 
     def watch_run(
         self, request: warren_pb2.GetRunRequest, caller: ApiCaller

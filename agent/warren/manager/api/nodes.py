@@ -5,6 +5,7 @@ managers count toward the quorum. The leader transfers leadership before it is d
 and the router then forwards the call to the new leader.
 """
 
+from collections.abc import Callable
 from dataclasses import replace
 from datetime import datetime, timedelta
 
@@ -13,6 +14,8 @@ from warren.core import drain_status, views
 from warren.core.cluster import managers
 from warren.core.specs import merging
 from warren.core.specs.merging import SpecEdit
+from warren.manager import time_slices
+from warren.manager.api import pages
 from warren.manager.api.writes import (
     Decide,
     WriteIntent,
@@ -125,14 +128,17 @@ class NodesApi:
         self, request: warren_pb2.GetNodeRequest, caller: ApiCaller
     ) -> warren_pb2.NodeView:
         state = await self._context.read(stale=request.stale)
-        return self._view(state, _find(state, request.name))
+        return self._viewer(state)(_find(state, request.name))
 
     async def list_nodes(
         self, request: warren_pb2.ListNodesRequest, caller: ApiCaller
     ) -> warren_pb2.ListNodesResponse:
         state = await self._context.read(stale=request.stale)
-        nodes = sorted(state.nodes.values(), key=lambda node: node.spec.name)
-        return warren_pb2.ListNodesResponse(nodes=[self._view(state, node) for node in nodes])
+        nodes = {node.spec.name: node for node in state.nodes.values()}
+        names, token = pages.select(nodes, request.page_size, request.page_token)
+        view = self._viewer(time_slices.detached(state))
+        found = await time_slices.map_sliced(view, [nodes[name] for name in names])
+        return warren_pb2.ListNodesResponse(nodes=found, next_page_token=token)
 
     async def delete_node(
         self, request: warren_pb2.DeleteNodeRequest, caller: ApiCaller
@@ -171,15 +177,20 @@ class NodesApi:
         await self._context.store.transfer_leadership()
         raise LeaderMoved(f"{node.spec.name} has transferred leadership; try again")
 
-    def _view(self, state: ClusterState, node: Node) -> warren_pb2.NodeView:
+    def _viewer(self, state: ClusterState) -> Callable[[Node], warren_pb2.NodeView]:
+        """Returns the function that builds the view of a node of this state."""
         context = self._context
-        view = views.node_view(
-            state, node, leader_id=context.leader_id(), reachable=context.reachable()
-        )
-        if self._sessions is not None and context.is_leader():
-            view = conditions.with_report(view, context.store, self._sessions.get(node.id))
-        message: warren_pb2.NodeView = convert.to_message(view)
-        return message
+        leader_id, reachable = context.leader_id(), context.reachable()
+        sessions = self._sessions if context.is_leader() else None
+
+        def view_of(node: Node) -> warren_pb2.NodeView:
+            view = views.node_view(state, node, leader_id=leader_id, reachable=reachable)
+            if sessions is not None:
+                view = conditions.with_report(view, context.store, sessions.get(node.id))
+            message: warren_pb2.NodeView = convert.to_message(view)
+            return message
+
+        return view_of
 
 
 def _find(state: ClusterState, name: str) -> Node:

@@ -10,7 +10,7 @@ from warren.core.plans import rollouts
 from warren.core.rollouts import actions, contexts, prepull, starts, views
 from warren.core.rollouts.contexts import RolloutContext
 from warren.core.specs import file_references
-from warren.manager import planning
+from warren.manager import planning, time_slices
 from warren.manager.api import watches
 from warren.manager.api.writes import WriteIntent, WriteOptions, execute_write
 from warren.manager.authorization import ApiCaller
@@ -50,11 +50,11 @@ class RolloutsApi:
             found = [(service, each) for each in reversed(service.rollouts)]
         else:
             found = [(s, s.rollouts[-1]) for _, s in sorted(state.services.items()) if s.rollouts]
-        views = [
-            self._message(self._view(state, service, rollout))
-            for service, rollout in found
-            if rollout.live or not request.live
-        ]
+        state = time_slices.detached(state)
+        views = await time_slices.map_sliced(
+            lambda each: self._message(self._view(state, *each)),
+            [(service, rollout) for service, rollout in found if rollout.live or not request.live],
+        )
         return warren_pb2.ListRolloutsResponse(rollouts=views)
 
     def watch_rollout(
@@ -168,9 +168,10 @@ class RolloutsApi:
 
     async def _plan(self, state: ClusterState, name: str, now: datetime) -> tuple[str, ...]:
         """Returns the plan of the rollout that has just started."""
-        tasks = planning.task_count(state, state.services[name].spec)
-        make = partial(rollouts.plan_rollout, planning.fork_state(state), name, now)
-        return rollouts.lines(await self._context.plan_executor.run(make, tasks))
+        spec = state.services[name].spec
+        make = partial(rollouts.plan_rollout, planning.fork_state(state, spec), name, now)
+        size = planning.plan_size(state, spec, is_rollout=True)
+        return rollouts.lines(await self._context.plan_executor.run(make, size))
 
     async def _execute_action(
         self,

@@ -4,6 +4,7 @@ from warren.api import convert, warren_pb2
 from warren.core import routes as known_routes
 from warren.core.specs import assumptions, route_specs
 from warren.core.specs.merging import SpecEdit
+from warren.manager import time_slices
 from warren.manager.api import route_certificates
 from warren.manager.api.writes import (
     Decide,
@@ -80,7 +81,8 @@ class RoutesApi:
         state = await self._context.read(stale=request.stale)
         reports, carried = self._sessions.edge_reports(), self._sessions.edge_applied_indexes()
         views = known_routes.views(state, self._context.now(), reports, carried)
-        return warren_pb2.ListRoutesResponse(routes=map(convert.to_message, views))
+        messages = await time_slices.map_sliced(convert.to_message, views)
+        return warren_pb2.ListRoutesResponse(routes=messages)
 
     async def delete_route(
         self, request: warren_pb2.DeleteRouteRequest, caller: ApiCaller

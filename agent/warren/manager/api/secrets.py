@@ -8,6 +8,7 @@ from warren.api import convert, warren_pb2
 from warren.core import secrets
 from warren.core.specs import registry_credentials, route_secrets
 from warren.core.specs.merging import SpecEdit
+from warren.manager import time_slices
 from warren.manager.api import versioned_files
 from warren.manager.api.writes import Decide, WriteIntent, WriteOptions, execute_write
 from warren.manager.authorization import ApiCaller
@@ -89,8 +90,9 @@ class SecretsApi:
     ) -> warren_pb2.ListSecretsResponse:
         state = await self._context.read(stale=request.stale)
         uses = references.uses(state)
-        found = [secrets.secret_view(state, name, uses) for name in sorted(state.secrets)]
-        return warren_pb2.ListSecretsResponse(secrets=map(convert.to_message, found))
+        found = (secrets.secret_view(state, name, uses) for name in sorted(state.secrets))
+        messages = await time_slices.map_sliced(convert.to_message, found)
+        return warren_pb2.ListSecretsResponse(secrets=messages)
 
     async def delete_secret(
         self, request: warren_pb2.DeleteSecretRequest, caller: ApiCaller

@@ -13,12 +13,12 @@ from warren.core.rollouts import starts
 from warren.core.specs import assumptions, file_references, image_metadata, registry_credentials
 from warren.core.specs.image_metadata import ImageInspection
 from warren.core.specs.merging import SpecEdit
-from warren.manager import planning
-from warren.manager.api import route_certificates, watches
+from warren.manager import planning, time_slices
+from warren.manager.api import pages, route_certificates, watches
 from warren.manager.api.writes import Decide, WriteIntent, WriteOptions, execute_write
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
-from warren.manager.workers.convergence import ConvergenceTracker
+from warren.manager.workers.convergence import ConvergenceTracker, NodeProgress
 from warren.manager.workers.image_inspector import ImageInspector
 from warren.manager.workers.task_files import NO_SECRETS, SecretDecryptor
 from warren.model import update_overrides
@@ -26,7 +26,7 @@ from warren.model.errors import WarrenError
 from warren.model.nodes import Node
 from warren.model.rollouts import UpdatePolicy
 from warren.model.services import Service, ServiceSpec
-from warren.model.views import RolloutPlan, ServiceApplied
+from warren.model.views import RolloutPlan, ServiceApplied, ServiceView
 from warren.state import routes, versions
 from warren.state.apply import rollouts as apply_rollouts
 from warren.state.cluster import ClusterState
@@ -35,6 +35,10 @@ from warren.store.watch import Watch, wait_any_newer
 
 POLL_INTERVAL = 1.0
 """The seconds between checks while nodes lag behind a service, since the wait for them expires."""
+FEW_LAGGING_NODES = 16
+"""The number of lagging nodes up to which a watch wakes whenever a node makes progress."""
+PROGRESS_INTERVAL = 0.1
+"""The seconds between checks while more nodes lag, since each would otherwise wake the watch."""
 
 _ARCHITECTURES_SINCE = versions.FIELDS_SINCE[ServiceSpec, "architectures"]
 
@@ -187,25 +191,37 @@ class ServicesApi:
 
     async def _plan(self, state: ClusterState, change: PutService | StartRollout) -> _PlanResult:
         now, new_id = self._context.now(), self._context.new_id
-        plan = partial(services.plan, planning.fork_state(state), change, now, new_id)
-        tasks = planning.task_count(state, change.spec)
-        return await self._context.plan_executor.run(plan, tasks)
+        plan = partial(services.plan, planning.fork_state(state, change.spec), change, now, new_id)
+        size = planning.plan_size(state, change.spec, is_rollout=isinstance(change, StartRollout))
+        return await self._context.plan_executor.run(plan, size)
 
     async def get_service(
         self, request: warren_pb2.GetServiceRequest, caller: ApiCaller
     ) -> warren_pb2.ServiceView:
         state = await self._context.read(stale=request.stale)
-        return self._view(state, request.name, self._lagging_nodes(state, request.name))
+        return await _message(
+            self._view(state, request.name, self._lagging_nodes(state, request.name))
+        )
 
     async def list_services(
         self, request: warren_pb2.ListServicesRequest, caller: ApiCaller
     ) -> warren_pb2.ListServicesResponse:
         state = await self._context.read(stale=request.stale)
-        found = [
-            self._view(state, name, self._lagging_nodes(state, name))
-            for name in sorted(state.services)
-        ]
-        return warren_pb2.ListServicesResponse(services=found)
+        progress = self._convergence.progress(state) if self._convergence is not None else None
+        state, slicer = time_slices.detached(state), time_slices.TimeSlicer()
+        names, token = pages.select(
+            state.services,
+            request.page_size,
+            request.page_token,
+            lambda name: 0 if request.summary else len(state.tasks_of(name)),
+        )
+        response = warren_pb2.ListServicesResponse(next_page_token=token)
+        for name in names:
+            behind = self._lagging_nodes(state, name, progress)
+            view = self._view(state, name, behind, summary=request.summary)
+            response.services.append(await _message(view))
+            await slicer.checkpoint()
+        return response
 
     async def delete_service(
         self, request: warren_pb2.DeleteServiceRequest, caller: ApiCaller
@@ -246,46 +262,57 @@ class ServicesApi:
         """Streams the current view, and then each view that differs from the last one sent."""
         store = self._context.store
         state = await store.barrier()
-        sent: warren_pb2.ServiceView | None = None
+        sent: ServiceView | None = None
         tasks = watches.TaskMessageCache()
         while sent is None or request.name in state.services:
             seen: list[tuple[Watch[Any], int]] = [(store.changes, store.changes.count)]
-            behind = self._lagging_nodes(state, request.name)
-            if self._convergence is not None and behind:
-                seen.append(self._convergence.progress_watch())
             began = time.thread_time()
-            view = self._view(state, request.name, behind, tasks)
+            behind = self._lagging_nodes(state, request.name)
+            timeout = POLL_INTERVAL if behind else None
+            if len(behind) > FEW_LAGGING_NODES:
+                timeout = PROGRESS_INTERVAL
+            elif self._convergence is not None and behind:
+                seen.append(self._convergence.progress_watch())
+            view = self._view(state, request.name, behind)
+            message = await _message(view, tasks) if view != sent else None
             spent = time.thread_time() - began
-            if view != sent:
-                yield view
+            if message is not None:
+                yield message
                 sent = view
             await watches.throttle(spent)
-            await wait_any_newer(*seen, timeout=POLL_INTERVAL if behind else None)
+            await wait_any_newer(*seen, timeout=timeout)
             self._context.require_leadership()
             state = store.state
 
     def _view(
-        self,
-        state: ClusterState,
-        name: str,
-        behind: tuple[Node, ...],
-        tasks: watches.TaskMessageCache | None = None,
-    ) -> warren_pb2.ServiceView:
-        found = views.service_view(state, name, self._context.now(), behind)
-        if self._convergence is not None and self._context.is_leader():
-            found = views.with_policy_warnings(
-                found, self._convergence.unguarded(state, state.services[name])
-            )
-        view: warren_pb2.ServiceView = convert.to_message(replace(found, tasks=()))
-        view.tasks.extend((tasks or watches.TaskMessageCache()).of(found.tasks))
-        return view
+        self, state: ClusterState, name: str, behind: tuple[Node, ...], *, summary: bool = False
+    ) -> ServiceView:
+        if summary:
+            view = views.service_summary(state, name, behind)
+        else:
+            view = views.service_view(state, name, self._context.now(), behind)
+        if self._convergence is None or not self._context.is_leader():
+            return view
+        return views.with_policy_warnings(
+            view, self._convergence.unguarded(state, state.services[name])
+        )
 
-    def _lagging_nodes(self, state: ClusterState, name: str) -> tuple[Node, ...]:
+    def _lagging_nodes(
+        self, state: ClusterState, name: str, progress: NodeProgress | None = None
+    ) -> tuple[Node, ...]:
         """Returns the nodes whose traffic rules for the service lag. Only the leader knows them."""
         service = state.services.get(name)
         if service is None or self._convergence is None or not self._context.is_leader():
             return ()
-        return self._convergence.lagging_nodes(state, service)
+        return self._convergence.lagging_nodes(state, service, progress)
+
+
+async def _message(
+    view: ServiceView, tasks: watches.TaskMessageCache | None = None
+) -> warren_pb2.ServiceView:
+    message: warren_pb2.ServiceView = convert.to_message(replace(view, tasks=()))
+    message.tasks.extend(await (tasks or watches.TaskMessageCache()).of(view.tasks))
+    return message
 
 
 @dataclass(frozen=True, slots=True)

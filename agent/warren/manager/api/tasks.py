@@ -148,7 +148,7 @@ def _find_task(state: ClusterState, name: str) -> Task:
     """Returns a task by ID or by slot name (`web.3`), preferring a running one, then the newest."""
     if name in state.tasks:
         return state.tasks[name]
-    found = [task for task in state.tasks.values() if task.name == name]
+    found = [task for task in state.tasks_of(name.partition(".")[0]) if task.name == name]
     if not found and name in state.services:
         raise NotFound(f"{name} is a service; specify one of its tasks, such as {name}.1")
     if not found:

@@ -1,6 +1,5 @@
 """Applies, gets, lists, deletes and releases volumes, and queries nodes for their sizes."""
 
-import asyncio
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from datetime import timedelta
@@ -8,6 +7,8 @@ from datetime import timedelta
 from warren.api import convert, warren_pb2
 from warren.core import volumes
 from warren.core.specs.merging import SpecEdit
+from warren.manager import time_slices
+from warren.manager.api import fan_out
 from warren.manager.api.writes import (
     Decide,
     WriteIntent,
@@ -82,10 +83,11 @@ class VolumesApi:
     async def list_volumes(
         self, request: warren_pb2.ListVolumesRequest, caller: ApiCaller
     ) -> warren_pb2.ListVolumesResponse:
-        state = await self._context.read(stale=request.stale)
+        state = time_slices.detached(await self._context.read(stale=request.stale))
         usages = await self._usages(state, state.volumes.values() if request.usage else ())
         views = volumes.views(state, usages)
-        return warren_pb2.ListVolumesResponse(volumes=map(convert.to_message, views))
+        messages = await time_slices.map_sliced(convert.to_message, views)
+        return warren_pb2.ListVolumesResponse(volumes=messages)
 
     async def _usages(self, state: ClusterState, requested: Iterable[Volume]) -> Usages:
         """Returns the usage of the volumes whose nodes respond."""
@@ -93,7 +95,9 @@ class VolumesApi:
         for volume in requested:
             if volume.node_id in state.nodes:
                 by_node[volume.node_id].append(volume)
-        responses = await asyncio.gather(*(self._query(*each) for each in by_node.items()))
+        responses = await fan_out.gather(
+            lambda each: self._query(*each), by_node.items(), concurrency=fan_out.WIDE
+        )
         return {usage.id: usage for result in responses for usage in result}
 
     async def _query(self, node_id: str, requested: list[Volume]) -> tuple[VolumeUsage, ...]:

@@ -8,12 +8,15 @@ cost.
 import asyncio
 import time
 from collections.abc import AsyncGenerator, Callable, Iterable
-from typing import TypeVar
+from typing import TypeVar, cast
 
 from google.protobuf.message import Message
 
 from warren.api import convert, warren_pb2
 from warren.manager.context import ManagerContext
+from warren.manager.time_slices import map_sliced
+from warren.model.records import replace
+from warren.model.services import TaskTemplate
 from warren.model.tasks import Task
 from warren.state.cluster import ClusterState
 
@@ -25,20 +28,32 @@ THROTTLE_SECONDS_MAX = 0.2
 
 
 class TaskMessageCache:
-    """Caches one stream's task messages, because most tasks do not change between views."""
+    """Caches the task messages of one service, because most tasks do not change between views, and
+    most share their template.
+    """
 
     def __init__(self) -> None:
         self._known: dict[str, tuple[Task, warren_pb2.Task]] = {}
+        self._templates: dict[int, tuple[TaskTemplate, warren_pb2.TaskTemplate]] = {}
+        """The latest template of each revision, with its message."""
 
-    def of(self, tasks: Iterable[Task]) -> list[warren_pb2.Task]:
+    async def of(self, tasks: Iterable[Task]) -> list[warren_pb2.Task]:
         """Returns the tasks' messages in order, converting only the tasks that have changed."""
-        before, self._known = self._known, {}
-        for task in tasks:
-            known = before.get(task.id)
-            if known is None or known[0] != task:
-                known = (task, convert.to_message(task))
-            self._known[task.id] = known
-        return [message for _, message in self._known.values()]
+        found = await map_sliced(self._entry, tasks)
+        self._known = {task.id: (task, message) for task, message in found}
+        return [message for _, message in found]
+
+    def _entry(self, task: Task) -> tuple[Task, warren_pb2.Task]:
+        known = self._known.get(task.id)
+        if known is not None and (known[0] is task or known[0] == task):
+            return known
+        shared = self._templates.get(task.revision)
+        if shared is None or (shared[0] is not task.template and shared[0] != task.template):
+            shared = task.template, convert.to_message(task.template)
+            self._templates[task.revision] = shared
+        message = convert.to_message(replace(task, template=cast("TaskTemplate", None)))
+        message.template.CopyFrom(shared[1])
+        return task, message
 
 
 async def watch(

@@ -105,10 +105,31 @@ class WriteOptions:
 
 
 Decide = Callable[[ClusterState, WriteOptions], WriteIntent[A]]
+SlicedDecide = Callable[[ClusterState, WriteOptions], Awaitable[WriteIntent[A]]]
+"""A decision that takes long enough to yield to the event loop."""
 
 
-async def execute_write(context: ManagerContext, options: WriteOptions, decide: Decide[A]) -> A:
-    """Executes a write and returns its response. Retries of the call make the change only once."""
+async def execute_write(
+    context: ManagerContext,
+    options: WriteOptions,
+    decide: Decide[A] | SlicedDecide[A],
+    *,
+    exclusive: bool = False,
+) -> A:
+    """Executes a write and returns its response. Retries of the call make the change only once.
+
+    With `exclusive`, the writes that arrive in the meantime wait until this one is committed.
+    """
+    if not options.dry_run:
+        async with context.exclusive_write:
+            if exclusive:
+                return await _attempt_write(context, options, decide)
+    return await _attempt_write(context, options, decide)
+
+
+async def _attempt_write(
+    context: ManagerContext, options: WriteOptions, decide: Decide[A] | SlicedDecide[A]
+) -> A:
     for attempt in range(1, ATTEMPTS + 1):
         intent = await _decide(context, options, decide, attempt)
         if intent.command is not None:
@@ -120,7 +141,7 @@ async def execute_write(context: ManagerContext, options: WriteOptions, decide: 
                 return await _execute(context, options, intent, intent.command, attempt)
             if index := await _committed_index(context, options, intent, attempt):
                 return intent.respond(True, index)
-            intent = decide(context.store.state, options.as_first_attempt())
+            intent = await _intent(decide(context.store.state, options.as_first_attempt()))
             return intent.respond(False, intent.version)
         except Conflict:
             if options.expected_version or attempt == ATTEMPTS:
@@ -143,21 +164,28 @@ def _earlier_state(
 
 
 async def _decide(
-    context: ManagerContext, options: WriteOptions, decide: Decide[A], attempt: int
+    context: ManagerContext,
+    options: WriteOptions,
+    decide: Decide[A] | SlicedDecide[A],
+    attempt: int,
 ) -> WriteIntent[A]:
-    def decide_on(state: ClusterState) -> WriteIntent[A]:
+    async def decide_on(state: ClusterState) -> WriteIntent[A]:
         earlier = _earlier_state(context, options, attempt)
         if earlier is None:
-            return decide(state, options)
-        return replace(decide(earlier, options), prepare=_noop)
+            return await _intent(decide(state, options))
+        return replace(await _intent(decide(earlier, options)), prepare=_noop)
 
     if attempt == 1 and not options.dry_run:
         # The local state may be stale, so an error is checked again after the barrier below.
         with suppress(WarrenError):
-            intent = decide_on(context.store.state)
+            intent = await decide_on(context.store.state)
             if intent.needed:
                 return intent
-    return decide_on(await context.store.barrier())
+    return await decide_on(await context.store.barrier())
+
+
+async def _intent(decided: WriteIntent[A] | Awaitable[WriteIntent[A]]) -> WriteIntent[A]:
+    return decided if isinstance(decided, WriteIntent) else await decided
 
 
 async def _execute(

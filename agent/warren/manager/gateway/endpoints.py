@@ -45,7 +45,9 @@ class RestEndpoint:
     def fields(self) -> tuple[FieldDescriptor, ...]:
         """Returns the fields that a request may set, other than path and manifest fields."""
         hidden = ("name", "spec", "fields", "value", "foresee", "foreseen") if self.noun else ()
-        left = (*hidden, *self.path_fields())
+        # REST lists have their own parameters for these.
+        paging = ("summary", "page_size", "page_token") if self.is_list else ()
+        left = (*hidden, *paging, *self.path_fields())
         return tuple(field for field in self.schema.fields if field.name not in left)
 
     @property

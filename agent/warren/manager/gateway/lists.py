@@ -4,14 +4,18 @@ Services and tasks are listed from this manager's own state, because transferrin
 objects takes seconds. Only the items on the requested page are serialized.
 """
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import AsyncGenerator, Callable, Iterable, Mapping, Sequence
+from contextlib import aclosing
 from dataclasses import dataclass, field
+from functools import partial
+from itertools import chain
 from typing import Any, Generic, TypeVar
 
 from starlette.datastructures import QueryParams
 
 from warren.client import job_results, reports
 from warren.core import names, views
+from warren.manager.time_slices import TimeSlicer, map_sliced
 from warren.model.errors import InvalidInput
 from warren.model.services import Service
 from warren.model.tasks import Task
@@ -73,10 +77,33 @@ def page(rows: Iterable[Row[T]], query: ListQuery, write: Callable[[T], Any]) ->
     return {"items": [write(row.item) for row in chosen], "total": len(found)}
 
 
-def page_of_data(items: Iterable[Any], query: ListQuery) -> dict[str, Any]:
-    """Returns the requested page of items that are already serialized."""
-    rows = (Row(item, lambda path, item=item: _at(item, path)) for item in items)  # type: ignore[misc]
-    return page(rows, query, lambda item: item)
+async def page_of(
+    items: Sequence[T], query: ListQuery, write: Callable[[T], Any]
+) -> dict[str, Any]:
+    """Returns the requested page of items whose filters apply to what `write` returns.
+
+    Without filters, only the items on the page are serialized.
+    """
+    end = query.offset + query.limit
+    if not (query.search or query.selector or query.values):
+        return {"items": await map_sliced(write, items[query.offset : end]), "total": len(items)}
+
+    def matching(item: T) -> list[Any]:
+        data = write(item)
+        return [data] if _matches(Row(data, partial(_at, data)), query) else []
+
+    found = list(chain.from_iterable(await map_sliced(matching, items)))
+    return {"items": found[query.offset : end], "total": len(found)}
+
+
+async def read_all(stream: AsyncGenerator[bytes, None]) -> list[bytes]:
+    """Returns all messages of a stream. One that this manager serves itself may never wait."""
+    slicer, found = TimeSlicer(), []
+    async with aclosing(stream) as parts:
+        async for part in parts:
+            found.append(part)
+            await slicer.checkpoint()
+    return found
 
 
 def services(state: ClusterState, query: ListQuery, *, is_short: bool = False) -> dict[str, Any]:
@@ -128,7 +155,12 @@ class TaskRow:
 
 def tasks(state: ClusterState, query: ListQuery) -> dict[str, Any]:
     """Returns a page of the tasks of all services."""
-    found = sorted(state.tasks.values(), key=lambda task: (task.service, task.slot, task.id))
+    # One sort of all tasks would hold the GIL, and so stop the event loop, until it is done.
+    found = (
+        task
+        for name in sorted(state.services)
+        for task in sorted(state.tasks_of(name), key=lambda task: task.slot)
+    )
     rows = (
         Row(task, lambda path, task=task: _task_value(state, task, path))  # type: ignore[misc]
         for task in found

@@ -141,7 +141,8 @@ def _response_schema(endpoint: RestEndpoint, message: Any, schemas: dict[str, Sc
         return _page({"anyOf": [{"$ref": f"#/components/schemas/{name}"} for name in named]})
     if endpoint.is_list or CONTROL.methods_by_name[endpoint.method].server_streaming:
         repeated = [field for field in message.fields if field.is_repeated and endpoint.is_list]
-        item = repeated[0].message_type if len(message.fields) == 1 and repeated else message
+        others = [field for field in message.fields if field.name != "next_page_token"]
+        item = repeated[0].message_type if len(others) == 1 and repeated else message
         return _page(_message(item, schemas))
     return _message(message, schemas)
 

@@ -13,6 +13,7 @@ from google.protobuf.message import Message
 
 from warren.api import convert
 from warren.client import declaration_calls
+from warren.manager.api.declarations import check_section_size
 from warren.manager.gateway import field_types
 from warren.manager.gateway.endpoints import RestEndpoint
 from warren.manager.gateway.field_types import FieldType
@@ -20,11 +21,6 @@ from warren.model import declarations, manifest, units
 from warren.model.declarations import Declaration, Declared, Ownership
 from warren.model.errors import InvalidInput
 from warren.model.services import ServiceMode
-
-SECTION_ITEMS_MAX = 1000
-"""The maximum number of items per section. The leader decides a declaration on its event loop, in
-time that grows faster than its size.
-"""
 
 _BOOLEANS = {"true": True, "false": False}
 _OWNERSHIP = tuple(each.name for each in fields(Ownership))
@@ -96,9 +92,7 @@ def _section(name: str, value: object) -> list[Any]:
         return [value]
     if not isinstance(value, list):
         raise InvalidInput("must be a list", path=name)
-    if len(value) > SECTION_ITEMS_MAX:
-        message = f"has more than {SECTION_ITEMS_MAX:,} items; split the declaration"
-        raise InvalidInput(message, path=name)
+    check_section_size(name, len(value))
     return value
 
 

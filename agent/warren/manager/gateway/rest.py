@@ -13,7 +13,7 @@ from starlette.responses import Response
 from warren.api import convert, methods, warren_pb2
 from warren.client import reports
 from warren.client.answers import LogLine
-from warren.manager import planning
+from warren.manager import planning, time_slices
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
 from warren.manager.gateway import bodies, lists, requests, serialization, streams
@@ -70,21 +70,26 @@ class RestHandlers:
             timeout = LONG_TIMEOUT if endpoint.method == "Exec" else TIMEOUT
             data = message.SerializeToString()
             found = await self.router.handle(_method(endpoint, message), data, caller, timeout)
-            plain = await self._convert(
-                found, lambda: serialization.to_plain(response_type.FromString(found))
-            )
             if endpoint.is_list:
-                (items,) = plain.values()
-                plain = lists.page_of_data(items, query)
-            return json_response(plain)
+                response = response_type.FromString(found)
+                items = getattr(response, schema.output_type.fields[0].name)
+                return json_response(await lists.page_of(items, query, serialization.to_plain))
+            return json_response(
+                await self._convert(
+                    found, lambda: serialization.to_plain(response_type.FromString(found))
+                )
+            )
         if endpoint.method == "Logs":
             return await self._logs(message, caller, request)
         stream = self.router.handle_stream(
             endpoint.method_info, message.SerializeToString(), caller, TIMEOUT
         )
-        async with aclosing(stream) as parts:
-            items = [serialization.to_plain(response_type.FromString(part)) async for part in parts]
-        return json_response(lists.page_of_data(items, query))
+        page = await lists.page_of(
+            await lists.read_all(stream),
+            query,
+            lambda part: serialization.to_plain(response_type.FromString(part)),
+        )
+        return json_response(page)
 
     async def _convert(self, data: bytes, convert_data: Callable[[], T]) -> T:
         if len(data) <= INLINE_BYTES_MAX:
@@ -114,7 +119,8 @@ class RestHandlers:
 
     async def _state(self, request: Request, caller: ApiCaller) -> ClusterState:
         method = methods.control("ListServices")
-        return await self.router.read(method, caller, stale=_flag(request, "stale"))
+        state = await self.router.read(method, caller, stale=_flag(request, "stale"))
+        return time_slices.detached(state)
 
     async def _logs(self, message: Message, caller: ApiCaller, request: Request) -> Response:
         row = methods.control("Logs")

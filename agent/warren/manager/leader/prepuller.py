@@ -105,7 +105,8 @@ class ImagePrepuller:
         """Returns the sessions of the nodes where an old task stops before the new one starts."""
         name = service.spec.name
         make = partial(plans.plan_rollout, planning.fork_state(state), name, self._context.now())
-        plan = await self._context.plan_executor.run(make, planning.task_count(state, service.spec))
+        size = planning.plan_size(state, service.spec, is_rollout=True)
+        plan = await self._context.plan_executor.run(make, size)
         moves = (move for step in plan.steps for move in step.moves)
         names = {move.node for move in moves if move.action == "stop_first"}
         nodes = (node for node in state.nodes.values() if node.spec.name in names)

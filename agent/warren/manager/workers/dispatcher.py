@@ -103,6 +103,7 @@ class Dispatcher:
         node = await self._register(hello, caller.name, peer)
         session = Session(node.id, node.spec.name, takes_streams=hello.takes_streams)
         session.serves_images, session.follows_ca = hello.serves_images, hello.follows_ca
+        session.samples_mesh = hello.samples_mesh
         session.examines_images = hello.examines_images
         session.measures_usage = hello.measures_usage
         session.copies_files = hello.copies_files

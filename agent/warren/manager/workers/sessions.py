@@ -56,6 +56,8 @@ class Session:
         self.node_name = node_name
         self.serves_images = False
         """True if the worker can list and prune its images."""
+        self.samples_mesh = False
+        """True if the worker can probe a subset of its mesh peers."""
         self.examines_images = False
         """True if the worker can inspect and pre-pull images."""
         self.measures_usage = False
@@ -211,10 +213,12 @@ class Session:
             assert isinstance(result, warren_pb2.ExecResult)
             return result.response
 
-    async def measure(self, timeout: timedelta) -> Sequence[warren_pb2.MeshLink]:
-        """Measures the mesh links from this node to all others."""
+    async def measure(
+        self, targets: Sequence[str], timeout: timedelta
+    ) -> Sequence[warren_pb2.MeshLink]:
+        """Measures the mesh links from this node to the named ones. Older workers measure all."""
         with _Request(self) as request:
-            command = warren_pb2.MeasureCommand(request_id=request.id)
+            command = warren_pb2.MeasureCommand(request_id=request.id, targets=targets)
             self.send(warren_pb2.ManagerMessage(measure=command))
             result = await request.single_response(timeout)
             assert isinstance(result, warren_pb2.MeshMeasured)

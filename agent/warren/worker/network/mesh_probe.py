@@ -1,4 +1,4 @@
-"""Probes the mesh link to every other node for reachability, latency and path MTU.
+"""Probes the mesh links to other nodes for reachability, latency and path MTU.
 
 The leader requests a probe through the session. The number of concurrent peers and of packets per
 peer is bounded. The path MTU is searched for only if a full-size packet is dropped, which is rare.

@@ -5,7 +5,7 @@ message, which may be an error, unless the session ends first. An error affects 
 """
 
 import asyncio
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
 from typing import Any, Protocol
@@ -40,8 +40,8 @@ class Execute(Protocol):
     ) -> ExecOutput: ...
 
 
-Measure = Callable[[], Awaitable[Sequence[MeshLink]]]
-"""A function that probes the mesh link to every other node."""
+Measure = Callable[[Collection[str]], Awaitable[Sequence[MeshLink]]]
+"""A function that probes the mesh links to the named nodes, or to all if none is named."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -157,9 +157,9 @@ class SessionRequests:
         )
 
     async def _measure_mesh(
-        self, _: warren_pb2.MeasureCommand, response: warren_pb2.MeshMeasured
+        self, command: warren_pb2.MeasureCommand, response: warren_pb2.MeshMeasured
     ) -> None:
-        links = await self._context.measure()
+        links = await self._context.measure(frozenset(command.targets))
         response.links.extend(convert.to_message(link) for link in links)
 
     async def _measure_volumes(

@@ -34,12 +34,12 @@ async def test_changes_between_updates_are_coalesced(
         assert (await following).value == first + 3
 
 
-def test_only_tasks_that_changed_are_converted_again() -> None:
+async def test_only_tasks_that_changed_are_converted_again() -> None:
     messages = watches.TaskMessageCache()
-    first = messages.of([a_task(1), a_task(2), a_task(3)])
+    first = await messages.of([a_task(1), a_task(2), a_task(3)])
     tasks = [a_task(2, state=TaskState.FAILED), a_task(1)]
 
-    second = messages.of(tasks)
+    second = await messages.of(tasks)
 
     assert second == [convert.to_message(task) for task in tasks]
     assert second[1] is first[0]

@@ -93,6 +93,17 @@ async def test_a_node_that_hangs_is_waited_for_as_long_as_for_a_drain() -> None:
     assert told == [False, False, True]
 
 
+def test_the_time_of_an_earlier_wait_does_not_count_for_a_later_change() -> None:
+    stopwatch, liveness, state = Stopwatch(), liveness_of(w1=7), a_state()
+    tracker, service = ConvergenceTracker(liveness, stopwatch.read), state.services["web"]
+    tracker.lagging_nodes(state, service)
+    liveness.set_applied_index("w2", 7)
+    stopwatch.seconds += ClusterSpec().drain_timeout.total_seconds()
+    later = replace(state, tasks={key: replace(t, version=8) for key, t in state.tasks.items()})
+
+    assert [node.id for node in tracker.lagging_nodes(later, service)] == ["w1", "w2"]
+
+
 async def test_nobody_waits_for_a_node_that_is_down_or_for_a_service_without_ports() -> None:
     for state in (a_state(w2=NodeState.DOWN), a_state(ports=())):
         async with a_kit(state) as kit:

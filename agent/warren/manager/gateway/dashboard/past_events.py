@@ -1,6 +1,6 @@
 """Serves past events in pages, newest first. The event stream carries only new events."""
 
-from contextlib import aclosing
+from typing import Any
 
 from starlette.requests import Request
 from starlette.responses import Response
@@ -30,12 +30,12 @@ def route(context: ManagerContext, router: Router) -> Route:
         query = lists.parse_query(request.query_params)
         data = warren_pb2.EventsRequest(kinds=_ALL).SerializeToString()
         stream = router.handle_stream(methods.control("Events"), data, caller, TIMEOUT)
-        async with aclosing(stream) as parts:
-            found = [
-                convert.from_message(warren_pb2.Event.FromString(part), Event)
-                async for part in parts
-            ]
-        items = [{"index": each.index, **reports.event(each)} for each in reversed(found)]
-        return json_response(lists.page_of_data(items, query))
+        found = await lists.read_all(stream)
+        return json_response(await lists.page_of(found[::-1], query, _event))
 
     return Route(PATH, handle, methods=["GET"])
+
+
+def _event(data: bytes) -> dict[str, Any]:
+    event = convert.from_message(warren_pb2.Event.FromString(data), Event)
+    return {"index": event.index, **reports.event(event)}
