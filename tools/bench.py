@@ -3,7 +3,10 @@
 
     make bench               runs everything, and writes docs/benchmark.json and docs/benchmark.md
     make bench-quick         prints the main results in three minutes, and leaves the hosts running
-    tools/bench.py --update  deploys changed sources to the running hosts first
+    tools/bench.py --update  deploys changed sources to existing hosts first
+    tools/bench.py --compare [GROUP ...]
+                             runs and records only the comparison with Swarm, or parts of it, and
+                             keeps the hosts, powered off
 
 Each cluster has three hosts, which are powered off while the other cluster is measured.
 """
@@ -35,7 +38,7 @@ def main() -> int:
     options = _options()
     hosts.use()
     rounds = compared.QUICK if options.quick else compared.Rounds()
-    keep = options.quick or options.keep
+    keep = options.quick or options.keep or options.compare is not None
     found: list[tuple[str, Measured]] = []
     taken: list[float] = []
     try:
@@ -45,7 +48,9 @@ def main() -> int:
     finally:
         if not (keep and READY.exists()):
             hosts.fleet("down")
-    if not options.quick:
+        elif options.compare is not None:
+            hosts.off((*OF_WARREN, *OF_SWARM))
+    if not (options.quick or options.print_only):
         for who, (name, runs) in found:
             figures.record(name, who, figures.summary(runs), busy=max(taken) > BUSY)
     print(figures.table(rows(found)))
@@ -67,14 +72,15 @@ def run(
         say("deploying changed sources")
         hosts.playbook("bundle.yml")
         hosts.playbook("site.yml")
+    groups = options.compare or compared.GROUPS
     taken.append(settled(Warren()))
-    yield from ((figures.WARREN, each) for each in compared.measure(Warren(), rounds))
-    if not options.quick:
+    yield from ((figures.WARREN, each) for each in compared.measure(Warren(), rounds, groups))
+    if not options.quick and options.compare is None:
         yield from ((figures.WARREN, each) for each in own.measure(10))
     hosts.off(OF_WARREN)
     hosts.up(OF_SWARM)
     taken.append(settled(Swarm()))
-    yield from ((figures.SWARM, each) for each in compared.measure(Swarm(), rounds))
+    yield from ((figures.SWARM, each) for each in compared.measure(Swarm(), rounds, groups))
 
 
 def settled(cluster: compared.Cluster) -> float:
@@ -122,6 +128,14 @@ def _options() -> argparse.Namespace:
     parser.add_argument(
         "--quick", action="store_true", help="run only the main benchmarks, and record nothing"
     )
+    parser.add_argument(
+        "--compare",
+        nargs="*",
+        choices=list(compared.GROUPS),
+        metavar="GROUP",
+        help=f"run only the comparison with Swarm, or these groups: {', '.join(compared.GROUPS)}",
+    )
+    parser.add_argument("--print-only", action="store_true", help="record nothing")
     parser.add_argument("--keep", action="store_true", help="leave the hosts running")
     parser.add_argument("--update", action="store_true", help="deploy changed sources first")
     return parser.parse_args()

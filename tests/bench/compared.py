@@ -5,12 +5,14 @@ running. Each run starts on an idle cluster, so it excludes cleanup from the pre
 """
 
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections import defaultdict
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Protocol
 
-from tests.bench import hosts, memory
-from tests.bench.hosts import say
+from tests.bench import hosts
+from tests.bench.hosts import HostProcess, say
 from tests.bench.rollouts import SERVICE
 
 Measured = tuple[str, tuple[float, ...]]
@@ -43,48 +45,83 @@ class Rounds:
 
     one: int = 10
     ten: int = 5
+    twenty_four: int = 3
     sixty: int = 3
     services: int = 3
     calls: int = 100
+    single_calls: int = 20
     updates: int = 5
-    kills: int = 5
+    kills: int = 3
     cuts: int = 3
-    rest: float = 60.0
+    rest: float = 30.0
     """The duration of the idle measurement, in seconds."""
 
 
-QUICK = Rounds(one=3, ten=2, sixty=1, services=0, calls=30, updates=1, kills=0, cuts=0, rest=0.0)
+QUICK = Rounds(
+    one=3,
+    ten=2,
+    twenty_four=1,
+    sixty=1,
+    services=0,
+    calls=30,
+    single_calls=0,
+    updates=1,
+    kills=0,
+    cuts=0,
+    rest=0.0,
+)
 
 
-def measure(cluster: Cluster, rounds: Rounds) -> Iterator[Measured]:
-    """Yields each result as soon as it is measured."""
-    say(f"{cluster.who}: services")
+def measure(cluster: Cluster, rounds: Rounds, groups: Collection[str]) -> Iterator[Measured]:
+    """Runs the named `GROUPS`, and yields each result as soon as it is measured."""
     cluster.wait_whole()
     created(cluster, {SERVICE: 9})  # warms up the hosts
-    yield "one replica, create to running", several(rounds.one, created, cluster, {SERVICE: 1})
-    yield "ten replicas, create to running", several(rounds.ten, created, cluster, {SERVICE: 10})
-    yield "60 replicas, create to running", several(rounds.sixty, created, cluster, {SERVICE: 60})
-    if rounds.services:
-        thirty = {f"{SERVICE}-{number}": 1 for number in range(30)}
-        yield (
-            "30 services at once, create to running",
-            several(rounds.services, created, cluster, thirty),
-        )
+    for name, group in GROUPS.items():
+        if name in groups:
+            say(f"{cluster.who}: {name}")
+            yield from (measured for measured in group(cluster, rounds) if measured[1])
+
+
+def _starts(cluster: Cluster, rounds: Rounds) -> Iterator[Measured]:
+    thirty = {f"{SERVICE}-{number}": 1 for number in range(30)}
+    for name, count, services in (
+        ("one replica", rounds.one, {SERVICE: 1}),
+        ("ten replicas", rounds.ten, {SERVICE: 10}),
+        ("24 replicas", rounds.twenty_four, {SERVICE: 24}),
+        ("60 replicas", rounds.sixty, {SERVICE: 60}),
+        ("30 services at once", rounds.services, thirty),
+    ):
+        yield f"{name}, create to running", several(count, created, cluster, services)
+
+
+def _writes(cluster: Cluster, rounds: Rounds) -> Iterator[Measured]:
+    yield "a single call that creates a service", single_calls(cluster, rounds.single_calls)
     yield "the call that creates a service", calls(cluster, rounds.calls)
-    say(f"{cluster.who}: updates")
+
+
+def _updates(cluster: Cluster, rounds: Rounds) -> Iterator[Measured]:
     yield "rolling update of ten replicas, two at a time", updates(cluster, rounds.updates)
-    say(f"{cluster.who}: resource usage")
-    yield "resident memory of the daemons of a host with ten tasks", resident(cluster)
+
+
+def _resources(cluster: Cluster, rounds: Rounds) -> Iterator[Measured]:
+    yield "memory of a host with ten tasks", memory(cluster)
     if rounds.rest:
-        yield "processor time at rest with 60 tasks, busiest daemon", at_rest(cluster, rounds.rest)
-    if rounds.kills:
-        say(f"{cluster.who}: faults")
-        yield "leader killed, to the next write", several(rounds.kills, leader_killed, cluster)
-    if rounds.cuts:
-        yield (
-            "power cut of a host, to all replicas elsewhere",
-            several(rounds.cuts, power_cut, cluster),
-        )
+        yield "idle CPU usage of a host with 20 tasks", at_rest(cluster, rounds.rest)
+    cluster.clear()
+
+
+def _faults(cluster: Cluster, rounds: Rounds) -> Iterator[Measured]:
+    yield "leader killed, to the next write", several(rounds.kills, leader_killed, cluster)
+    yield "power cut of a host, to all replicas elsewhere", several(rounds.cuts, power_cut, cluster)
+
+
+GROUPS: Mapping[str, Callable[[Cluster, Rounds], Iterator[Measured]]] = {
+    "starts": _starts,
+    "writes": _writes,
+    "updates": _updates,
+    "resources": _resources,
+    "faults": _faults,
+}
 
 
 def several(rounds: int, measured: Callable[..., float], *arguments: object) -> tuple[float, ...]:
@@ -103,16 +140,34 @@ def created(cluster: Cluster, services: Mapping[str, int]) -> float:
     return seconds
 
 
-def calls(cluster: Cluster, count: int) -> tuple[float, ...]:
-    """Returns the milliseconds until each creation of a service without tasks is acknowledged."""
+def single_calls(cluster: Cluster, count: int) -> tuple[float, ...]:
+    """Returns the latency of each create call in ms. The previous task is running before each."""
     hosts.wait_idle()
     times = []
     for number in range(count):
-        began = time.perf_counter()
-        cluster.create(f"{SERVICE}-{number}", 0)
-        times.append((time.perf_counter() - began) * 1000)
+        times.append(_create_latency(cluster, f"{SERVICE}-{number}"))
+        cluster.wait_running({f"{SERVICE}-{number}": 1})
+        hosts.wait_idle(calm=0.2)
     cluster.clear()
     return tuple(times)
+
+
+def calls(cluster: Cluster, count: int) -> tuple[float, ...]:
+    """Returns the latency of each create call in ms. Earlier tasks are still starting meanwhile."""
+    names = [f"{SERVICE}-{number}" for number in range(count)]
+    hosts.wait_idle()
+    began = time.perf_counter()
+    times = tuple(_create_latency(cluster, name) for name in names)
+    cluster.wait_running(dict.fromkeys(names, 1))
+    say(f"{cluster.who}: {count} services are running after {time.perf_counter() - began:.1f} s")
+    cluster.clear()
+    return times
+
+
+def _create_latency(cluster: Cluster, name: str) -> float:
+    began = time.perf_counter()
+    cluster.create(name, 1)
+    return (time.perf_counter() - began) * 1000
 
 
 def updates(cluster: Cluster, count: int) -> tuple[float, ...]:
@@ -129,34 +184,52 @@ def updates(cluster: Cluster, count: int) -> tuple[float, ...]:
     return tuple(times)
 
 
-def resident(cluster: Cluster) -> tuple[float, ...]:
-    """Returns the daemons' memory in MB on each host, with ten tasks per host."""
-    cluster.create(SERVICE, 10 * len(cluster.hosts))
-    cluster.wait_running({SERVICE: 10 * len(cluster.hosts)})
-    hosts.wait_idle()
-    found = {host: hosts.daemons(host, cluster.units) for host in cluster.hosts}
-    for host, daemons in found.items():
-        parts = ", ".join(f"{each.unit} {each.resident:.0f}" for each in daemons)
-        say(f"{cluster.who}: {host}: {parts} MB")
-    taken = tuple(memory.together(each.smaps for each in daemons) for daemons in found.values())
-    cluster.clear()
-    return taken
+def memory(cluster: Cluster) -> tuple[float, ...]:
+    """Starts ten tasks per host, and returns each host's overhead as PSS in MB."""
+    _start_and_settle(cluster, f"{SERVICE}-first")
+    return tuple(
+        _total(cluster, host, "MB", ((each, each.proportional) for each in found))
+        for host, found in _overhead(cluster).items()
+    )
 
 
 def at_rest(cluster: Cluster, seconds: float) -> tuple[float, ...]:
-    """Returns the idle CPU use of each host's busiest daemon, in percent of a core."""
-    cluster.create(SERVICE, 60)
-    cluster.wait_running({SERVICE: 60})
-    time.sleep(10.0)  # lets startup work finish
-    found = {host: hosts.daemons(host, cluster.units) for host in cluster.hosts}
-    before = {each: each.seconds for daemons in found.values() for each in daemons}
+    """Starts ten more tasks per host, and returns each host's overhead in percent of a core."""
+    _start_and_settle(cluster, f"{SERVICE}-second")
+    processes = _overhead(cluster)
+    before = {each: each.seconds_with_children for found in processes.values() for each in found}
     time.sleep(seconds)
-    shares = {each: (each.seconds - spent) / seconds * 100 for each, spent in before.items()}
-    for host, daemons in found.items():
-        parts = ", ".join(f"{each.unit} {shares[each]:.2f}" for each in daemons)
-        say(f"{cluster.who}: {host}: {parts} %")
-    cluster.clear()
-    return tuple(max(shares[each] for each in daemons) for daemons in found.values())
+    shares = {}
+    for each, spent in before.items():
+        with suppress(OSError):  # It was a short-lived child, which its parent accounts for.
+            shares[each] = (each.seconds_with_children - spent) / seconds * 100
+    return tuple(
+        _total(cluster, host, "%", ((each, shares.get(each, 0.0)) for each in found))
+        for host, found in processes.items()
+    )
+
+
+def _start_and_settle(cluster: Cluster, name: str) -> None:
+    replicas = 10 * len(cluster.hosts)
+    cluster.create(name, replicas)
+    cluster.wait_running({name: replicas})
+    time.sleep(10.0)  # lets startup work finish, and Warren refill its sandbox reserve
+
+
+def _overhead(cluster: Cluster) -> dict[str, tuple[HostProcess, ...]]:
+    return {host: hosts.overhead(host, cluster.units) for host in cluster.hosts}
+
+
+def _total(
+    cluster: Cluster, host: str, unit: str, values: Iterable[tuple[HostProcess, float]]
+) -> float:
+    """Returns the sum of the values, and prints each component's part."""
+    parts: defaultdict[str, float] = defaultdict(float)
+    for process, value in values:
+        parts[process.component] += value
+    listed = ", ".join(f"{name} {value:.3g}" for name, value in sorted(parts.items()))
+    say(f"{cluster.who}: {host}: {listed} {unit}")
+    return sum(parts.values())
 
 
 def leader_killed(cluster: Cluster) -> float:

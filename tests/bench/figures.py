@@ -9,6 +9,7 @@ defined only in the JSON file.
 
 import json
 import math
+import operator
 import os
 import platform
 import re
@@ -42,6 +43,8 @@ class Figure:
     target: tuple[float, ...] = ()
     """Warren's upper limit for each value, or its lower limit if `more` is true."""
     more: bool = False
+    relative: bool = False
+    """True if the target is a multiple of Swarm's value."""
     values: Mapping[str, tuple[float, ...]] = field(default_factory=dict)
     """The values for each measured system."""
     machine: int = 0
@@ -55,7 +58,10 @@ class Figure:
     @property
     def missed(self) -> bool:
         """True if Warren misses the target."""
-        pairs = zip(self.values.get(WARREN, ()), self.target, strict=False)
+        limits = self.target
+        if self.relative:
+            limits = tuple(map(operator.mul, self.target, self.values.get(SWARM, ())))
+        pairs = zip(self.values.get(WARREN, ()), limits, strict=False)
         return any(value < wanted if self.more else value > wanted for value, wanted in pairs)
 
     @property
@@ -262,7 +268,7 @@ def _others(rows: Iterable[Figure]) -> str:
 
 
 def _target(row: Figure) -> str:
-    return quantity(row.target, row.unit)
+    return quantity(row.target, f"\N{MULTIPLICATION SIGN} {SWARM}" if row.relative else row.unit)
 
 
 def _value(row: Figure, who: str) -> str:

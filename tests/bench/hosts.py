@@ -28,26 +28,42 @@ IMAGE = f"{REGISTRY}/hello:1"
 OF_WARREN = ("m1", "m2", "m3")
 OF_SWARM = ("m4", "m5", "m6")
 INVENTORY = ROOT / "inventory" / FLEET
+SHIMS, SANDBOXES = "shims", "sandboxes"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Daemon(Process):
-    """A process of a systemd unit on a host that is not part of a task."""
+class HostProcess(Process):
+    """A process that the orchestrator or its container runtime runs on a host."""
 
-    unit: str
+    component: str
+    """The name of the systemd unit, or `SHIMS` or `SANDBOXES`."""
 
 
-def daemons(name: str, units: str) -> tuple[Daemon, ...]:
-    """Returns the host's daemons whose unit matches, excluding containerd shims."""
+def overhead(name: str, units: str) -> tuple[HostProcess, ...]:
+    """Returns all processes of the matching units, and the pause processes of all sandboxes."""
     found = []
     for pid in sorted(cgroups.processes(_host(name).cgroup)):
         with suppress(OSError):  # it has just exited
             group = Path(f"/proc/{pid}/cgroup").read_text()
-            command = Path(f"/proc/{pid}/comm").read_text()
-            unit = re.search(rf"/system\.slice/({units})\.service\b", group)
-            if unit and not command.startswith("containerd-shim"):
-                found.append(Daemon(unit=unit[1], pid=pid))
+            command = Path(f"/proc/{pid}/comm").read_text().strip()
+            if component := component_of(command, group, units):
+                found.append(HostProcess(component=component, pid=pid))
     return tuple(found)
+
+
+def component_of(command: str, cgroup: str, units: str) -> str:
+    """Returns the component that a process belongs to, or "" for tasks and the operating system."""
+    if command.startswith("containerd-shim"):
+        return SHIMS
+    if command == "pause":
+        return SANDBOXES
+    unit = re.search(rf"/system\.slice/({units})\.service\b", cgroup)
+    return unit[1] if unit else ""
+
+
+def daemons(name: str, unit: str) -> tuple[HostProcess, ...]:
+    """Returns the processes of one unit, excluding containerd's shims."""
+    return tuple(each for each in overhead(name, unit) if each.component == unit)
 
 
 def kill(name: str, unit: str) -> None:

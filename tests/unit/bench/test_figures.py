@@ -173,3 +173,20 @@ def test_a_terminal_gets_a_column_for_each_proxy() -> None:
         "processor time  45 µs   50 µs !  30 µs",
         "round trip                              1",
     ]
+
+
+@pytest.mark.parametrize(
+    ("values", "missed"),
+    [
+        ({"Warren": (6, 50), "Swarm": (4, 5)}, False),
+        ({"Warren": (6.1, 7), "Swarm": (4, 5)}, True),
+        ({"Warren": (6.1, 7)}, False),
+    ],
+)
+def test_a_relative_target_is_a_multiple_of_swarms_median(
+    values: dict[str, tuple[float, ...]], *, missed: bool
+) -> None:
+    row = replace(START, target=(1.5,), relative=True, values=values)
+
+    assert row.missed is missed
+    assert "1.5 \N{MULTIPLICATION SIGN} Swarm" in figures.table([row])
