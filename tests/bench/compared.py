@@ -147,7 +147,7 @@ def single_calls(cluster: Cluster, count: int) -> tuple[float, ...]:
     for number in range(count):
         times.append(_create_latency(cluster, f"{SERVICE}-{number}"))
         cluster.wait_running({f"{SERVICE}-{number}": 1})
-        hosts.wait_idle(calm=0.2)
+        hosts.wait_idle(calm=0.2, most=1.0)
     cluster.clear()
     return tuple(times)
 
