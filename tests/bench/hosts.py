@@ -29,6 +29,8 @@ OF_WARREN = ("m1", "m2", "m3")
 OF_SWARM = ("m4", "m5", "m6")
 INVENTORY = ROOT / "inventory" / FLEET
 SHIMS, SANDBOXES = "shims", "sandboxes"
+_SANDBOX_PROGRAMS = ("/catatonit", "/pause")
+"""The programs of Warren's sandbox image and of the upstream one."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -40,22 +42,22 @@ class HostProcess(Process):
 
 
 def overhead(name: str, units: str) -> tuple[HostProcess, ...]:
-    """Returns all processes of the matching units, and the pause processes of all sandboxes."""
+    """Returns all processes of the matching units, and the process of each sandbox."""
     found = []
     for pid in sorted(cgroups.processes(_host(name).cgroup)):
         with suppress(OSError):  # it has just exited
             group = Path(f"/proc/{pid}/cgroup").read_text()
-            command = Path(f"/proc/{pid}/comm").read_text().strip()
-            if component := component_of(command, group, units):
+            program = os.fsdecode(Path(f"/proc/{pid}/cmdline").read_bytes().partition(b"\0")[0])
+            if component := component_of(program, group, units):
                 found.append(HostProcess(component=component, pid=pid))
     return tuple(found)
 
 
-def component_of(command: str, cgroup: str, units: str) -> str:
+def component_of(program: str, cgroup: str, units: str) -> str:
     """Returns the component that a process belongs to, or "" for tasks and the operating system."""
-    if command.startswith("containerd-shim"):
+    if Path(program).name.startswith("containerd-shim"):
         return SHIMS
-    if command == "pause":
+    if program in _SANDBOX_PROGRAMS:
         return SANDBOXES
     unit = re.search(rf"/system\.slice/({units})\.service\b", cgroup)
     return unit[1] if unit else ""

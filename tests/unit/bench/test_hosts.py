@@ -10,20 +10,20 @@ from tests.bench.processes import Process
 
 
 @pytest.mark.parametrize(
-    ("command", "cgroup", "component"),
+    ("program", "cgroup", "component"),
     [
         ("dockerd", "0::/m4/system.slice/docker.service", "docker"),
         ("docker-proxy", "0::/m4/system.slice/docker.service", "docker"),
-        ("containerd-shim", "0::/m4/system.slice/containerd.service", hosts.SHIMS),
-        ("pause", "0::/m1/warren.slice/cri-containerd-1f.scope", hosts.SANDBOXES),
-        ("hello", "0::/m4/system.slice/docker-1f.scope", ""),
+        ("/usr/bin/containerd-shim-runc-v2", "0::/m4/system.slice/containerd.service", hosts.SHIMS),
+        ("/catatonit", "0::/m1/warren.slice/cri-containerd-1f.scope", hosts.SANDBOXES),
+        ("/bin/catatonit", "0::/m4/system.slice/docker-1f.scope", ""),
         ("sshd", "0::/m4/system.slice/ssh.service", ""),
     ],
 )
 def test_overhead_is_everything_except_tasks_and_the_operating_system(
-    command: str, cgroup: str, component: str
+    program: str, cgroup: str, component: str
 ) -> None:
-    assert hosts.component_of(command, cgroup, "docker|containerd") == component
+    assert hosts.component_of(program, cgroup, "docker|containerd") == component
 
 
 def test_cpu_time_includes_the_process_and_its_exited_children() -> None:
