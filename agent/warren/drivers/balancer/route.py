@@ -8,9 +8,7 @@ with their tasks.
 
 import errno
 import os
-import socket
 from ipaddress import IPv4Network
-from typing import Any
 
 from warren.drivers import netlink_dumps
 from warren.drivers.ports import BalancerConfig
@@ -30,17 +28,15 @@ _LINK, _HOST = 253, 254
 
 async def ensure_route(config: BalancerConfig) -> None:
     """Adds the address and the route, and removes those of earlier configurations."""
-    async with AsyncIPRoute() as ipr:
-        (loopback,) = await ipr.link_lookup(ifname="lo")
-        try:
-            # Old addresses are removed last, because the kernel deletes the routes that use them.
-            await _ensure_address(ipr, loopback, config.gateway)
-            await _ensure_route(ipr, loopback, config)
-            await _remove_addresses(ipr, loopback, excluding=config.gateway)
-        except NetlinkError as error:
-            raise DriverError(
-                f"cannot set the route to {config.vip_network}: {os.strerror(error.code)}"
-            ) from error
+    try:
+        # Old addresses are removed last, because the kernel deletes the routes that use them.
+        await _ensure_address(config.gateway)
+        await _ensure_route(config)
+        await _remove_addresses(excluding=config.gateway)
+    except NetlinkError as error:
+        raise DriverError(
+            f"cannot set the route to {config.vip_network}: {os.strerror(error.code)}"
+        ) from error
 
 
 async def ensure_aliases() -> None:
@@ -57,45 +53,43 @@ async def ensure_aliases() -> None:
 
 async def local_addresses() -> frozenset[str]:
     """Returns all IPv4 addresses of this host."""
+    return frozenset(each.address for each in netlink_dumps.addresses())
+
+
+async def _ensure_address(gateway: str) -> None:
+    if not gateway or gateway in _addresses():
+        return
+    entry = {"address": gateway, "prefixlen": 32}
     async with AsyncIPRoute() as ipr:
-        dumped = [a async for a in await ipr.addr("dump", family=socket.AF_INET)]
-        return frozenset(str(a.get_attr("IFA_LOCAL")) for a in dumped)
-
-
-async def _ensure_address(ipr: AsyncIPRoute, loopback: int, gateway: str) -> None:
-    if gateway and gateway not in await _addresses(loopback):
         try:
-            await ipr.addr(
-                "add", index=loopback, address=gateway, prefixlen=32, scope=_HOST, label=LABEL
-            )
+            await ipr.addr("add", index=_LOOPBACK_INDEX, scope=_HOST, label=LABEL, **entry)
         except NetlinkError as error:
             # Another program has added the address, which is sufficient.
             if error.code != errno.EEXIST:
                 raise
 
 
-async def _remove_addresses(ipr: AsyncIPRoute, loopback: int, *, excluding: str) -> None:
-    for address in await _addresses(loopback) - {excluding}:
-        await ipr.addr("del", index=loopback, address=address, prefixlen=32)
+async def _remove_addresses(*, excluding: str) -> None:
+    for address in _addresses() - {excluding}:
+        async with AsyncIPRoute() as ipr:
+            await ipr.addr("del", index=_LOOPBACK_INDEX, address=address, prefixlen=32)
 
 
-async def _addresses(loopback: int) -> set[str]:
+def _addresses() -> set[str]:
     """Returns the loopback addresses that carry our label."""
-    dumped = await netlink_dumps.addresses_of(loopback)
-    return {str(a.get_attr("IFA_LOCAL")) for a in dumped if a.get_attr("IFA_LABEL") == LABEL}
+    found = netlink_dumps.addresses(_LOOPBACK_INDEX)
+    return {each.address for each in found if each.label == LABEL}
 
 
-async def _ensure_route(ipr: AsyncIPRoute, loopback: int, config: BalancerConfig) -> None:
+async def _ensure_route(config: BalancerConfig) -> None:
     wanted = (str(IPv4Network(config.vip_network)), config.gateway)
-    present = set(map(_route, await netlink_dumps.routes_of(PROTOCOL)))
-    ours = {"oif": loopback, "proto": PROTOCOL, "scope": _LINK, "table": _MAIN_TABLE}
-    if wanted not in present:
-        source = {"prefsrc": config.gateway} if config.gateway else {}
-        await ipr.route("replace", dst=wanted[0], **ours, **source)
-    for network in {network for network, _ in present} - {wanted[0]}:
-        await ipr.route("del", dst=network, **ours)
-
-
-def _route(message: Any) -> tuple[str, str]:
-    network = f"{message.get_attr('RTA_DST')}/{message['dst_len']}"
-    return network, message.get_attr("RTA_PREFSRC") or ""
+    present = {(each.network, each.source) for each in netlink_dumps.routes_of(PROTOCOL)}
+    if present == {wanted}:
+        return
+    ours = {"oif": _LOOPBACK_INDEX, "proto": PROTOCOL, "scope": _LINK, "table": _MAIN_TABLE}
+    async with AsyncIPRoute() as ipr:
+        if wanted not in present:
+            source = {"prefsrc": config.gateway} if config.gateway else {}
+            await ipr.route("replace", dst=wanted[0], **ours, **source)
+        for network in {network for network, _ in present} - {wanted[0]}:
+            await ipr.route("del", dst=network, **ours)
