@@ -89,7 +89,9 @@ class Simulation:
         self._sequence = itertools.count()
         self._ids = itertools.count(1)
         self._assignments = assignment.build(self.state)
-        self._reconciliation = Reconciliation()
+        self._is_limited = seed % 5 == 1
+        """True if decisions are cut short, as they are in a large cluster."""
+        self._reconciliation = Reconciliation(limit=2) if self._is_limited else Reconciliation()
         self._detector = FailureDetector()
         self._away: dict[str, tuple[int, datetime]] = {}
         """The nodes whose agents are restarting: which leader knows, and until when it waits."""
@@ -257,7 +259,7 @@ class Simulation:
         for command in decision.commands:
             self.say(f"leader {term}: {_summary(command)}")
         self._apply(c.Batch(commands=decision.commands))
-        if undisturbed and whole:
+        if undisturbed and whole and not self._is_limited:
             self._check(invariants.check_reconciled(self.state))
         if undisturbed:
             if whole:

@@ -109,6 +109,9 @@ def decide_slots(
         unreported=unreported,
     )
     for task in beyond:
+        # A rollout ignores these tasks, so they must all stop in the entry that may end it.
+        if len(reconciler.commands) >= limit and service.live_rollout is None:
+            break
         if task.wanted or slots.has_ended_permanently(task):
             reconciler.stop(task)
     for slot, desired in desired_revisions.for_slots(service, all_slots):

@@ -17,7 +17,7 @@ from datetime import datetime
 
 from warren.core import decisions, orchestrator, reaper
 from warren.core.cluster import mesh, nodes
-from warren.core.decisions import Decision, Steps, merge_decisions
+from warren.core.decisions import Decision, Steps, merge_decisions, truncate
 from warren.core.index import TasksByService
 from warren.core.jobs import cron, runs
 from warren.core.placement import loads, scheduler
@@ -130,7 +130,7 @@ class _Pass:
         queue.observe_time(now)
         yield
         of_nodes = nodes.decide(self._state, now, inputs.contacts)
-        self._apply(decisions.truncate(of_nodes, 4 * self._limit))
+        self._apply(truncate(of_nodes, 4 * self._limit))
         queue.observe_facts(
             SessionFacts(
                 applied=drain.applied_by_all(self._state, inputs.applied),
@@ -174,7 +174,7 @@ class _Pass:
                 decision = controller(self._state, {name: self._queue.tasks_of(name)})
                 if decision != _NOTHING:
                     own.append(decision)
-                    found.append(decisions.truncate(decision, self._limit))
+                    found.append(decision)
                 yield
             if found:
                 yield from self._fill(group, self._apply(merge_decisions(found)))
@@ -194,9 +194,9 @@ class _Pass:
             ),
             lambda state, among: orchestrator.decide(state, now, new_id, unreported, among, limit),
             lambda state, among: cron.decide(state, now, among, inputs.commands_version),
-            lambda state, among: runs.decide(state, now, new_id, among),
-            lambda state, among: drain.decide(state, now, inputs.applied, among),
-            lambda state, among: reaper.decide_services(state, now, among),
+            lambda state, among: truncate(runs.decide(state, now, new_id, among), limit),
+            lambda state, among: truncate(drain.decide(state, now, inputs.applied, among), limit),
+            lambda state, among: truncate(reaper.decide_services(state, now, among), limit),
         )
 
     def _fill(self, group: "_Group", names: deque[str]) -> decisions.Pauses:
