@@ -24,7 +24,6 @@ POLLING_MODULES = (
     "sync_loop",
     "log_rotation",
     "reader",
-    "reconciler",
     "master",
     "mesh",
     "plain_mesh",

@@ -1,20 +1,33 @@
-"""Keeps this manager's last 1,000 events in memory.
+"""Keeps this manager's latest events in memory.
 
 Every manager derives events from changes to the state. A restarted manager starts with none;
 earlier events remain in the memory of the other managers and in the daemons' logs.
+
+Each category of events has its own limit, which grows with the cluster. The many task events
+of a large deployment or a failed rack therefore do not displace the events that explain them.
 """
 
-from collections import deque
+from collections import defaultdict, deque
 from collections.abc import Callable, Iterator
+from itertools import takewhile
 from typing import NamedTuple
 
 from warren.core import events
 from warren.manager.context import ManagerContext
-from warren.model.events import Event
+from warren.model.events import Event, EventKind
 from warren.state.cluster import ClusterState
 from warren.store.watch import Watch
 
-EVENTS_MAX = 1000
+EVENTS_MIN, EVENTS_PER_NODE, EVENTS_MAX = 1000, 5, 10_000
+"""The number of events that are retained in each category."""
+_TASK_PROBLEMS = (
+    EventKind.TASK_PENDING,
+    EventKind.TASK_UNHEALTHY,
+    EventKind.TASK_RESTARTING,
+    EventKind.TASK_FAILED,
+    EventKind.TASK_LOST,
+    EventKind.TASK_PREEMPTED,
+)
 
 
 class NumberedEvent(NamedTuple):
@@ -34,13 +47,17 @@ class EventLog:
     def __init__(self, context: ManagerContext, *subscribers: Subscriber) -> None:
         self._context = context
         self._subscribers = subscribers
-        self._events: deque[NumberedEvent] = deque(maxlen=EVENTS_MAX)
+        self._events: defaultdict[str, deque[NumberedEvent]] = defaultdict(deque)
+        """The retained events by category, oldest first."""
         self.newest = Watch(0)
         """The number of the latest event."""
 
     def after(self, number: int) -> Iterator[NumberedEvent]:
         """Returns the retained events with higher numbers, oldest first."""
-        return (entry for entry in tuple(self._events) if entry.number > number)
+        found: list[NumberedEvent] = []
+        for kept in self._events.values():
+            found += takewhile(lambda entry: entry.number > number, reversed(kept))
+        return iter(sorted(found, key=lambda entry: entry.number))
 
     async def run(self) -> None:
         """Runs until canceled. Entries applied before a leader is known produce no events."""
@@ -64,8 +81,17 @@ class EventLog:
     def _append(self, *found: Event) -> None:
         if not found:
             return
-        first = self.newest.value + 1
-        self._events.extend(
-            NumberedEvent(first + offset, event) for offset, event in enumerate(found)
-        )
-        self.newest.set(first + len(found) - 1)
+        nodes = len(self._context.store.state.nodes)
+        limit = min(max(EVENTS_MIN, EVENTS_PER_NODE * nodes), EVENTS_MAX)
+        for number, event in enumerate(found, self.newest.value + 1):
+            kept = self._events[_category(event)]
+            kept.append(NumberedEvent(number, event))
+            while len(kept) > limit:
+                kept.popleft()
+        self.newest.set(self.newest.value + len(found))
+
+
+def _category(event: Event) -> str:
+    if event.task:
+        return "task problems" if event.kind in _TASK_PROBLEMS else "tasks"
+    return "nodes" if event.node and event.kind is not EventKind.LEADER_CHANGED else "others"

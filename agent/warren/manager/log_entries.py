@@ -4,7 +4,6 @@ from collections.abc import Iterator, Sequence
 
 from warren.api import convert
 from warren.core import decisions
-from warren.model import units
 from warren.model.errors import FailedPrecondition
 from warren.state.commands import Batch, Command
 from warren.store.log import COMMAND_BYTES_MAX
@@ -39,6 +38,6 @@ def require_fits(command: Command) -> None:
     if size > CHANGE_BYTES_MAX:
         raise FailedPrecondition(
             f"the change is too large: it has {size >> 10} KiB, and the limit is "
-            f"{units.format_bytes(CHANGE_BYTES_MAX)}. Apply fewer objects at a time, or move large "
+            f"{CHANGE_BYTES_MAX >> 10} KiB. Apply fewer objects at a time, or move large "
             "values from a service to configs or secrets"
         )

@@ -5,6 +5,7 @@ import logging
 import time
 from collections.abc import Awaitable, Callable
 from datetime import timedelta
+from functools import partial
 
 import warren
 from warren.api import certificates, exposition
@@ -167,10 +168,11 @@ class Manager:
     async def _collect_metrics(self, _details: frozenset[str]) -> tuple[exposition.Metric, ...]:
         store = self._context.store
         sessions = session_metrics(len(self._sessions), self.dispatcher.publisher.counts)
-        return sessions + metrics.manager_metrics(
+        measure = partial(
+            metrics.manager_metrics,
             await store.metrics(),
             store.status,
-            store.state,
+            store.state.fork(),
             version=warren.__version__,
             locked=self._context.keyring.is_locked(store.state.secret_keys),
             backup_at=self._context.backups.value,
@@ -180,6 +182,8 @@ class Manager:
             silent_nodes=self._liveness.silence.count if store.status.is_leader else 0,
             loop_lag=self._loop_monitor.metric(),
         )
+        # The metrics go over all tasks, which takes too long for the event loop of a large cluster.
+        return sessions + await asyncio.to_thread(measure)
 
     async def _wait_first_leader(self, stop: asyncio.Event) -> None:
         """Waits for a leader before reporting ready, which rolling restarts of managers rely on.

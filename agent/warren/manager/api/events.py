@@ -7,6 +7,7 @@ from warren.api import convert, warren_pb2
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
 from warren.manager.event_log import EventLog
+from warren.manager.time_slices import TimeSlicer
 from warren.model.events import Event
 
 _LEGACY_MAX_KIND = warren_pb2.EVENT_KIND_ROLLOUT_ENDED
@@ -23,18 +24,20 @@ class EventsApi:
     async def events(
         self, request: warren_pb2.EventsRequest, caller: ApiCaller
     ) -> AsyncGenerator[warren_pb2.Event, None]:
-        """Streams events. A client that falls more than 1,000 events behind misses the oldest."""
+        """Streams events. A client that falls behind misses those that are no longer retained."""
         since = request.since.ToTimedelta()
         earliest = self._context.now() - since if since > timedelta() else None
         number, known = 0, request.kinds or _LEGACY_MAX_KIND
         while True:
-            count = self._log.newest.count
+            count, slicer = self._log.newest.count, TimeSlicer()
             for entry in self._log.after(number):
                 number = entry.number
-                if earliest is not None and entry.event.at < earliest:
+                await slicer.checkpoint()
+                is_recent = earliest is None or entry.event.at >= earliest
+                if not (is_recent and _matches(request, entry.event)):
                     continue
                 message: warren_pb2.Event = convert.to_message(entry.event)
-                if _matches(request, entry.event) and message.kind <= known:
+                if message.kind <= known:
                     yield message
             if not request.follow:
                 return

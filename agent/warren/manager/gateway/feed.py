@@ -9,6 +9,7 @@ import asyncio
 from collections import deque
 from collections.abc import AsyncGenerator, Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
+from functools import cached_property
 from typing import Any
 
 from warren.client import reports
@@ -21,6 +22,8 @@ from warren.state.cluster import ClusterState
 from warren.store.watch import Watch
 
 TRANSITIONS_MAX = 1000
+EVENTS_MAX = 10_000
+"""The maximum number of events in all retained transitions, apart from those in the latest."""
 HEARTBEAT = 15.0
 """The idle time in seconds after which a stream sends a keepalive."""
 NAMES_MAX = 200
@@ -29,16 +32,20 @@ NAMES_MAX = 200
 _KINDS = ("services", "secrets", "configs", "volumes", "routes", "leases")
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@dataclass(frozen=True, kw_only=True)
 class Transition:
     """The changes between two consecutively observed states."""
 
     since: int
     """The index of the earlier state."""
     index: int
-    events: tuple[tuple[str, bytes], ...]
-    """The encoded events, each with the name of its service."""
+    events: tuple[Event, ...]
     changed: Mapping[str, Any]
+
+    @cached_property
+    def frames(self) -> tuple[tuple[str, bytes], ...]:
+        """The encoded events, each with the name of its service. Often no client needs them."""
+        return tuple((each.service, streams.event("event", _event(each))) for each in self.events)
 
 
 class ChangeFeed:
@@ -46,16 +53,20 @@ class ChangeFeed:
 
     def __init__(self, context: ManagerContext) -> None:
         self._context = context
-        self._transitions: deque[Transition] = deque(maxlen=TRANSITIONS_MAX)
+        self._transitions: deque[Transition] = deque()
+        self._event_count = 0
         self._newest = Watch(0)
         """The number of the latest transition."""
 
     def record(self, before: ClusterState, after: ClusterState, found: Iterable[Event]) -> None:
         """Records a transition, unless nothing has changed."""
-        events = tuple((event.service, streams.event("event", _event(event))) for event in found)
+        events = tuple(found)
         changed = _changed(before, after)
         if not events and not changed:
             return
+        while len(self._transitions) >= TRANSITIONS_MAX or self._event_count > EVENTS_MAX:
+            self._event_count -= len(self._transitions.popleft().events)
+        self._event_count += len(events)
         self._transitions.append(
             Transition(since=before.index, index=after.index, events=events, changed=changed)
         )
@@ -107,7 +118,7 @@ class ChangeFeed:
 
 def _encode(transition: Transition, service: str) -> bytes:
     """Encodes a transition. Only its last frame has the ID, so a partial one is resent in full."""
-    events = (frame for of, frame in transition.events if not service or of == service)
+    events = (frame for of, frame in transition.frames if not service or of == service)
     end = streams.event(
         "change", {"index": transition.index, **transition.changed}, transition.index
     )

@@ -8,9 +8,7 @@ After a failure, or commands that changed nothing, it backs off until something 
 that a bug cannot become a busy loop.
 """
 
-import asyncio
 import logging
-import time
 from collections.abc import Mapping
 from dataclasses import fields
 from datetime import datetime, timedelta
@@ -21,6 +19,7 @@ from warren.core.traffic import drain
 from warren.manager import log_entries
 from warren.manager.context import ManagerContext
 from warren.manager.leader.prepuller import ImagePrepuller
+from warren.manager.time_slices import TimeSlicer
 from warren.manager.workers.liveness import NodeLiveness
 from warren.model.backoff import Backoff
 from warren.model.errors import WarrenError
@@ -33,8 +32,6 @@ logger = logging.getLogger(__name__)
 
 GROUP_SIZE = 200
 """The number of slots that are decided together. The others wait for the next decision."""
-TIME_SLICE = 0.01
-"""The seconds for which a decision runs before it lets the event loop do other work."""
 BACKOFF = Backoff(longest=timedelta(seconds=10))
 
 
@@ -123,13 +120,11 @@ class Reconciler:
 
 async def _run_in_slices(steps: Steps) -> Decision:
     """Runs a decision to its end. Pausing is safe, because the state that it reads is immutable."""
+    slicer = TimeSlicer()
     try:
         while True:
-            until = time.perf_counter() + TIME_SLICE
             next(steps)
-            while time.perf_counter() < until:
-                next(steps)
-            await asyncio.sleep(0)
+            await slicer.checkpoint()
     except StopIteration as end:
         decision: Decision = end.value
         return decision

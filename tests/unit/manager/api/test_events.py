@@ -1,8 +1,11 @@
 """Tests listing and following events on a complete manager over the fake log."""
 
 import asyncio
+from collections import Counter
+from dataclasses import replace
 from typing import Any
 
+import pytest
 from warren.api import convert, warren_pb2, warren_pb2_grpc
 from warren.manager import event_log
 from warren.manager.event_log import EventLog
@@ -11,7 +14,8 @@ from warren.model.nodes import ImagePruning
 from warren.state.commands import SetImagePruning
 from warren.testing.builders import a_spec, at
 
-from tests.unit.manager.manager_kit import RunningManager, running_manager
+from tests.unit.core.scale_kit import many_nodes
+from tests.unit.manager.manager_kit import RunningManager, a_cluster_state, a_kit, running_manager
 
 
 async def apply(manager: RunningManager, name: str) -> None:
@@ -85,12 +89,33 @@ async def test_only_the_last_thousand_are_kept() -> None:
         log = EventLog(manager.context)
         found = [
             Event(index=n, at=at(n), kind=EventKind.NODE_READY, message=f"{n}")
-            for n in range(event_log.EVENTS_MAX + 5)
+            for n in range(event_log.EVENTS_MIN + 5)
         ]
         log._append(*found)
 
         kept = [entry.event.index for entry in log.after(0)]
-        newer = [entry.event.index for entry in log.after(event_log.EVENTS_MAX + 3)]
+        newer = [entry.event.index for entry in log.after(event_log.EVENTS_MIN + 3)]
 
-    assert kept == list(range(5, event_log.EVENTS_MAX + 5))
-    assert newer == [event_log.EVENTS_MAX + 3, event_log.EVENTS_MAX + 4]
+    assert kept == list(range(5, event_log.EVENTS_MIN + 5))
+    assert newer == [event_log.EVENTS_MIN + 3, event_log.EVENTS_MIN + 4]
+
+
+@pytest.mark.parametrize(("nodes", "limit"), [(3, 1000), (300, 1500)])
+async def test_a_flood_of_task_events_displaces_no_other_category(nodes: int, limit: int) -> None:
+    def event(kind: EventKind, **subject: str) -> Event:
+        return Event(index=1, at=at(0), kind=kind, message="", **subject)
+
+    earlier = [
+        event(EventKind.SERVICE_CREATED, service="web"),
+        event(EventKind.NODE_DOWN, node="w1"),
+        event(EventKind.TASK_FAILED, service="db", task="db.1", node="w1"),
+    ]
+    running = event(EventKind.TASK_RUNNING, service="web", task="web.1", node="w2")
+    async with a_kit(replace(a_cluster_state(), nodes=many_nodes(nodes))) as kit:
+        log = EventLog(kit.context)
+
+        log._append(*earlier, *[running] * 2000)
+
+    kept = [entry.event for entry in log.after(0)]
+    assert kept[:3] == earlier
+    assert Counter(kept[3:]) == {running: limit}

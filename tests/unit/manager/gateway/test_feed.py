@@ -129,3 +129,17 @@ async def test_an_idle_feed_sends_keepalives(monkeypatch: pytest.MonkeyPatch) ->
     async with a_kit(BEFORE) as kit, aclosing(ChangeFeed(kit.context).frames(None)) as frames:
         await read_events(frames, 1)
         assert await anext(frames) == b": alive\n\n"
+
+
+async def test_the_retained_changes_are_bounded_by_their_events(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(feed, "EVENTS_MAX", 2)
+    async with a_kit(after(103)) as kit:
+        found = ChangeFeed(kit.context)
+        found.record(BEFORE, after(101), (STARTED,) * 3)
+        found.record(after(101), after(103, after(101)), ())
+        async with aclosing(found.frames(100)) as frames:
+            reset = await read_events(frames, 1)
+
+    assert reset == [("reset", "103", {"index": 103})]
