@@ -23,6 +23,7 @@ _HOST_NAME = re.compile(r"[A-Za-z0-9]([A-Za-z0-9.-]{0,251}[A-Za-z0-9])?")
 
 _CHOICES = {
     "mesh_driver": ("kernel", "userspace"),
+    "mesh_keepalive_peers": ("all", "nat"),
     "log_format": ("text", "json"),
     "published_ipv6": ("auto", "always", "never"),
 }
@@ -71,6 +72,10 @@ class Config:
     mesh_driver: str = "kernel"
     """Either `kernel` or `userspace` (wireguard-go, in its own unit). The wireguard role probes
     it.
+    """
+    mesh_keepalive_peers: str = "all"
+    """The peers that get keepalives: `all`, or `nat` for only the paths through NAT. The agent role
+    sets `nat` on new hosts. Hosts of older versions lack the key, and may depend on `all`.
     """
     runtime_endpoint: str = "unix:///run/containerd/containerd.sock"
     cni_config_dir: Path = Path("/etc/cni/net.d")

@@ -263,6 +263,10 @@ class MeshConfig:
     """The interface's MTU. A value of 0 derives it from the underlay."""
     keepalive_s: int = 25
     """The keepalive interval for idle peers. A value of 0 disables keepalives."""
+    keepalive_to_all: bool = True
+    """True if every peer gets keepalives, and False if only those that need them do."""
+    endpoint: str = ""
+    """The endpoint that this node advertises, if it is known."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -275,6 +279,10 @@ class PeerStatus:
     latest_handshake: datetime | None
     received_bytes: int = 0
     sent_bytes: int = 0
+    idle: bool = False
+    """True if the peer needs no keepalives and has answered all traffic. Its last handshake may
+    then be of any age.
+    """
 
 
 class Mesh(Protocol):

@@ -20,6 +20,8 @@ from warren.model.provenance import Provenance
 from warren.model.security import Allowances
 from warren.model.services import Bytes, Protocol
 
+DEFAULT_MESH_KEEPALIVE = timedelta(seconds=25)
+
 
 class NodeRole(Enum):
     """A manager takes part in Raft and serves the API; a worker runs tasks. A node may be both."""
@@ -57,10 +59,11 @@ class NodeSpec:
 
     With 0, they get none as long as tasks on other nodes are ready.
     """
-    mesh_keepalive: timedelta = timedelta(seconds=25)
-    """The interval of WireGuard keepalives to each peer, or 0 to disable them.
+    mesh_keepalive: timedelta = DEFAULT_MESH_KEEPALIVE
+    """The interval of WireGuard keepalives, or 0 to disable them.
 
-    They keep a path through NAT open and reveal a broken path.
+    They keep a path through NAT open. With the default interval, the host's configuration may limit
+    them to such paths. Any other interval applies to all peers.
     """
     edge: bool = False
     """True if the node is an ingress node, which serves routes on ports 80 and 443."""

@@ -125,6 +125,7 @@ class Worker:
         self._network = node_network.NodeNetwork(
             drivers.network,
             mesh_interface=config.mesh_interface,
+            keepalive_to_all=config.mesh_keepalive_peers == "all",
             on_mesh_created=lambda: self._traffic.resync(),
             tasks_changed=drivers.reserve.discard if drivers.reserve else lambda: None,
             new_check=self._conditions.new_check,

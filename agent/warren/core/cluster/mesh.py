@@ -10,6 +10,7 @@ rotation has these invariants:
 All progress is stored in the state, so a new leader continues the rotation.
 """
 
+import heapq
 from collections.abc import Iterable, Mapping
 from datetime import datetime, timedelta
 
@@ -75,8 +76,11 @@ def decide(state: ClusterState, now: datetime, applied: Mapping[str, int]) -> De
     offered = frozenset(n.mesh.offered_index for n in nodes if n.mesh.next_public_key)
     switched = [node.mesh.key_since for node in nodes if node.mesh.key_since is not None]
     next_switch_at = max(switched) + KEY_SWITCH_INTERVAL if switched else now
+    # A node does not wait for itself, so the two nodes that are furthest behind decide for all.
+    ready = (node for node in nodes if node.status.state is NodeState.READY)
+    slowest = heapq.nsmallest(2, ready, key=lambda node: applied.get(node.id, 0))
     for node in nodes:
-        if _may_switch(node, nodes, applied):
+        if _may_switch(node, slowest, applied):
             if now < next_switch_at:
                 return Decision(wake_at=next_switch_at)
             command = AllowKeySwitch(node_id=node.id, public_key=node.mesh.next_public_key)
@@ -102,7 +106,7 @@ def _is_generating_key(node: Node) -> bool:
     return node.status.state is NodeState.READY and Subsystem.MESH not in failing
 
 
-def _may_switch(node: Node, nodes: Iterable[Node], applied: Mapping[str, int]) -> bool:
+def _may_switch(node: Node, ready: Iterable[Node], applied: Mapping[str, int]) -> bool:
     """Returns whether all other ready nodes know the node's next key.
 
     A node that is down gets the key with its first assignment after it returns.
@@ -111,7 +115,5 @@ def _may_switch(node: Node, nodes: Iterable[Node], applied: Mapping[str, int]) -
     if not mesh.next_public_key or mesh.switching or node.status.state is not NodeState.READY:
         return False
     return all(
-        applied.get(other.id, 0) >= mesh.offered_index
-        for other in nodes
-        if other.id != node.id and other.status.state is NodeState.READY
+        applied.get(other.id, 0) >= mesh.offered_index for other in ready if other.id != node.id
     )

@@ -10,6 +10,7 @@ next attempt is overdue after another 5 s).
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from datetime import datetime, timedelta
+from functools import lru_cache
 from ipaddress import ip_address
 
 from warren.drivers.ports import PeerStatus
@@ -18,7 +19,9 @@ from warren.model.errors import DriverError
 
 FIRST_KEEPALIVE_S = 25
 """The initial and default keepalive interval. Common NAT timeouts are as short as 30 s."""
-_SESSION_LIFETIME = timedelta(seconds=180)
+CACHED_PEERS = 16_384
+"""The size of the caches of parsed addresses. Parsing would otherwise dominate each plan."""
+SESSION_LIFETIME = timedelta(seconds=180)
 _DEAD_AFTER = timedelta(seconds=275)
 _FIRST_HANDSHAKE_TIMEOUT = timedelta(seconds=15)
 
@@ -32,12 +35,15 @@ class EndpointAttempt:
     since: datetime
     learned: str = ""
     """The last working endpoint that was not announced, but learned by the device."""
+    sent_bytes: int = 0
+    """The device's counter for the peer, which includes handshake attempts."""
+    is_sending: bool = False
+    """True if the counter has grown since the previous observation."""
 
 
 def announced(peer: Peer) -> tuple[str, ...]:
     """Returns the peer's announced endpoints, in the format that devices report."""
-    texts = (peer.endpoint, peer.seen_endpoint) if peer.seen_endpoint else (peer.endpoint,)
-    return tuple(dict.fromkeys(join(*split(text, peer.name)) for text in texts))
+    return _announced(peer.endpoint, peer.seen_endpoint, peer.name)
 
 
 def observe(
@@ -56,6 +62,11 @@ def observe(
     }
 
 
+def has_failed(status: PeerStatus, now: datetime) -> bool:
+    """Returns True if the peer's handshake is overdue, provided that it gets keepalives."""
+    return status.latest_handshake is None or now - status.latest_handshake > _DEAD_AFTER
+
+
 def choose(
     peer: Peer, status: PeerStatus, attempt: EndpointAttempt, now: datetime, keepalive_s: int
 ) -> str | None:
@@ -64,13 +75,13 @@ def choose(
     handshake = status.latest_handshake
     age = None if handshake is None else now - handshake
     if status.endpoint not in (*candidates, attempt.learned):
-        return None if age is not None and age < _SESSION_LIFETIME else candidates[0]
+        return None if age is not None and age < SESSION_LIFETIME else candidates[0]
     if not keepalive_s:
         return None  # Without keepalives, a missing handshake proves nothing.
     if attempt.learned and attempt.learned not in candidates:
         candidates = (*candidates, attempt.learned)
-    has_failed = age is None or age > _DEAD_AFTER
-    if not has_failed or now - attempt.since < _FIRST_HANDSHAKE_TIMEOUT or len(candidates) == 1:
+    is_new = now - attempt.since < _FIRST_HANDSHAKE_TIMEOUT
+    if not has_failed(status, now) or is_new or len(candidates) == 1:
         return None
     return candidates[(candidates.index(status.endpoint) + 1) % len(candidates)]
 
@@ -89,14 +100,26 @@ def join(host: str, port: int) -> str:
     return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
 
 
+@lru_cache(maxsize=CACHED_PEERS)
+def _announced(endpoint: str, seen_endpoint: str, name: str) -> tuple[str, ...]:
+    texts = (endpoint, seen_endpoint) if seen_endpoint else (endpoint,)
+    return tuple(dict.fromkeys(join(*split(text, name)) for text in texts))
+
+
 def _observed(
     attempt: EndpointAttempt | None, status: PeerStatus, known: tuple[str, ...], now: datetime
 ) -> EndpointAttempt:
     learned = attempt.learned if attempt is not None else ""
     handshake = status.latest_handshake
-    is_live = handshake is not None and now - handshake < _SESSION_LIFETIME
+    is_live = handshake is not None and now - handshake < SESSION_LIFETIME
     if is_live and status.endpoint not in known:
         learned = status.endpoint
     is_new = attempt is None or attempt.endpoint != status.endpoint
     since = now if is_new or attempt is None else attempt.since
-    return EndpointAttempt(endpoint=status.endpoint, since=since, learned=learned)
+    return EndpointAttempt(
+        endpoint=status.endpoint,
+        since=since,
+        learned=learned,
+        sent_bytes=status.sent_bytes,
+        is_sending=attempt is not None and status.sent_bytes > attempt.sent_bytes,
+    )

@@ -1,14 +1,18 @@
 """Implements `ports.Mesh`: this host's WireGuard device with its address and routes.
 
-It uses a kernel device (`kernel.py`) or wireguard-go (`userspace.py`). `apply` always reads before
-it writes, so it can be called at any time, and it repairs an interface that disappeared with its
-process. The cluster determines the peers, and `peers.py` computes the changes.
+It uses a kernel device (`kernel.py`) or wireguard-go (`userspace.py`). `apply` can be called at any
+time, and it repairs an interface that disappeared with its process. The cluster determines the
+peers, and `peers.py` computes the changes from what the device reports. In a large mesh, the device
+is read only periodically, and `updates.py` computes the common changes in between.
 """
 
 import asyncio
+import socket
 import sys
 from collections.abc import Callable
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
+from functools import lru_cache
 from ipaddress import IPv4Network
 from pathlib import Path
 from typing import Protocol
@@ -16,8 +20,9 @@ from typing import Protocol
 from warren.drivers import mesh_key
 from warren.drivers.netlink import InterfaceConfig, NetlinkClient, RouteConfig
 from warren.drivers.ports import MeshConfig, PeerStatus
-from warren.drivers.wireguard import peers
+from warren.drivers.wireguard import endpoints, peers, updates
 from warren.drivers.wireguard.kernel import KernelDevice
+from warren.drivers.wireguard.peers import PeerPlan
 from warren.drivers.wireguard.userspace import UserspaceDevice
 from warren.model.errors import DriverError, PartlyApplied
 
@@ -45,6 +50,18 @@ class DeviceDriver(Protocol):
         """Applies peer changes in order. After a partial failure, read and plan again."""
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class _Applied:
+    """What the device has after an `apply` without errors."""
+
+    config: MeshConfig
+    private_key: str = field(repr=False)
+    index: int
+    """The interface's index, which changes when the interface is recreated."""
+    read_by: datetime
+    """The time at which the next full plan is due."""
+
+
 class WireGuard:
     """Manages the mesh on one WireGuard interface."""
 
@@ -70,6 +87,9 @@ class WireGuard:
         self._public_keys: dict[str, str] = {}
         """The cache of derived public keys, by private key."""
         self._history = peers.PeerHistory()
+        self._applied: _Applied | None = None
+        self._has_idle_peers = False
+        """True if a peer has no keepalives only because it needs none."""
 
     async def public_key(self) -> str:
         return await self._public_key_in(self._key_path)
@@ -86,27 +106,60 @@ class WireGuard:
     async def apply(self, config: MeshConfig) -> None:
         async with self._lock:
             private_key = mesh_key.load_or_create(self._key_path)
+            applied, self._applied = self._applied, None
             await self._device.ensure()
-            device = await self._device.read()
-            if device.private_key != private_key:
-                await self._device.set_private_key(private_key)
-            if device.listen_port != config.listen_port:
-                await self._device.set_listen_port(config.listen_port)
-            plan = peers.plan(config, device.peers, self._history, self._now())
+            index = _index_of(self._interface)
+            plan = self._update(applied, config, index) if applied is not None else None
+            if applied is not None and plan is not None:
+                read_by = applied.read_by
+                if applied.private_key != private_key:
+                    await self._device.set_private_key(private_key)
+            else:
+                plan = await self._full_plan(config, private_key)
+                wait = updates.RETRY_INTERVAL if plan.is_searching else updates.FULL_PLAN_INTERVAL
+                read_by = self._now() + wait
             self._history = plan.history
+            self._has_idle_peers = config.keepalive_s > 0 and not config.keepalive_to_all
             if plan.changes:
                 await self._device.change(plan.changes)
             mtu = config.mtu or await self.mtu()
             await self._netlink.configure(self._interface_config(config, mtu))
+            if not plan.errors:
+                self._applied = _Applied(
+                    config=config, private_key=private_key, index=index, read_by=read_by
+                )
         if plan.errors:
             raise PartlyApplied("; ".join(plan.errors))
 
     async def peers(self) -> tuple[PeerStatus, ...]:
         device = await self._device.read()
-        return tuple(peer.status for peer in device.peers)
+        return tuple(
+            replace(peer.status, idle=True)
+            if self._has_idle_peers and not peer.keepalive_s
+            else peer.status
+            for peer in device.peers
+        )
 
     async def close(self) -> None:
         """Does nothing. Sockets are closed after each call, and the interface stays."""
+
+    def _update(self, applied: _Applied, config: MeshConfig, index: int) -> PeerPlan | None:
+        """Returns the changes since the last call, or None if the device must be read."""
+        now = self._now()
+        # The lower bound keeps a clock that was set back from postponing the full plan.
+        is_recent = applied.read_by - updates.FULL_PLAN_INTERVAL <= now < applied.read_by
+        if index != applied.index or not is_recent:
+            return None
+        return updates.plan(applied.config, config, self._history, now)
+
+    async def _full_plan(self, config: MeshConfig, private_key: str) -> PeerPlan:
+        """Reads the device, corrects its key and port, and returns the changes to its peers."""
+        device = await self._device.read()
+        if device.private_key != private_key:
+            await self._device.set_private_key(private_key)
+        if device.listen_port != config.listen_port:
+            await self._device.set_listen_port(config.listen_port)
+        return peers.plan(config, device.peers, self._history, self._now())
 
     async def _public_key_in(self, path: Path) -> str:
         text = await asyncio.to_thread(mesh_key.load_or_create, path)
@@ -128,9 +181,9 @@ class WireGuard:
 
     def _interface_config(self, config: MeshConfig, mtu: int) -> InterfaceConfig:
         networks = [config.mesh_network, *filter(None, [config.task_network])]
-        wide = [IPv4Network(network) for network in networks]
+        wide = tuple(networks)
         for peer in config.peers:
-            if peer.subnet and not any(IPv4Network(peer.subnet).subnet_of(each) for each in wide):
+            if peer.subnet and not _is_within(peer.subnet, wide):
                 networks.append(peer.subnet)
         is_for_tasks = bool(config.task_network and config.subnet)
         return InterfaceConfig(
@@ -145,3 +198,15 @@ class WireGuard:
 def mesh_mtu(underlay_mtu: int) -> int:
     """Returns the underlay's MTU minus the overhead, clamped to a range that most paths carry."""
     return max(_MTU_MIN, min(_MTU_MAX, underlay_mtu - _OVERHEAD))
+
+
+@lru_cache(maxsize=endpoints.CACHED_PEERS)
+def _is_within(subnet: str, networks: tuple[str, ...]) -> bool:
+    return any(IPv4Network(subnet).subnet_of(IPv4Network(each)) for each in networks)
+
+
+def _index_of(interface: str) -> int:
+    try:
+        return socket.if_nametoindex(interface)
+    except OSError:
+        return 0

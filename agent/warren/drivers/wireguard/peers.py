@@ -9,16 +9,18 @@ This module is pure; `interface.py` reads the device and applies the changes. In
   the following plan. A device drops packets in flight to a peer that is removed or not started.
 - A peer that claims another's address or key is skipped and reported. All others are applied.
 - A working endpoint is kept, because the peer may have roamed to it (`endpoints.py`).
+- Unless the config says otherwise, only the peers that need keepalives get them (`keepalives.py`).
 """
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
+from functools import lru_cache
 from ipaddress import IPv4Network
 from itertools import pairwise
 
 from warren.drivers.ports import MeshConfig, PeerStatus
-from warren.drivers.wireguard import endpoints
+from warren.drivers.wireguard import endpoints, keepalives
 from warren.drivers.wireguard.endpoints import EndpointAttempt
 from warren.model.assignments import Peer
 from warren.model.constraints import MESH_KEY
@@ -89,6 +91,8 @@ class PeerPlan:
     errors: tuple[str, ...]
     """A message for each peer that was skipped, with the reason."""
     history: PeerHistory
+    is_searching: bool = False
+    """True if a peer with several endpoints does not respond, so the next plan may try another."""
 
 
 def plan(
@@ -99,11 +103,7 @@ def plan(
     peers, errors = acceptable(config, by_key)
     history = PeerHistory(
         attempts=endpoints.observe(history.attempts, [peer.status for peer in present], peers, now),
-        switching={
-            peer.next_public_key: history.switching.get(peer.next_public_key, now)
-            for peer in peers
-            if peer.switching and peer.next_public_key
-        },
+        switching=switching_since(peers, history, now),
     )
     desired = [each for peer in peers for each in _keys(peer, by_key, history, now)]
     changes = [
@@ -115,6 +115,7 @@ def plan(
         changes=_ordered(changes, by_key, {peer.public_key for peer in desired}),
         errors=errors,
         history=history,
+        is_searching=any(_is_searching(peer, by_key.get(peer.public_key), now) for peer in peers),
     )
 
 
@@ -131,34 +132,72 @@ def acceptable(
         (network, "this node") for network in _networks(config.address, config.subnet)
     ]
     desired = sorted(config.peers, key=lambda peer: (not _holds(present, peer), peer.name))
+    hosts: list[MeshConfig | Peer] = [config, *desired]
     # Most lists have no conflicts, which comparing sorted neighbors establishes quickly.
-    everything = sorted(
-        [*claims, *((n, p.name) for p in desired for n in _networks(p.address, p.subnet))],
-        key=lambda claim: (claim[0].network_address, claim[0].prefixlen),
-    )
-    is_disjoint = not any(one.overlaps(other) for (one, _), (other, _) in pairwise(everything))
+    ranges = sorted(each for host in hosts for each in _ranges(host.address, host.subnet))
+    is_disjoint = all(last < first for (_, last), (first, _) in pairwise(ranges))
     peers: list[Peer] = []
     keys: dict[str, str] = {}
     errors = []
     for peer in desired:
-        networks = _networks(peer.address, peer.subnet)
-        problem = "" if is_disjoint else _conflict(peer, networks, claims)
+        networks = () if is_disjoint else _networks(peer.address, peer.subnet)
+        problem = _conflict(peer, networks, claims)
         if owner := keys.get(peer.public_key):
             problem = f"nodes {owner} and {peer.name} have the same mesh key"
-        problem = problem or _key_problem(peer) or _endpoint_problem(peer)
+        problem = problem or problem_of(peer)
         if problem:
             errors.append(problem)
             continue
         keys[peer.public_key] = peer.name
         peers.append(peer)
-        if not is_disjoint:
-            claims += [(network, peer.name) for network in networks]
+        claims += [(network, peer.name) for network in networks]
     return tuple(peers), tuple(errors)
 
 
 def allowed_ips(peer: Peer) -> tuple[str, ...]:
     """Returns the networks that are routed to the peer, in the format that devices report."""
-    return tuple(sorted({str(network) for network in _networks(peer.address, peer.subnet)}))
+    return _allowed_ips(peer.address, peer.subnet)
+
+
+def problem_of(peer: Peer) -> str:
+    """Returns why a device would reject the peer's keys or endpoints, or an empty string."""
+    return _key_problem(peer) or _endpoint_problem(peer)
+
+
+def overlaps_any(peer: Peer, hosts: Iterable[MeshConfig | Peer]) -> bool:
+    """Returns True if the peer's networks overlap those of one of the hosts."""
+    own = _ranges(peer.address, peer.subnet)
+    return any(
+        first <= own_last and own_first <= last
+        for host in hosts
+        for first, last in _ranges(host.address, host.subnet)
+        for own_first, own_last in own
+    )
+
+
+def switching_since(
+    peers: Iterable[Peer], history: PeerHistory, now: datetime
+) -> dict[str, datetime]:
+    """Returns the new value of `PeerHistory.switching`."""
+    return {
+        peer.next_public_key: history.switching.get(peer.next_public_key, now)
+        for peer in peers
+        if peer.switching and peer.next_public_key
+    }
+
+
+def addition(config: MeshConfig, peer: Peer, key: str, networks: tuple[str, ...]) -> PeerChange:
+    """Returns the change that adds one of the peer's keys to the device.
+
+    A new peer always gets a keepalive, which triggers an immediate handshake. A later plan sets the
+    interval that the peer needs.
+    """
+    return PeerChange(
+        public_key=key,
+        endpoint=endpoints.announced(peer)[0],
+        allowed_ips=networks,
+        keepalive_s=(config.keepalive_s or endpoints.FIRST_KEEPALIVE_S) if networks else 0,
+    )
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -190,6 +229,22 @@ def _keys(
     return (current, replace(next_one, allowed_ips=()))
 
 
+def _is_searching(peer: Peer, present: DevicePeer | None, now: datetime) -> bool:
+    if not peer.seen_endpoint:
+        return False
+    return present is None or endpoints.has_failed(present.status, now)
+
+
+def _needs_keepalives(
+    config: MeshConfig, peer: Peer, present: DevicePeer, attempt: EndpointAttempt, now: datetime
+) -> bool:
+    if config.keepalive_to_all or keepalives.crosses_nat(config, peer, attempt):
+        return True
+    return keepalives.is_unanswered(
+        present.status, attempt, now, is_kept_alive=present.keepalive_s > 0
+    )
+
+
 def _change(
     config: MeshConfig,
     present: DevicePeer | None,
@@ -197,31 +252,24 @@ def _change(
     history: PeerHistory,
     now: datetime,
 ) -> PeerChange | None:
-    keepalive_s = config.keepalive_s if desired.allowed_ips else 0
     if present is None:
-        return PeerChange(
-            public_key=desired.public_key,
-            endpoint=endpoints.announced(desired.peer)[0],
-            allowed_ips=desired.allowed_ips,
-            # A new peer always gets a keepalive, which triggers an immediate handshake. The next
-            # plan sets the configured value.
-            keepalive_s=(keepalive_s or endpoints.FIRST_KEEPALIVE_S) if desired.allowed_ips else 0,
-        )
-    endpoint = None
+        return addition(config, desired.peer, desired.public_key, desired.allowed_ips)
+    endpoint, keepalive_s = None, 0
     if desired.allowed_ips:
-        endpoint = endpoints.choose(
-            desired.peer, present.status, history.attempts[desired.public_key], now, keepalive_s
-        )
-    unchanged = PeerChange(public_key=desired.public_key, update_only=True)
-    change = replace(
-        unchanged,
+        attempt = history.attempts[desired.public_key]
+        if _needs_keepalives(config, desired.peer, present, attempt, now):
+            keepalive_s = config.keepalive_s
+        endpoint = endpoints.choose(desired.peer, present.status, attempt, now, keepalive_s)
+    has_networks = present.status.allowed_ips == desired.allowed_ips
+    if endpoint is None and has_networks and present.keepalive_s == keepalive_s:
+        return None
+    return PeerChange(
+        public_key=desired.public_key,
+        update_only=True,
         endpoint=endpoint,
-        allowed_ips=desired.allowed_ips
-        if present.status.allowed_ips != desired.allowed_ips
-        else None,
+        allowed_ips=None if has_networks else desired.allowed_ips,
         keepalive_s=keepalive_s if present.keepalive_s != keepalive_s else None,
     )
-    return None if change == unchanged else change
 
 
 def _ordered(
@@ -281,6 +329,18 @@ def _endpoint_problem(peer: Peer) -> str:
     except DriverError as error:
         return str(error)
     return ""
+
+
+@lru_cache(maxsize=endpoints.CACHED_PEERS)
+def _allowed_ips(address: str, subnet: str) -> tuple[str, ...]:
+    return tuple(sorted({str(network) for network in _networks(address, subnet)}))
+
+
+@lru_cache(maxsize=endpoints.CACHED_PEERS)
+def _ranges(address: str, subnet: str) -> tuple[tuple[int, int], ...]:
+    """Returns the first and last address of each of a host's networks, as integers."""
+    networks = _networks(address, subnet)
+    return tuple((int(each.network_address), int(each.broadcast_address)) for each in networks)
 
 
 def _networks(address: str, subnet: str) -> tuple[IPv4Network, ...]:

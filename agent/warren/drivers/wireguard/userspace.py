@@ -10,15 +10,19 @@ import errno
 import os
 from collections.abc import Iterable, Iterator
 from datetime import UTC, datetime
+from functools import lru_cache
 from ipaddress import ip_network
 from pathlib import Path
 
 from warren.drivers.ports import PeerStatus
+from warren.drivers.wireguard.endpoints import CACHED_PEERS
 from warren.drivers.wireguard.peers import DevicePeer, DeviceState, PeerChange
 from warren.model.errors import DriverError
 
 _SOCKETS = Path("/var/run/wireguard")
 _TIMEOUT = 10.0
+_RESPONSE_BYTES_MAX = 64 << 20
+"""A response has about 400 bytes per peer."""
 
 
 class UserspaceDevice:
@@ -62,14 +66,11 @@ class UserspaceDevice:
         return [pair for pair in pairs if pair[0] != "errno"]
 
     async def _exchange(self, text: str) -> list[str]:
-        reader, writer = await asyncio.open_unix_connection(self._socket)
+        reader, writer = await asyncio.open_unix_connection(self._socket, limit=_RESPONSE_BYTES_MAX)
         try:
             writer.write(text.encode())
             await writer.drain()
-            lines: list[str] = []
-            while not lines or not lines[-1].startswith("errno="):
-                lines.append((await reader.readuntil(b"\n")).decode().rstrip("\n"))
-            return lines
+            return (await reader.readuntil(b"\n\n")).decode().split()
         finally:
             writer.close()
 
@@ -109,7 +110,7 @@ def _peer(section: list[tuple[str, str]]) -> DevicePeer:
     values = dict(section)
     seconds = int(values.get("last_handshake_time_sec", "0"))
     nanoseconds = int(values.get("last_handshake_time_nsec", "0"))
-    networks = (str(ip_network(value)) for key, value in section if key == "allowed_ip")
+    networks = (_network(value) for key, value in section if key == "allowed_ip")
     return DevicePeer(
         status=PeerStatus(
             public_key=_base64(values["public_key"]),
@@ -121,6 +122,11 @@ def _peer(section: list[tuple[str, str]]) -> DevicePeer:
         ),
         keepalive_s=int(values.get("persistent_keepalive_interval", "0")),
     )
+
+
+@lru_cache(maxsize=2 * CACHED_PEERS)
+def _network(text: str) -> str:
+    return str(ip_network(text))
 
 
 def _time(seconds: int, nanoseconds: int) -> datetime | None:

@@ -17,7 +17,9 @@ MAX_DETAILED_PEERS = 50
 others, so 1,000 nodes would produce millions of series.
 """
 UNREACHABLE_AFTER = timedelta(minutes=5)
-"""The handshake age after which a peer is unreachable. Peers handshake every two minutes."""
+"""The handshake age after which a peer is unreachable, unless it is idle. Other peers handshake
+every two minutes.
+"""
 
 
 def of_worker(
@@ -79,17 +81,20 @@ def _of_peers(
         for name, status in known
         if status.latest_handshake is not None
     ]
+    idle = {name for name, status in known if status.idle}
     totals = (
         gauge("mesh_peers", "Number of other nodes that the mesh should reach.", len(peers)),
         gauge(
             "mesh_peers_answering",
-            "Number of peers with a handshake in the last five minutes.",
-            len({name for name, age in ages if age <= UNREACHABLE_AFTER}),
+            "Number of peers that are idle or had a handshake in the last five minutes.",
+            len(idle | {name for name, age in ages if age <= UNREACHABLE_AFTER}),
         ),
         gauge(
             "mesh_oldest_handshake_age_seconds",
-            "Longest time since the last handshake with any peer.",
-            max((age for _, age in ages), default=timedelta()).total_seconds(),
+            "Longest time since the last handshake with any peer that is not idle.",
+            max(
+                (age for name, age in ages if name not in idle), default=timedelta()
+            ).total_seconds(),
         ),
     )
     if len(peers) > MAX_DETAILED_PEERS and not each_peer:

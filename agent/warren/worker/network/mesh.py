@@ -14,7 +14,7 @@ from datetime import timedelta
 
 from warren.drivers.ports import Mesh, MeshConfig
 from warren.model.assignments import Assignment
-from warren.model.nodes import NodeMesh
+from warren.model.nodes import DEFAULT_MESH_KEEPALIVE, NodeMesh
 from warren.worker.conditions import Check, ignore
 from warren.worker.network import links
 from warren.worker.sync_loop import RESYNC_SECONDS, SyncLoop
@@ -64,9 +64,15 @@ def interface_index(name: str) -> int | None:
         return None
 
 
-def config_of(assignment: Assignment) -> MeshConfig:
-    """Returns the interface configuration for an assignment."""
-    spec = assignment.spec
+def config_of(assignment: Assignment, *, keepalive_to_all: bool = True) -> MeshConfig:
+    """Returns the interface configuration for an assignment.
+
+    Regardless of the host's `keepalive_to_all` setting, all peers get keepalives if the managers
+    see this node behind NAT, or if a user has chosen its interval.
+    """
+    spec, own = assignment.spec, assignment.mesh
+    is_behind_nat = own.seen_address not in ("", own.endpoint.rpartition(":")[0])
+    has_own_interval = assignment.mesh_keepalive != DEFAULT_MESH_KEEPALIVE
     return MeshConfig(
         address=assignment.mesh.address,
         mesh_network=spec.mesh_network,
@@ -76,6 +82,8 @@ def config_of(assignment: Assignment) -> MeshConfig:
         peers=assignment.peers,
         mtu=assignment.mtu,
         keepalive_s=assignment.mesh_keepalive // timedelta(seconds=1),
+        keepalive_to_all=keepalive_to_all or is_behind_nat or has_own_interval,
+        endpoint=own.endpoint,
     )
 
 
@@ -87,6 +95,7 @@ class MeshController:
         mesh: Mesh,
         *,
         interface: str,
+        keepalive_to_all: bool = True,
         on_created: Callable[[], None] = lambda: None,
         index_of: Callable[[str], int | None] = interface_index,
         checked: Check = ignore,
@@ -94,6 +103,7 @@ class MeshController:
         """`on_created` is called after a newly created interface has been configured."""
         self._mesh = mesh
         self._interface = interface
+        self._keepalive_to_all = keepalive_to_all
         self._on_created = on_created
         self._index_of = index_of
         self._index: int | None = None
@@ -104,7 +114,8 @@ class MeshController:
 
     def assign(self, assignment: Assignment) -> None:
         """Sets the desired mesh state from an assignment."""
-        self.set_desired(config_of(assignment), assignment.mesh)
+        config = config_of(assignment, keepalive_to_all=self._keepalive_to_all)
+        self.set_desired(config, assignment.mesh)
 
     def set_desired(self, config: MeshConfig, own: NodeMesh) -> None:
         """Sets the desired mesh state directly, for a host that is not in a cluster."""

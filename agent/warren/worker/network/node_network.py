@@ -31,6 +31,7 @@ class NodeNetwork:
         drivers: NetworkDrivers,
         *,
         mesh_interface: str = "warren0",
+        keepalive_to_all: bool = True,
         on_mesh_created: Callable[[], None] = lambda: None,
         tasks_changed: Callable[[], None] = lambda: None,
         new_check: CheckFactory = unchecked,
@@ -46,6 +47,7 @@ class NodeNetwork:
         self.mesh = MeshController(
             drivers.mesh,
             interface=mesh_interface,
+            keepalive_to_all=keepalive_to_all,
             on_created=on_mesh_created,
             checked=new_check(Subsystem.MESH),
         )

@@ -200,7 +200,8 @@ def _changes(before: Assignment | None, after: Assignment) -> _Changes:
     yield _HEAD, "", replace(after, tasks=(), peers=(), services={}, edge=edge)
     yield from _differences("service", before.services if before else {}, after.services)
     yield from _differences("task", _tasks(before), _tasks(after))
-    yield from _differences("peer", _peers(before), _peers(after))
+    if before is None or before.peers is not after.peers:
+        yield from _differences("peer", _peers(before), _peers(after))
     yield from _differences("edge route", _edge_routes(before), _edge_routes(after))
 
 

@@ -80,3 +80,15 @@ def test_a_large_mesh_has_per_peer_metrics_only_on_request() -> None:
     """Otherwise every node would expose series for all other nodes."""
     assert peer_metrics(51) == ["warren_mesh_peers 51.0", "warren_mesh_peers_answering 49.0"]
     assert len(peer_metrics(51, each_peer=True)) == 2 + 3 * 50
+
+
+def test_an_idle_peer_counts_as_answering_whatever_the_age_of_its_handshake() -> None:
+    statuses = (replace(a_status("w1", seconds=9000), idle=True), a_status("w2", seconds=301))
+
+    figures = node_metrics.of_worker(
+        [a_peer("w1"), a_peer("w2")], statuses, mtu=1420, balancer="maps", version="1", now=NOW
+    )
+
+    lines = exposition.render(figures).splitlines()
+    assert "warren_mesh_peers_answering 1.0" in lines
+    assert "warren_mesh_oldest_handshake_age_seconds 301.0" in lines

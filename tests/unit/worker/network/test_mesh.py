@@ -7,6 +7,7 @@ from dataclasses import replace
 from datetime import timedelta
 from typing import Any
 
+import pytest
 from warren.drivers.ports import MeshConfig
 from warren.model.assignments import Assignment, Peer
 from warren.model.clusters import ClusterSpec
@@ -14,7 +15,7 @@ from warren.model.errors import DriverError
 from warren.model.nodes import NodeMesh
 from warren.testing.builders import a_mesh_key
 from warren.testing.fake_mesh import FakeMesh
-from warren.worker.network.mesh import MeshController, MeshKeys
+from warren.worker.network.mesh import MeshController, MeshKeys, config_of
 
 from tests.unit.worker.virtual_time import in_virtual_time
 from tests.unit.worker.worker_kit import running
@@ -86,6 +87,7 @@ async def test_an_assignment_is_applied_immediately() -> None:
                 peers=(PEER,),
                 mtu=1380,
                 keepalive_s=25,
+                endpoint="10.77.0.21:51820",
             )
         ]
         assert host.made == 1
@@ -182,3 +184,21 @@ async def test_a_host_that_lost_its_next_key_offers_another() -> None:
 
         assert keys.public_key == ASSIGNMENT.mesh.public_key
         assert keys.next_public_key == host.mesh.next_key
+
+
+@pytest.mark.parametrize(
+    ("seen", "seconds", "to_all"),
+    [("10.77.0.21", 25, False), ("", 25, False), ("198.51.100.7", 25, True), ("", 10, True)],
+    ids=["direct", "not observed", "behind NAT", "chosen interval"],
+)
+def test_all_peers_get_keepalives_from_behind_nat_or_on_request(
+    seen: str, seconds: int, to_all: bool
+) -> None:
+    assignment = replace(
+        ASSIGNMENT,
+        mesh=replace(ASSIGNMENT.mesh, seen_address=seen),
+        mesh_keepalive=timedelta(seconds=seconds),
+    )
+
+    assert config_of(assignment, keepalive_to_all=False).keepalive_to_all is to_all
+    assert config_of(assignment, keepalive_to_all=True).keepalive_to_all

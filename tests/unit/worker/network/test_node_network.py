@@ -59,6 +59,7 @@ async def test_an_assignment_is_applied_immediately() -> None:
                 listen_port=51820,
                 peers=(PEER,),
                 keepalive_s=0,
+                endpoint=ASSIGNMENT.mesh.endpoint,
             )
         ]
         assert host.task_network.configured == [("10.88.1.0/24", 1420)]
