@@ -10,6 +10,7 @@ from typing import Any
 
 from ansible.errors import AnsibleFilterError
 from ansible_collections.warren.core.plugins.filter.inventory_problems import inventory_node_name
+from ansible_collections.warren.core.plugins.filter.node_name import node_name
 
 DOCUMENTATION = r"""
 name: host_of_node
@@ -54,7 +55,8 @@ def host_of_node(
     node: str, groups: Mapping[str, Sequence[str]], hostvars: Mapping[str, Mapping[str, Any]]
 ) -> str:
     members = [*groups.get("warren_managers", ()), *groups.get("warren_workers", ())]
-    for host in dict.fromkeys(members):
+    # Reading a host's variables is slow, and most nodes are named after their host.
+    for host in sorted(dict.fromkeys(members), key=lambda host: node_name(host) != node):
         if inventory_node_name(host, hostvars[host]) == node:
             return host
     raise AnsibleFilterError(

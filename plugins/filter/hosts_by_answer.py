@@ -59,8 +59,10 @@ def hosts_by_answer(
     hostvars: Mapping[str, Mapping[str, Any]],
     asked: Sequence[Mapping[str, Any]] | None = None,
 ) -> dict[str, Any]:
-    results: dict[str, Mapping[str, Any]] = {host: hostvars[host] for host in hosts}
-    if asked is not None:
+    results: dict[str, Mapping[str, Any]]
+    if asked is None:
+        results = {host: hostvars[host] for host in hosts}
+    else:
         by_host = {answer["item"]: answer for answer in asked}
         results = {
             host: by_host.get(host, hostvars[host].get("__preflight_answer", {})) for host in hosts
@@ -71,7 +73,7 @@ def hosts_by_answer(
     return {
         "serving": [host for host in members if known[host]["serves"]],
         "members": members,
-        "bare": [host for host in known if host not in members],
+        "bare": [host for host in known if not known[host]["member"]],
         "silent": [host for host in hosts if host not in known],
         "unreachable": [host for host in hosts if results[host].get("unreachable")],
         "clusters": {host: known[host]["member"]["cluster"] for host in members},

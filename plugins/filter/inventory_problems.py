@@ -56,6 +56,7 @@ TEXTS = {
         re.compile(rf"{LABEL}(\.{LABEL})*"),
         "a DNS name, such as warren.internal",
     ),
+    "warren_conntrack_max": (re.compile(r"auto|0|[1-9][0-9]{0,8}"), "auto or a number of entries"),
 }
 """The variables that roles write to systemd units and host settings before the cluster can validate
 them.

@@ -181,6 +181,7 @@ PODMAN_CONFIGURATION = (
 )
 DAEMON_DIRECTORIES = (Path("/var/lib/warren"), Path("/var/log/warren"))
 """The directories that systemd creates for the daemons."""
+AGENT_CONFIG = Path("/etc/warren/warren.toml")
 NODE_FILE = Path("/var/lib/warren/node.json")
 MESH_KEY = Path("/var/lib/warren/mesh.key")
 SOCKET = Path("/run/warren/warren.sock")
@@ -277,6 +278,7 @@ def gather_facts(advertise: str) -> dict[str, Any]:
         "disk_free_mb": disk_free_mb(Path("/var/lib")),
         "member": membership(),
         "mesh_key": mesh_key(),
+        "keepalive_peers": toml_settings(AGENT_CONFIG).get("mesh_keepalive_peers", "all"),
         "serves": manager_is_running(),
         "edge": EDGE_UNIT.exists(),
         "containerd": containerd_directories(Path("/etc/containerd/config.toml")),
@@ -501,13 +503,18 @@ def containerd_directories(config: Path) -> dict[str, str]:
     """Returns containerd's configured data directories, which may also hold unrelated
     containers.
     """
+    settings = toml_settings(config)
+    return {key: settings[key] for key in ("root", "state") if isinstance(settings.get(key), str)}
+
+
+def toml_settings(path: Path) -> dict[str, Any]:
+    """Returns the contents of a TOML file, or nothing if it cannot be read."""
     try:
         import tomllib
 
-        settings = tomllib.loads(config.read_text(encoding="utf-8"))
+        return tomllib.loads(path.read_text(encoding="utf-8"))
     except (ImportError, OSError, ValueError):
         return {}
-    return {key: settings[key] for key in ("root", "state") if isinstance(settings.get(key), str)}
 
 
 def cgroup_version() -> str:

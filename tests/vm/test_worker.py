@@ -56,6 +56,15 @@ def test_the_kernel_settings_are_applied_at_boot(cluster):
     assert cluster.on_host("w1", f"cd /proc/sys/net && cat {settings}").split() == ["1", "1"]
 
 
+def test_the_kernel_limits_are_raised_at_boot(cluster):
+    settings = "ipv4/neigh/default/gc_thresh3 netfilter/nf_conntrack_max"
+
+    found = cluster.on_host("w1", f"cd /proc/sys/net && cat {settings}").split()
+
+    assert found[0] == "16384"
+    assert int(found[1]) >= 131072
+
+
 def test_the_mesh_connects_both_nodes(cluster):
     links = cluster.warren_json("mesh", "status")["links"]
 

@@ -39,6 +39,15 @@ warren_image_prune_end: 80
 warren_image_pulls_at_once: 3
 # The number of pre-created sandboxes on a host, from 0 to 100. A task that gets one starts in half the time.
 warren_sandbox_reserve: 4
+# The peers to which the host sends WireGuard keepalives: nat for only the paths through NAT, or all. If empty,
+# a node keeps its setting, and a new host gets nat, unless warren_node_mesh_keepalive is set.
+warren_keepalive_peers: ""
+# The minimum size of the kernel's neighbor (ARP) table. A higher value on the host is kept, and 0 leaves the
+# limit unchanged.
+warren_neighbor_table_size: 16384
+# The minimum size of the kernel's connection tracking table, or auto for 131072 entries per GiB of memory, up
+# to 2097152. A higher value on the host is kept, and 0 leaves the limit unchanged.
+warren_conntrack_max: auto
 # Additional settings for /etc/warren/warren.toml.
 warren_agent_config: {}
 # The autolock passphrase, used to unlock managers after a restart. Keep it in Ansible Vault. If empty,

@@ -42,6 +42,26 @@ argument_specs:
         description: The address on which managers listen for API and join requests.
         type: str
         default: 0.0.0.0
+      warren_keepalive_peers:
+        description: >-
+          The peers to which the host sends WireGuard keepalives: V(nat) for only the paths through NAT, or
+          V(all). If empty, a node keeps its setting, and a new host gets V(nat), unless
+          C(warren_node_mesh_keepalive) is set.
+        type: str
+        choices: ["", nat, all]
+        default: ""
+      warren_neighbor_table_size:
+        description: >-
+          The minimum size of the kernel's neighbor (ARP) table. A higher value on the host is kept, and 0 leaves
+          the limit unchanged.
+        type: int
+        default: 16384
+      warren_conntrack_max:
+        description: >-
+          The minimum size of the kernel's connection tracking table, or V(auto) for 131072 entries per GiB of
+          memory, up to 2097152. A higher value on the host is kept, and 0 leaves the limit unchanged.
+        type: raw
+        default: auto
       warren_agent_config:
         description: Additional settings for /etc/warren/warren.toml.
         type: raw

@@ -20,4 +20,4 @@
     pinned: >-
       {{ '' if warren_bundle
          else lookup('ansible.builtin.file', warren_agent_sources ~ '/pinned.txt', errors='ignore') or '' }}
-  notify: [Restart the manager, Restart the worker]
+  notify: "{{ __agent_restarts }}"

@@ -15,7 +15,7 @@
     links: "{{ __agent_links }}"
     absent: "{{ [] if __agent_is_manager else __agent_manager_files.keys() | list }}"
   register: __agent_written
-  notify: [Restart the manager, Restart the worker, Apply kernel settings]
+  notify: "{{ __agent_restarts + ['Apply kernel settings'] }}"
 
 - name: Run handlers to apply the kernel settings before they are needed
   ansible.builtin.meta: flush_handlers

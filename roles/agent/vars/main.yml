@@ -7,6 +7,11 @@ __agent_answers: >-
 __agent_host: "{{ ansible_facts.warren_host }}"
 __agent_packages: >-
   {{ ['conntrack', 'iproute2', 'nftables'] + ([] if warren_bundle else ['python3-venv']) }}
+# A node keeps its setting, because it may depend on keepalives for a reason that Warren cannot detect.
+__agent_keepalive_peers: >-
+  {{ warren_keepalive_peers or
+     ('all' if warren_node_mesh_keepalive is defined else
+      __agent_host.keepalive_peers if __agent_host.member else 'nat') }}
 __agent_config:
   advertise_address: "{{ __agent_host.address }}"
   listen_address: "{{ warren_agent_listen_address }}"
@@ -15,6 +20,7 @@ __agent_config:
   mesh_interface: "{{ warren_wireguard_interface }}"
   mesh_driver: >-
     {{ __agent_host.wireguard if warren_wireguard_driver == 'auto' else warren_wireguard_driver }}
+  mesh_keepalive_peers: "{{ __agent_keepalive_peers }}"
   dns: "{{ __agent_answers.warren_dns }}"
   published_ipv6: "{{ warren_published_ipv6 }}"
   bind_paths: "{{ __agent_answers.warren_bind_paths }}"
@@ -38,11 +44,13 @@ __agent_config:
 # A manager that is being demoted keeps its unit until the cluster has demoted it.
 __agent_roles: "{{ ansible_facts.warren_host.member.roles | default([]) }}"
 __agent_is_manager: >-
-  {{ inventory_hostname in groups['warren_managers'] | default([]) or 'manager' in __agent_roles }}
+  {{ 'warren_managers' in group_names or 'manager' in __agent_roles }}
 # A worker that is being promoted does not run a manager until the cluster has promoted it.
 __agent_runs_manager: "{{ __agent_is_manager and ('manager' in __agent_roles or not __agent_roles) }}"
 __agent_units: "{{ (['warren-manager.service'] if __agent_runs_manager else []) + ['warren-worker.service'] }}"
 __agent_restarts_manager: "{{ __agent_runs_manager and __agent_roles | length > 0 }}"
+# Workers do not notify the manager's handlers, because throttled tasks are even skipped one host at a time.
+__agent_restarts: "{{ (['Restart the manager'] if __agent_restarts_manager else []) + ['Restart the worker'] }}"
 __agent_is_leader: >-
   {{ (__agent_cluster.cluster | default({})).leader | default('')
      == ansible_facts.warren_host.member.name }}
@@ -59,6 +67,7 @@ __agent_files:
   /etc/systemd/system/warren-relay.service: >-
     {{ lookup('ansible.builtin.template', 'warren-relay.service.j2') }}
   /etc/sysctl.d/60-warren.conf: "{{ lookup('ansible.builtin.template', 'sysctl.conf.j2') }}"
+  /etc/warren/kernel-limits.sh: "{{ lookup('ansible.builtin.template', 'kernel-limits.sh.j2') }}"
   /etc/modules-load.d/warren.conf: "# Warren sets a parameter of this module at boot.\nnf_conntrack\n"
   /etc/bash_completion.d/warren: "{{ lookup('ansible.builtin.template', 'completion.j2') }}"
 __agent_manager_files:

@@ -35,7 +35,7 @@
   when:
     - not ansible_check_mode
     - not __cluster_restores
-    - inventory_hostname in __cluster_init_hosts
+    - __cluster_creates
 
 - name: Restore the cluster from the backup
   ansible.builtin.include_tasks: restored.yml
@@ -49,7 +49,7 @@
     names: "{{ __cluster_units }}"
   when:
     - not ansible_check_mode
-    - inventory_hostname in __cluster_init_hosts
+    - __cluster_creates
 
 - name: Report that the cluster would be created
   ansible.builtin.debug:
@@ -59,7 +59,7 @@
   changed_when: true
   when:
     - ansible_check_mode
-    - inventory_hostname in __cluster_init_hosts
+    - __cluster_creates
 
 - name: Wait until a manager responds on its local socket
   warren.core.warren_cluster:

@@ -6,7 +6,7 @@
     src: /var/lib/warren/restored
   register: __cluster_mark
   failed_when: false
-  when: inventory_hostname in __cluster_answers.members
+  when: __cluster_is_manager and inventory_hostname in __cluster_answers.members
 
 - name: Verify the backup and probe the managers that it lists
   warren.core.warren_restore:

@@ -41,7 +41,7 @@
         src: "{{ __cluster_copy.path }}"
         dest: "{{ __cluster_copy_dest }}"
         mode: "0600"
-      when: inventory_hostname in __cluster_init_hosts
+      when: __cluster_creates
 
     - name: Restore the first manager from the copy
       warren.core.warren_restore:
@@ -52,7 +52,7 @@
         hosts: "{{ __cluster_identities }}"
       vars:
         ansible_python_interpreter: "{{ __cluster_agent_python }}"
-      when: inventory_hostname in __cluster_init_hosts
+      when: __cluster_creates
   always:
     - name: Remove the copy from the control node
       ansible.builtin.file:
@@ -68,4 +68,4 @@
       ansible.builtin.file:
         path: "{{ __cluster_copy_dest }}"
         state: absent
-      when: inventory_hostname in __cluster_init_hosts
+      when: __cluster_creates

@@ -1,6 +1,13 @@
 ---
 # Checks whether a cluster exists and whether the hosts in this run can be its nodes, before anything is
 # changed.
+- name: Count the hosts that are and are not cluster members
+  ansible.builtin.set_fact:
+    __cluster_counts:
+      members: "{{ __cluster_play_hosts.members | length }}"
+      bare: "{{ __cluster_play_hosts.bare | length }}"
+  run_once: true
+
 - name: List the nodes if the cluster is reachable
   warren.core.warren_node_info:
     context: "{{ warren_cluster_name }}"
@@ -11,12 +18,12 @@
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
   register: __cluster_known
   failed_when: false
-  when: __cluster_play_hosts.bare | length > 0
+  when: __cluster_counts.bare > 0
 
 - name: Check the managers for an existing cluster
   ansible.builtin.include_tasks: query_managers.yml
   when:
-    - __cluster_play_hosts.members | length == 0
+    - __cluster_counts.members == 0
     - __cluster_known.nodes is not defined
 
 - name: Check that every host has a unique node name

@@ -1,12 +1,14 @@
 ---
+# Ansible evaluates a variable each time that it is used. Those that read all hosts of the play must be used
+# only in run_once tasks.
 __cluster_managers: "{{ groups['warren_managers'] | default([]) }}"
-__cluster_is_manager: "{{ inventory_hostname in __cluster_managers }}"
+__cluster_is_manager: "{{ 'warren_managers' in group_names }}"
 # A host that is already a node keeps its name, even if the inventory changes.
 __cluster_node_name: >-
   {{ ansible_facts.warren_host.member.name | default(warren_node_name | string) }}
 __cluster_node_roles: >-
   {{ (['manager'] if __cluster_is_manager else [])
-     + (['worker'] if inventory_hostname in groups['warren_workers'] | default([]) else []) }}
+     + (['worker'] if 'warren_workers' in group_names else []) }}
 # If unset, the labels in the cluster are left unchanged. An empty mapping removes all labels.
 __cluster_node_labels: >-
   {{ omit if warren_node_labels | default('') | string | trim in ['', 'None']
@@ -38,9 +40,12 @@ __cluster_init_hosts: "{{ [__cluster_first_manager] if __cluster_missing else []
 __cluster_local_manager: >-
   {{ (__cluster_answers.serving + __cluster_answers.members + __cluster_init_hosts)
      | first | default(inventory_hostname) }}
-# The hosts in this run that are not in a cluster yet and do not create one.
-__cluster_joining: "{{ __cluster_play_hosts.bare | difference(__cluster_init_hosts) }}"
-__cluster_joins: "{{ inventory_hostname in __cluster_joining }}"
+# The hosts in this batch that are not in a cluster yet and do not create one.
+__cluster_joining: >-
+  {{ (ansible_play_batch | warren.core.hosts_by_answer(hostvars)).bare | difference(__cluster_init_hosts) }}
+__cluster_creates: "{{ __cluster_is_manager and inventory_hostname in __cluster_init_hosts }}"
+__cluster_joins: >-
+  {{ ansible_facts.warren_host is defined and not ansible_facts.warren_host.member and not __cluster_creates }}
 # The host's roles at the start of this run, and whether the inventory changes them.
 __cluster_roles_before: "{{ ansible_facts.warren_host.member.roles | default([]) }}"
 __cluster_promotes: >-

@@ -21,6 +21,13 @@
   check_mode: false
   register: __mesh_others_info
 
+- name: Determine the keys and addresses of all hosts in the group
+  ansible.builtin.set_fact:
+    __mesh_all: >-
+      {{ groups[warren_mesh_group] | default([])
+         | warren.core.mesh_members(hostvars, network=warren_mesh_network, port=__mesh_default_port) }}
+  run_once: true
+
 - name: Validate the mesh configuration
   ansible.builtin.assert:
     that: __mesh_all.problems | length == 0

@@ -5,10 +5,8 @@ __mesh_others: "{{ groups[warren_mesh_group] | default([]) | difference(ansible_
 __mesh_driver: >-
   {{ ansible_facts.warren_host.wireguard if warren_wireguard_driver == 'auto'
      else warren_wireguard_driver }}
-# All hosts of the group, with their keys and addresses where known.
-__mesh_all: >-
-  {{ groups[warren_mesh_group] | default([])
-     | warren.core.mesh_members(hostvars, network=warren_mesh_network, port=warren_mesh_port) }}
+# The port of hosts that have none in the inventory. This host's own inventory value does not apply to them.
+__mesh_default_port: "{{ 51820 if 'warren_mesh_port' in hostvars[inventory_hostname] else warren_mesh_port }}"
 __mesh_own: "{{ __mesh_all.members[inventory_hostname] | default({}) }}"
 __mesh_peers: >-
   {{ __mesh_all.members | dict2items | rejectattr('key', 'eq', inventory_hostname)

@@ -8,6 +8,11 @@
     quiet: true
   run_once: true
 
+- name: Find the managers that are not being reset
+  ansible.builtin.set_fact:
+    __reset_staying: "{{ groups['warren_managers'] | default([]) | difference(ansible_play_hosts_all) }}"
+  run_once: true
+
 # The node is removed by its ID, because the inventory may have changed or another host may have its name.
 - name: Read the node identity from the host
   warren.core.warren_preflight:
@@ -32,7 +37,7 @@
     tasks_from: absent
 
 # The node is removed by force, so the cluster does not wait for the host. If the cluster does not respond,
-# the host is reset anyway and is listed there as down.
+# the host is reset anyway and is listed there as down. Managers leave one at a time.
 - name: Remove the node from the cluster
   warren.core.warren_node:
     context: "{{ warren_cluster_name }}"
@@ -41,8 +46,9 @@
     state: absent
     force: true
   delegate_to: localhost
-  throttle: 1
+  throttle: "{{ 1 if 'manager' in __reset_roles else 0 }}"
   vars:
+    __reset_roles: "{{ __reset_answer.ansible_facts.warren_host.member.roles | default(['manager']) }}"
     ansible_connection: warren.core.control_node
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
   register: __reset_node_removal

@@ -27,3 +27,16 @@
     removes: /etc/warren/kernel-before
   register: __reset_kernel
   changed_when: "'changed' in __reset_kernel.stdout"
+
+# The changes are undone from the last to the first. A limit that someone else has changed since is kept.
+- name: Restore the previous kernel limits
+  ansible.builtin.shell:  # noqa: risky-shell-pipe - the file exists
+    cmd: |
+      tac /run/warren/raised-limits | while read -r setting before after; do
+        if [ "$after" = "$(cat /proc/sys/$setting)" ]; then
+          echo "$before" > /proc/sys/$setting && echo changed
+        fi
+      done
+    removes: /run/warren/raised-limits
+  register: __reset_limits
+  changed_when: ansible_check_mode and __reset_limits.changed or 'changed' in __reset_limits.stdout

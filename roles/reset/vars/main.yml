@@ -31,8 +31,6 @@ __reset_paths:
   - /var/lib/warren
   - /etc/warren
   - /opt/warren
-# The managers outside this run. If there are any, the cluster continues without the hosts in this run.
-__reset_staying: "{{ groups['warren_managers'] | default([]) | difference(ansible_play_hosts_all) }}"
 # The managers outside this run, plus those that could not be reached.
 __reset_left: "{{ groups['warren_managers'] | default([]) | difference(ansible_play_hosts) }}"
 # These errors mean that no manager responded.

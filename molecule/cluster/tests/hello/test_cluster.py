@@ -3,6 +3,7 @@
 import json
 from collections.abc import Callable
 
+from conftest import wait_until
 from testinfra.host import Host
 from warren.client.client import Client
 from warren.model.nodes import NodeState
@@ -39,6 +40,29 @@ def test_every_node_reaches_every_other_inside_the_mesh(client: Client, host: Ho
         result = host.run(f"ping -c 1 -W 2 {view.node.mesh.address}")
 
         assert result.rc == 0, f"{view.node.spec.name}: {result.stdout}"
+
+
+def test_no_keepalives_are_sent_without_nat(host: Host) -> None:
+    def intervals() -> set[str]:
+        return set(host.check_output("wg show warren0 persistent-keepalive").split()[1::2])
+
+    wait_until(lambda: intervals() == {"off"}, seconds=60)
+
+
+def test_the_kernel_limits_are_left_to_the_machine_in_a_container(host: Host) -> None:
+    started = host.check_output("systemctl show --property ExecStartPre warren-worker")
+
+    assert "/etc/warren/kernel-limits.sh" in started
+    assert "status=0" in started
+    assert not host.file("/run/warren/raised-limits").exists
+
+
+def test_a_manager_may_open_a_connection_for_every_node_of_a_large_cluster(
+    fleet: Callable[..., str],
+) -> None:
+    limit = fleet("ssh", "m1", "systemctl show --value --property LimitNOFILE warren-manager")
+
+    assert int(limit) >= 10_000
 
 
 def test_the_command_line_serves_root_on_a_manager_through_the_socket(
