@@ -25,7 +25,7 @@ SEEDS ?= 500
 START ?= 1
 
 .PHONY: help setup apt generate lock lint types contracts unit simulation modules sanity molecule applications \
-        vm test test-quick test-full test-repeat dashboard bench bench-quick bench-edge simulate simulate-rollouts simulate-jobs \
+        vm test test-quick test-full test-repeat dashboard bench bench-quick bench-edge bench-scale simulate simulate-rollouts simulate-jobs \
         chaos demo demo-down fleet fleet-down drill traffic rollouts bundle release site test-release test-core format clean
 
 help: ## List the targets
@@ -81,6 +81,9 @@ dashboard: setup ## Test the dashboard in Chromium; PICTURES=1 takes the screens
 
 bench-edge: setup ## Benchmark an ingress node against HAProxy, nginx, Rust and Go proxies; records the results
 	@python -m tests.bench.proxies
+
+bench-scale: setup ## Benchmark 100, 300 and 1,000 simulated nodes; writes the results to docs/large-clusters.md
+	@python -m tests.scale --record
 
 simulate: setup ## Simulate SEEDS=500 clusters from START=1, on all cores
 	@python -m tests.simulation.log --seeds $(SEEDS) --start $(START)

@@ -56,6 +56,7 @@ nav:
       - Production checklist: production.md
       - Nodes: nodes.md
       - Managers: managers.md
+      - Large clusters: large-clusters.md
       - Upgrading: upgrading.md
       - Host maintenance: maintenance.md
       - Backup and recovery: backup.md

@@ -51,7 +51,7 @@ def main() -> int:
         *direct_sleeps(),
         *deletions.unlisted(ROOT),
         *dead_links(),
-        *stale_benchmark_page(),
+        *stale_benchmark_pages(),
     ]
     for violation in violations:
         print(violation)
@@ -124,11 +124,12 @@ def dead_links() -> Iterator[str]:
                 yield f"{page.relative_to(ROOT)}: {target.name} has no heading #{link[2]}"
 
 
-def stale_benchmark_page() -> Iterator[str]:
-    """Checks that docs/benchmark.md matches the recorded results."""
-    command = [sys.executable, "-m", "tests.bench.figures", "--check"]
-    done = subprocess.run(command, cwd=ROOT, check=False, capture_output=True, text=True)
-    yield from (done.stdout or done.stderr).splitlines()
+def stale_benchmark_pages() -> Iterator[str]:
+    """Checks that docs/benchmark.md and docs/large-clusters.md match the recorded results."""
+    for module in ("tests.bench.figures", "tests.scale.report"):
+        command = [sys.executable, "-m", module, "--check"]
+        done = subprocess.run(command, cwd=ROOT, check=False, capture_output=True, text=True)
+        yield from (done.stdout or done.stderr).splitlines()
 
 
 def _prose(page: Path) -> str:

@@ -2,6 +2,7 @@
 
     python -m tests.scale --nodes 1000 --steps connect,tasks,kill
     python -m tests.scale --nodes 1000 --with-tasks 30 --steps service-ls
+    python -m tests.scale --record                  # what `make bench-scale` runs
 
 The exit status is 1 if a step has failed, a healthy node was declared down or a task was lost.
 """
@@ -12,25 +13,49 @@ import signal
 import sys
 import tempfile
 from collections.abc import Sequence
+from dataclasses import replace
 from pathlib import Path
 
-from tests.scale import cluster, runner
+from tests.bench import figures
+from tests.scale import cluster, report, runner
 from tests.scale.profiler import Profiler
-from tests.scale.results import StepResult
+from tests.scale.results import CROWDED_SUFFIX, CROWDED_TASKS_PER_NODE, StepResult
 from tests.scale.steps import STEPS
+
+_RECORDED_SIZES = [100, 300, 1000]
+_RECORDED_STEPS = [step for step in STEPS if step != "service-ls"]
+_CROWDED_STEPS = ["connect", "service-ls", "node-ls"]
 
 
 def main() -> int:
     options = _parser().parse_args()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-    results = _run(options, options.nodes, options.with_tasks, options.steps)
+    if options.record is None:
+        results = _run(options, options.nodes, options.with_tasks, options.steps)
+    else:
+        results = _record(options, options.record or _RECORDED_SIZES)
     return int(any(result.failure or result.has_caused_damage for result in results))
+
+
+def _record(options: argparse.Namespace, sizes: Sequence[int]) -> list[StepResult]:
+    """Runs all steps at each size, and writes the results to the documentation."""
+    results = []
+    for nodes in sizes:
+        results += _run(options, nodes, 0, _RECORDED_STEPS)
+        crowded = _run(options, nodes, CROWDED_TASKS_PER_NODE, _CROWDED_STEPS)
+        results += [replace(result, step=result.step + CROWDED_SUFFIX) for result in crowded]
+    machine = figures.this_machine() + (", busy with other jobs" if options.busy else "")
+    record = report.Record(machine=machine, results=results)
+    report.write(record)
+    print(f"\n{report.main_table(record)}\n\nThe results are in docs/{report.PAGE}.")
+    return results
 
 
 def _run(
     options: argparse.Namespace, nodes: int, tasks_per_node: int, steps: Sequence[str]
 ) -> list[StepResult]:
     """Runs the steps on a new cluster."""
+    print(f"Starting {nodes:,} nodes with {tasks_per_node} tasks each", flush=True)
     with tempfile.TemporaryDirectory(prefix="scale-") as name:
         directory = output = Path(name)
         if options.logs:
@@ -78,6 +103,15 @@ def _parser() -> argparse.ArgumentParser:
     )
     add("--logs", type=Path, metavar="DIRECTORY", help="keep the managers' logs and profiles here")
     add("--py-spy", type=Path, metavar="PATH", help="profile the leader in each step")
+    add(
+        "--record",
+        type=_node_count,
+        nargs="*",
+        metavar="NODES",
+        help="run all steps at these sizes (default: 100 300 1000), and update the documentation; "
+        "ignores --nodes, --steps and --with-tasks",
+    )
+    add("--busy", action="store_true", help="record that the machine was running other jobs")
     return parser
 
 

@@ -8,9 +8,8 @@ import re
 import resource
 import socket
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
-from datetime import timedelta
 from pathlib import Path
 
 from warren.bootstrap import join, node_files
@@ -72,22 +71,6 @@ class ScaleCluster:
     def add_nodes(self, nodes: list[NodeIdentity]) -> None:
         self.simulator.call(Simulator.add_nodes, nodes)
         self.node_count += len(nodes)
-
-    def join_host(self, number: int, token: str, limit: float) -> NodeIdentity:
-        """Joins a new host in the same way as `warren cluster join`."""
-        name, address = snapshot.node_name(number), snapshot.node_address(number)
-        home = self.directory / name
-        config = Config(state_dir=home, run_dir=home, advertise_address=address)
-        endpoints = [f"{host.address}:{self.spec.join_port}" for host in self.running_managers()]
-        patience = timedelta(seconds=limit)
-        join.join(config, token, endpoints, NodeSpec(name=name), patience=patience)
-        return NodeIdentity(
-            name=name,
-            address=address,
-            public_key=mesh_key.public_key(config.mesh_key_path),
-            certificate=node_files.pki_path(config) / "node.crt",
-            key=node_files.pki_path(config) / "node.key",
-        )
 
     def wait_progress(
         self, condition: Callable[[Progress], bool], what: str, deadline: float
@@ -154,6 +137,21 @@ class ScaleCluster:
         manager_processes.wait_until(
             lambda: applied_index(host) >= index, f"{host.name} catches up", _START_SECONDS
         )
+
+
+def join_host(directory: Path, number: int, token: str, managers: Sequence[Host]) -> NodeIdentity:
+    """Joins a new host with the product's own code, and keeps its files below `directory`."""
+    name, address = snapshot.node_name(number), snapshot.node_address(number)
+    config = Config(state_dir=directory / name, run_dir=directory / name, advertise_address=address)
+    endpoints = [f"{host.address}:{host.spec.join_port}" for host in managers]
+    join.join(config, token, endpoints, NodeSpec(name=name))
+    return NodeIdentity(
+        name=name,
+        address=address,
+        public_key=mesh_key.public_key(config.mesh_key_path),
+        certificate=node_files.pki_path(config) / "node.crt",
+        key=node_files.pki_path(config) / "node.key",
+    )
 
 
 def terms_won(host: Host) -> list[int]:

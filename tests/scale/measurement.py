@@ -83,7 +83,8 @@ class Measurement:
         count = 0
         for name, status in _node_statuses(follower).items():
             before = self._statuses.get(name)
-            if name in self.silent_nodes or status == before:
+            is_unchanged = before and (status.state, status.since) == (before.state, before.since)
+            if name in self.silent_nodes or is_unchanged:
                 continue
             was_ready = before is not None and before.state is NodeState.READY
             count += was_ready or status.state is NodeState.DOWN

@@ -4,6 +4,10 @@ import textwrap
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
+CROWDED_TASKS_PER_NODE = 30
+CROWDED_SUFFIX = f"-{CROWDED_TASKS_PER_NODE}"
+"""The suffix of recorded steps that ran with 30 tasks per node instead of 10."""
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StepResult:

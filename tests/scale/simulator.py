@@ -90,6 +90,11 @@ class Simulator:
         """Makes a task of the service unhealthy, or reverts that. Returns False if none runs."""
         return any(worker.tasks.toggle_health(service) for worker in self._workers.values())
 
+    def close(self) -> None:
+        for worker in self._workers.values():
+            worker.close()
+        self.loop.close()
+
     def progress(self) -> Progress:
         workers = [worker for worker in self._workers.values() if not worker.is_cut_off]
         endpoint_times = [worker.endpoints_changed_at for worker in workers]

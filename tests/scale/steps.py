@@ -13,12 +13,13 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field, replace
 from datetime import timedelta
+from functools import partial
 from pathlib import Path
 
 from warren.model.nodes import NodeRole
 
 from tests.scale import processes, workload
-from tests.scale.cluster import PLAIN_PYTHON, ScaleCluster, StepFailed
+from tests.scale.cluster import PLAIN_PYTHON, ScaleCluster, StepFailed, join_host
 from tests.scale.measurement import Measurement
 from tests.scale.simulator import Simulator
 
@@ -259,9 +260,10 @@ def _join_hosts(step: StepContext, count: int) -> Values:
     with cluster.leader().client(step.limit) as client:
         token = client.create_join_token(NodeRole.WORKER, _TOKEN_LIFETIME).token
     numbers = range(cluster.node_count, cluster.node_count + count)
+    join_one = partial(join_host, cluster.directory, token=token, managers=cluster.managers)
     started_at = time.monotonic()
     with ThreadPoolExecutor(count) as pool:
-        nodes = list(pool.map(lambda number: cluster.join_host(number, token, step.limit), numbers))
+        nodes = list(pool.map(join_one, numbers))
     joined_at = time.monotonic()
     cluster.add_nodes(nodes)
     cluster.simulator.call(Simulator.start_workers)
