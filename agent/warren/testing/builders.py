@@ -116,6 +116,7 @@ def a_node(
     allows: Allowances | None = None,
     message: str = "",
     edge: bool = False,
+    silent_since: datetime | None = None,
 ) -> Node:
     """Builds a ready worker with 4 CPUs and 4 GiB. Its ID is its name; `number` sets addresses."""
     digits = "".join(character for character in name if character.isdigit())
@@ -142,7 +143,7 @@ def a_node(
             address=f"10.86.0.{number}",
             subnet=f"10.88.{number}.0/24",
         ),
-        status=NodeStatus(state=state, since=NOON, message=message),
+        status=NodeStatus(state=state, since=NOON, message=message, silent_since=silent_since),
         joined_at=NOON,
     )
 

@@ -82,7 +82,9 @@ def _is_analyzed(live: Rollout) -> bool:
 
 def _ready_tasks(context: RolloutContext) -> list[Task]:
     new = (task for slot in context.slots for task in slot.of(context.new))
-    return [task for task in new if task.ready and task.status.address]
+    return [
+        task for task in new if task.ready and task.status.address and not context.is_silent(task)
+    ]
 
 
 def _first_port(service: Service) -> int:

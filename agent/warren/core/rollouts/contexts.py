@@ -79,6 +79,16 @@ class RolloutContext:
         origin = self.rollout.from_revision
         return any(t.revision == origin and t.ready for slot in self.slots for t in slot.wanted)
 
+    @cached_property
+    def silent_tasks(self) -> int:
+        """Returns the number of desired tasks on silent nodes, which may or may not be running."""
+        return sum(self.is_silent(task) for slot in self.slots for task in slot.wanted)
+
+    def is_silent(self, task: Task) -> bool:
+        """Returns whether the task is on a node whose heartbeats the leader is waiting for."""
+        node = self.state.nodes.get(task.node_id)
+        return node is not None and node.status.silent_since is not None
+
     def is_done(self, slot: Slot) -> bool:
         """Returns whether the slot's task of the new revision is stable or has completed."""
         new = self.rollout.to_revision

@@ -29,6 +29,9 @@ A step counts as applied by all nodes when every ready node has applied it, or a
 `drain_timeout`. A rollout that is reported as finished has therefore taken effect on whichever node
 a client uses.
 
+A running rollout takes no step forward while tasks of its service are on silent nodes, because it
+cannot tell how many are available. Silent nodes never make it miss its progress deadline.
+
 REPLACE is in `rolling.py`, SURGE to SWITCHED in `blue_green.py`, and STEP in `canary.py`.
 `desired_revisions.py` determines each slot's revision, and `orchestrator.py` creates and stops the
 tasks. All progress is stored in the state, so a new leader takes the next step and repeats none.
@@ -46,6 +49,7 @@ from warren.core.rollouts import blue_green, canary, contexts, failures, hooks, 
 from warren.core.rollouts.contexts import RolloutContext, RolloutStep
 from warren.core.rollouts.prepull import PrepullStatus
 from warren.model.rollouts import FailureAction, Rollout, RolloutPhase, RolloutState
+from warren.model.tasks import TaskState
 from warren.model.units import format_duration
 from warren.state.cluster import ClusterState
 from warren.state.commands import SetRollout, StartRun
@@ -149,6 +153,8 @@ def _step_forward(context: RolloutContext) -> RolloutStep:
     error = "" if ignores else _prepull_error(context) or failures.failure_reason(context)
     if error:
         return RolloutStep(rollout=handle_failure(rollout, error, context.now))
+    if rollout.state is RolloutState.RUNNING and context.silent_tasks:
+        return _wait_for_silent_nodes(context)
     if rollout.phase is not RolloutPhase.REPLACE and _has_no_old_set(context):
         return RolloutStep(rollout=canary.finish_steps(context))
     step = _step_phase(context)
@@ -158,10 +164,33 @@ def _step_forward(context: RolloutContext) -> RolloutStep:
         return _enforce_promote_deadline(context, step)
     if step.rollout != rollout or not step.stalls or ignores:
         return step
+    return _enforce_progress_deadline(context, step)
+
+
+def _wait_for_silent_nodes(context: RolloutContext) -> RolloutStep:
+    """Waits, and keeps at least half of the progress deadline for the time afterwards."""
+    allowed = context.rollout.policy.progress_deadline
+    renew_at = context.progress_at + allowed / 2 if allowed else None
+    if renew_at is not None and renew_at <= context.now:
+        return RolloutStep(rollout=context.mark_progress(context.rollout))
+    tasks = names.count(context.silent_tasks, "task")
+    waits_for = f"waiting for silent nodes, which have {tasks} of the service"
+    return RolloutStep(rollout=context.rollout, wake_at=renew_at, waits_for=waits_for)
+
+
+def _enforce_progress_deadline(context: RolloutContext, step: RolloutStep) -> RolloutStep:
+    """Fails a stalled rollout, unless the leader's view of the nodes may be the cause."""
     error = failures.stall_reason(context, step.waits_for)
-    if error:
-        return RolloutStep(rollout=handle_failure(rollout, error, context.now))
-    return replace(step, wake_at=earliest((step.wake_at, context.deadline)))
+    if not error:
+        return replace(step, wake_at=earliest((step.wake_at, context.deadline)))
+    new = [task for slot in context.slots for task in slot.of(context.new)]
+    started = (task for task in new if task.status.state is not TaskState.ASSIGNED)
+    if any(task.node_id in context.unreported for task in started):
+        return step  # The task may have become ready while there was no leader.
+    is_any_silent = any(node.status.silent_since for node in context.state.nodes.values())
+    if is_any_silent and any(not task.node_id for task in new):
+        return RolloutStep(rollout=context.mark_progress(context.rollout))
+    return RolloutStep(rollout=handle_failure(context.rollout, error, context.now))
 
 
 def _run_before_hook(context: RolloutContext) -> RolloutStep:

@@ -38,3 +38,13 @@ def test_the_report_has_every_condition_and_the_node_stays_ready() -> None:
         "since": report["joined_at"],
         "message": "no WireGuard",
     }
+
+
+def test_a_silent_node_is_listed_as_silent_and_reported_as_ready() -> None:
+    silent = a_node(silent_since=a_node().joined_at, message="no heartbeat")
+
+    row = node._row(NodeView(node=silent))
+    shown = redaction.without_secrets(reports.node(NodeView(node=silent)), set())
+
+    assert (row[2].split()[0], row[-1]) == ("silent", "no heartbeat")
+    assert (shown["state"], shown["silent_since"]) == ("ready", shown["joined_at"])

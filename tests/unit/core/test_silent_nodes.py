@@ -1,0 +1,113 @@
+"""Tests what silent nodes mean for scheduling, traffic, rollouts and events."""
+
+from dataclasses import replace
+from datetime import timedelta
+
+from warren.core import assignment, events
+from warren.core.placement import scheduler
+from warren.core.rollouts import analyses
+from warren.model.events import EventKind
+from warren.model.rollouts import (
+    Analysis,
+    RolloutPhase,
+    RolloutState,
+    Strategy,
+    UpdatePolicy,
+)
+from warren.model.services import Port
+from warren.model.tasks import TaskState
+from warren.state.commands import AssignTask, SetTaskStatus
+from warren.testing.builders import a_node, a_service, a_state, a_task, an_update, at
+
+from tests.unit.core.rollout_kit import a_world, next_step, of
+
+SILENT, HEARD = a_node("w1", silent_since=at(0), message="no heartbeat"), a_node("w2")
+POLICY = UpdatePolicy(progress_deadline=timedelta(seconds=60))
+FIRST_BATCH = {"batch": (1,), "batches": 1}
+
+
+def test_a_task_is_placed_on_a_busier_node_rather_than_on_a_silent_one() -> None:
+    tasks = [a_task(1, "w2"), a_task(2)]
+    state = a_state(nodes=[SILENT, HEARD], services=[a_service(replicas=2)], tasks=tasks)
+
+    decision = scheduler.decide(state, at(100))
+
+    assert decision.commands == (AssignTask(task_id=tasks[1].id, node_id="w2", now=at(100)),)
+
+
+def test_a_task_waits_if_only_silent_nodes_could_run_it() -> None:
+    task = a_task(1)
+    state = a_state(nodes=[SILENT], services=[a_service()], tasks=[task])
+
+    status = replace(task.status, message="every node is silent (1 of 1)")
+    assert scheduler.decide(state, at(100)).commands == (
+        SetTaskStatus(task_id=task.id, status=status),
+    )
+
+
+def test_the_endpoints_of_a_node_have_no_weight_while_it_is_silent() -> None:
+    web = a_service(replicas=2, ports=(Port(target=80),))
+    tasks = [a_task(1, "w1"), a_task(2, "w2")]
+    heard = a_state(nodes=[a_node("w1"), HEARD], services=[web], tasks=tasks)
+
+    during = assignment.advance(
+        assignment.build(heard), replace(heard, nodes={"w1": SILENT, "w2": HEARD})
+    )
+    after = assignment.advance(during, heard)
+
+    assert [each.weight for each in during.services["web"].endpoints] == [0, 100]
+    assert [each.weight for each in after.services["web"].endpoints] == [100, 100]
+
+
+def test_a_rollout_starts_no_batch_while_a_task_is_on_a_silent_node() -> None:
+    web = an_update(replicas=2, update=POLICY)
+    state = a_world(web, a_task(1, "w2"), a_task(2, "w1"), nodes=(SILENT, HEARD))
+
+    step = next_step(state, 10)
+
+    assert (step.rollout, step.wake_at) == (of(state), at(30))
+    assert step.waits_for == "waiting for silent nodes, which have 1 task of the service"
+
+
+def test_the_progress_deadline_is_renewed_while_a_new_task_is_on_a_silent_node() -> None:
+    web = an_update(replicas=1, update=POLICY, rollout=FIRST_BATCH)
+    new = a_task(1, "w1", revision=2, state=TaskState.ASSIGNED)
+    state = a_world(web, a_task(1, "w2"), new, nodes=(SILENT, HEARD))
+
+    assert next_step(state, 100).rollout == replace(of(state), progress_at=at(100))
+
+
+def test_the_progress_deadline_is_renewed_while_a_new_task_may_need_a_silent_node() -> None:
+    web = an_update(replicas=1, update=POLICY, rollout=FIRST_BATCH)
+    state = a_world(web, a_task(1, "w2"), a_task(1, revision=2), nodes=(SILENT, HEARD))
+
+    assert next_step(state, 100).rollout == replace(of(state), progress_at=at(100))
+
+
+def test_a_new_leader_waits_for_a_report_before_it_enforces_the_progress_deadline() -> None:
+    web = an_update(replicas=1, update=POLICY, rollout=FIRST_BATCH)
+    state = a_world(web, a_task(1, "w2"), a_task(1, "w3", revision=2, state=TaskState.STARTING))
+
+    assert next_step(state, 100, unreported=("w3",)).rollout == of(state)
+    assert next_step(state, 100).rollout.state is RolloutState.ROLLING_BACK
+
+
+def test_a_task_on_a_silent_node_is_not_analyzed() -> None:
+    policy = UpdatePolicy(strategy=Strategy.BLUE_GREEN, smoke=Analysis())
+    web = an_update(replicas=2, update=policy, rollout={"phase": RolloutPhase.TRIAL})
+    new = a_task(1, "w1", revision=2), a_task(2, "w2", revision=2)
+
+    checks, _ = analyses.due(a_world(web, *new, nodes=(SILENT, HEARD)), at(100))
+
+    assert [each.task.node_id for each in checks] == ["w2"]
+
+
+def test_the_start_and_the_end_of_a_silence_are_events() -> None:
+    heard, silent = a_state(nodes=[a_node("w1")]), a_state(nodes=[SILENT])
+
+    found = (*events.derive(heard, silent, at(0)), *events.derive(silent, heard, at(0)))
+
+    assert [(each.kind, each.message) for each in found] == [
+        (EventKind.NODE_SILENT, "w1 is silent: no heartbeat"),
+        (EventKind.NODE_READY, "w1 is no longer silent"),
+    ]
