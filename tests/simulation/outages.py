@@ -217,7 +217,8 @@ class OutageSimulation:
 
     def require_down_by(self, names: Collection[str], moment: float) -> None:
         """Requires that all of these nodes were marked as down by that time."""
-        late = [each for each in names if self.down_at.get(each, float("inf")) > moment + 1e-3]
+        limit = moment + _COMMIT_TIME + 1e-3  # The leader may be committing another node.
+        late = [each for each in names if self.down_at.get(each, float("inf")) > limit]
         self.require(not late, f"{late} are down at {moment:.3f} s")
 
     def require_repaired(self) -> None:

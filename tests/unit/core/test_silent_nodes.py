@@ -103,7 +103,7 @@ def test_a_task_on_a_silent_node_is_not_analyzed() -> None:
 
 
 def test_the_start_and_the_end_of_a_silence_are_events() -> None:
-    heard, silent = a_state(nodes=[a_node("w1")]), a_state(nodes=[SILENT])
+    heard, silent = a_state(nodes=[a_node("w1")]), replace(a_state(nodes=[SILENT]), index=101)
 
     found = (*events.derive(heard, silent, at(0)), *events.derive(silent, heard, at(0)))
 
