@@ -8,6 +8,8 @@ from warren.api import convert, warren_pb2
 from warren.core.cluster import mesh_samples
 from warren.manager.api import fan_out, mesh
 from warren.manager.authorization import ROOT
+from warren.manager.gateway import requests
+from warren.manager.gateway.endpoints import ENDPOINTS
 from warren.manager.workers.sessions import Session, Sessions
 from warren.model.errors import InvalidInput, NotFound
 from warren.model.views import MeshView
@@ -127,3 +129,12 @@ async def test_nodes_are_not_asked_after_the_deadline(monkeypatch):
     assert {node.trouble for node in view.nodes} == {
         "it was not asked, because too many other nodes did not respond in time"
     }
+
+
+def test_a_rest_request_can_name_a_node():
+    (endpoint,) = (each for each in ENDPOINTS if each.method == "MeasureMesh")
+    message = warren_pb2.MeasureMeshRequest()
+
+    requests.fill(message, {"nodes": "w17"}, {field.name for field in endpoint.fields()})
+
+    assert list(message.nodes) == ["w17"]
