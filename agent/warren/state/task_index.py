@@ -47,6 +47,8 @@ def advance(before: GroupedTasks, tasks: Tasks) -> GroupedTasks:
     """Returns the index updated for `tasks`, which may come from any state."""
     if before.tasks is tasks:
         return before
+    if not before.tasks:
+        return build(tasks)
     changes = tuple(maps.changes(before.tasks, tasks))
     if len(changes) * _REBUILD_RATIO > len(tasks):
         return build(tasks)
