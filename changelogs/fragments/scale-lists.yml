@@ -10,8 +10,6 @@ minor_changes:
     With more than 50 nodes, ``warren mesh status``, ``warren_mesh_info`` and the check in ``site.yml`` probe a sample of
     the links, and report that they did. ``warren mesh status NODE`` and the module option ``nodes`` test all links of
     a node.
-breaking_changes:
-  - A declaration can have at most 1,000 objects of each kind. This limit used to apply only to the REST API.
 bugfixes:
   - >-
     A service is no longer reported as converged too early if nodes had lagged behind an earlier change of it.

@@ -31,9 +31,9 @@ from warren.state import provenances, versions
 from warren.state.cluster import ClusterState
 from warren.state.commands import Transaction
 
-SECTION_ITEMS_MAX = 1000
-"""The maximum number of objects of one kind. A declaration is one log entry, and other writes wait
-while it is decided.
+SECTION_ITEMS_MAX = 10_000
+"""The maximum number of objects of one kind. A declaration is one log entry, which more would not
+fit into, and other writes wait while it is decided.
 """
 LARGE_DECLARATION_PARTS = 20
 """The number of objects from which a decision takes several time slices, and so is exclusive."""
@@ -251,13 +251,13 @@ the objects that they used can be pruned too.
 
 def _check_size(request: warren_pb2.ApplyDeclarationRequest) -> None:
     for name in ("secrets", "configs", "volumes", "nodes", "services", "routes"):
-        check_section_size(name, len(getattr(request, name)))
+        check_section_size(name, len(getattr(request, name)), SECTION_ITEMS_MAX)
 
 
-def check_section_size(name: str, items: int) -> None:
+def check_section_size(name: str, items: int, items_max: int) -> None:
     """Raises InvalidInput if a section of a declaration has too many items."""
-    if items > SECTION_ITEMS_MAX:
-        message = f"has more than {SECTION_ITEMS_MAX:,} items; split the declaration"
+    if items > items_max:
+        message = f"has more than {items_max:,} items; split the declaration"
         raise InvalidInput(message, path=name)
 
 

@@ -22,6 +22,9 @@ from warren.model.declarations import Declaration, Declared, Ownership
 from warren.model.errors import InvalidInput
 from warren.model.services import ServiceMode
 
+SECTION_ITEMS_MAX = 1000
+"""The maximum number of items per section. The gateway parses a request on its event loop."""
+
 _BOOLEANS = {"true": True, "false": False}
 _OWNERSHIP = tuple(each.name for each in fields(Ownership))
 
@@ -92,7 +95,7 @@ def _section(name: str, value: object) -> list[Any]:
         return [value]
     if not isinstance(value, list):
         raise InvalidInput("must be a list", path=name)
-    check_section_size(name, len(value))
+    check_section_size(name, len(value), SECTION_ITEMS_MAX)
     return value
 
 

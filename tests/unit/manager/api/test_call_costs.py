@@ -235,8 +235,8 @@ async def test_another_write_waits_while_a_declaration_is_decided():
 
 async def test_a_declaration_that_is_too_large_is_rejected_before_it_is_read():
     async with a_kit() as kit:
-        with pytest.raises(InvalidInput, match="services: has more than 1,000 items; split the"):
-            await caller_of(kit)("ApplyDeclaration", services=[{}] * 1001)
+        with pytest.raises(InvalidInput, match="services: has more than 10,000 items; split"):
+            await caller_of(kit)("ApplyDeclaration", services=[{}] * 10_001)
 
 
 async def test_a_watch_is_not_woken_by_each_of_many_lagging_nodes(monkeypatch):
