@@ -1,21 +1,23 @@
 """Measures the control node's CPU time per host for `site.yml --check` on simulated bare hosts.
 
-    python -m tests.bench.control_node                        10, 100 and 1,000 hosts; records them
-    python -m tests.bench.control_node 10 300 --tags cluster  other sizes, or a part; prints only
+    python -m tests.bench.control_node           record both results; ten minutes of CPU time
+    python -m tests.bench.control_node 300 1000  print the first result for these numbers of hosts
 
-The playbook, roles, templates, filters and action plugins are real, and each module is packaged for
-its host. The measurement excludes SSH, the bundle, and the tasks that check mode skips without a
-cluster, such as the API calls that wait for each node. The time for a run with only the managers is
-subtracted, so that Ansible's startup does not inflate the result for few hosts.
+The first result covers the whole playbook. Its roles, templates, filters and action plugins are
+real, and each module is packaged for its host. It excludes SSH, the bundle, and the tasks that
+check mode skips without a cluster, such as the API calls that wait for each node. A run with only
+the managers is subtracted, so that Ansible's startup does not inflate the result for few hosts.
+
+That would take an hour for 1,000 hosts. The second result therefore covers only the cluster role's
+steps for a worker, and ends the play after a sample of its hosts.
 """
 
-import argparse
 import json
 import os
 import subprocess
 import sys
 import tempfile
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from ipaddress import IPv4Address
 from pathlib import Path
 
@@ -23,28 +25,51 @@ from tests.bench import figures
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
-SIZES = (10, 100, 1000)
 MANAGERS = 3
-FIGURE = "`site.yml --check`, control node per host"
+SAMPLE = 7
+WHOLE = "`site.yml --check`, control node per host"
+STEPS = "steps of the cluster role, control node per worker"
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("sizes", nargs="*", type=int, help=f"host counts above {MANAGERS}")
-    parser.add_argument("--tags", default="all", help="the tags of site.yml to run")
-    options = parser.parse_args()
-    base = cpu_seconds(MANAGERS, options.tags)
-    values = []
-    for size in options.sizes or SIZES:
-        values.append((cpu_seconds(size, options.tags) - base) / (size - MANAGERS))
-        print(f"{size} hosts: {values[-1]:.2f} s of CPU time per host", flush=True)
-    if not options.sizes and options.tags == "all":
-        figures.record(FIGURE, figures.WARREN, values)
+def main(sizes: Sequence[int]) -> int:
+    whole = whole_playbook(sizes or (10, 100))
+    if not sizes:
+        figures.record(WHOLE, figures.WARREN, whole)
+        figures.record(STEPS, figures.WARREN, [worker_steps(size) for size in (10, 100, 1000)])
     return 0
 
 
-def cpu_seconds(count: int, tags: str) -> float:
-    """Runs the playbook on `count` hosts, and returns the CPU time of all of its processes."""
+def whole_playbook(sizes: Sequence[int]) -> list[float]:
+    """Returns the CPU seconds per host for each number of hosts."""
+    base = cpu_seconds(MANAGERS, "site.yml")
+    values = []
+    for size in sizes:
+        values.append((cpu_seconds(size, "site.yml") - base) / (size - MANAGERS))
+        print(f"site.yml on {size} hosts: {values[-1]:.2f} s of CPU time per host", flush=True)
+    return values
+
+
+def worker_steps(size: int) -> float:
+    """Returns the CPU seconds that one worker's cluster steps take in a play of `size` hosts."""
+    steps = [
+        {"ansible.builtin.import_role": {"name": "warren.core.cluster", "tasks_from": name}}
+        for name in ("join", "ready", "conditions")
+    ]
+    facts = json.dumps({"ansible_facts": {"warren_host": {"member": {}}}, "__cluster_live": {}})
+    play = {"hosts": "warren_workers:!warren_managers", "gather_facts": False, "serial": SAMPLE}
+    seconds = []
+    with tempfile.NamedTemporaryFile("w", suffix=".yml") as file:
+        for tasks in ([], steps):
+            ended = {**play, "tasks": [*tasks, {"ansible.builtin.meta": "end_play"}]}
+            Path(file.name).write_text(json.dumps([ended]))
+            seconds.append(cpu_seconds(size, file.name, "-e", facts))
+    value = (seconds[1] - seconds[0]) / SAMPLE
+    print(f"cluster steps among {size} hosts: {value:.2f} s of CPU time per worker", flush=True)
+    return value
+
+
+def cpu_seconds(count: int, *arguments: str) -> float:
+    """Runs a playbook on `count` hosts, and returns the CPU time of all of its processes."""
     with tempfile.TemporaryDirectory() as directory:
         path = Path(directory) / "hosts.json"
         path.write_text(json.dumps(inventory([f"n{number}" for number in range(count)])))
@@ -53,25 +78,18 @@ def cpu_seconds(count: int, tags: str) -> float:
             "ANSIBLE_CONNECTION_PLUGINS": str(HERE / "connection_plugins"),
             "WARREN_CONFIG_DIR": directory,
         }
-        argv = ["ansible-playbook", "-i", str(path), "site.yml", "--check", "--tags", tags]
+        argv = ["ansible-playbook", "-i", str(path), "--check", *arguments]
         before = os.times()
         done = subprocess.run(
-            argv,
-            cwd=ROOT,
-            env=environment,
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            text=True,
+            argv, cwd=ROOT, env=environment, input="", capture_output=True, text=True
         )
         after = os.times()
     if done.returncode:
-        raise SystemExit(f"site.yml failed on {count} hosts:\n{done.stdout[-3000:]}{done.stderr}")
-    return (
-        after.children_user + after.children_system - before.children_user - before.children_system
-    )
+        raise SystemExit(f"the run on {count} hosts failed:\n{done.stdout[-3000:]}{done.stderr}")
+    return sum(after[2:4]) - sum(before[2:4])
 
 
-def inventory(names: Sequence[str]) -> dict[str, object]:
+def inventory(names: Sequence[str]) -> Mapping[str, object]:
     """Returns an inventory in which all hosts are workers, and the first ones also managers."""
     first = IPv4Address("198.18.0.1")
     hosts = {name: {"ansible_host": str(first + number)} for number, name in enumerate(names)}
@@ -87,4 +105,4 @@ def inventory(names: Sequence[str]) -> dict[str, object]:
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main([int(size) for size in sys.argv[1:]]))
