@@ -18,21 +18,9 @@ from collections.abc import Iterator, Mapping
 from ipaddress import IPv4Address
 
 from warren.drivers.balancer import nftables_text as text
-from warren.drivers.balancer.plan import (
-    ANY_PORT,
-    Distribution,
-    Frontend,
-    FrontendQuery,
-    PlanDiff,
-    Share,
-)
+from warren.drivers.balancer.plan import ANY_PORT, Distribution, Frontend, PlanDiff, Share
 
 SHARDS = 16
-DELETIONS_MAX = 128
-"""The most intervals that an update deletes from a map. Beyond that, it flushes and refills the map
-in the same transaction. Each deletion takes time in proportion to the size of the map, and one
-changed endpoint moves all intervals of its service, which would take seconds with 1,000 endpoints.
-"""
 _KEYS = {
     "open": "ip daddr . ip protocol",
     "virtual": "ip daddr . ip protocol . th dport",
@@ -64,35 +52,22 @@ class RangesLayout:
         return f"{maps}{sets}{''.join(map(_chains, _KEYS))}"
 
     def flush(self) -> str:
-        return "".join(map(_flush, (*_maps(), *map(_clients, _KEYS))))
+        maps = (f"flush map {text.TABLE} {name}\n" for name in _maps())
+        sets = (f"flush set {text.TABLE} {_clients(kind)}\n" for kind in _KEYS)
+        return "".join((*maps, *sets))
 
     def change(self, changes: PlanDiff) -> str:
-        """Renders the elements that differ, or the whole map if that is cheaper to apply."""
+        """Renders only the elements that differ, so unchanged intervals stay in place."""
         before, after = _elements(changes.before), _elements(changes.after)
-        deleted = []
-        for name, elements in before.items():
-            gone = [e for e in elements if e not in after.get(name, {})]
-            if len(gone) > DELETIONS_MAX and changes.select is not None:
-                deleted.append(_flush(name))
-                before[name], after[name] = {}, _contents(name, changes.select)
-            else:
-                deleted.append(text.delete(name, gone))
+        deleted = (
+            text.delete(name, (e for e in elements if e not in after.get(name, {})))
+            for name, elements in before.items()
+        )
         added = (
             text.add(name, (e for e in elements if e not in before.get(name, {})))
             for name, elements in after.items()
         )
         return "".join((*deleted, *added))
-
-
-def _flush(name: str) -> str:
-    return f"flush {'map' if '_by_' in name else 'set'} {text.TABLE} {name}\n"
-
-
-def _contents(name: str, select: FrontendQuery) -> dict[str, None]:
-    """Returns all elements of a map or set. Those for pinned sources have no shards."""
-    chain = name.partition("_by_")[0]
-    found = select(lambda frontend: _is_pinning_target(chain) or _chain_name(frontend) == chain)
-    return _elements(found).get(name, {})
 
 
 def _maps() -> list[str]:

@@ -12,7 +12,7 @@ split by weight into one interval per endpoint, and each new connection draws a 
 
 import hashlib
 from collections import Counter
-from collections.abc import Callable, Iterable, Mapping, Set
+from collections.abc import Iterable, Mapping, Set
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
@@ -63,9 +63,6 @@ class Distribution(NamedTuple):
     pinned_shares: tuple[Share, ...] = ()
 
 
-FrontendQuery = Callable[[Callable[[Frontend], bool]], Mapping[Frontend, Distribution]]
-
-
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PlanDiff:
     """The difference between two plans. A modified frontend appears in both mappings."""
@@ -78,8 +75,6 @@ class PlanDiff:
     """The addresses of local tasks that have become endpoints."""
     gone: Set[str] = frozenset()
     """The addresses of tasks that are no longer endpoints or draining. No rule refers to them."""
-    select: FrontendQuery | None = field(default=None, compare=False, repr=False)
-    """Returns the part of the new plan that matches a filter, until the plan changes again."""
 
     def __bool__(self) -> bool:
         """Returns True if any rules must change."""
@@ -141,7 +136,6 @@ class BalancerPlan:
             local_before=local_removed,
             local_after=local_added,
             gone=_count(self._present, present)[0],
-            select=lambda matches: self._balances(filter(matches, self._claims)),
         )
 
     def everything(self) -> PlanDiff:

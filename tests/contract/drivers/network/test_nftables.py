@@ -2,12 +2,10 @@
 
 import time
 from collections.abc import AsyncIterator
-from ipaddress import IPv4Address
 from pathlib import Path
 
 import pytest
 from warren.drivers.balancer.nftables import Nftables
-from warren.drivers.balancer.nftables_ranges import DELETIONS_MAX, SHARDS
 from warren.model.assignments import ServiceTraffic
 from warren.model.errors import DriverError
 from warren.model.services import Affinity, PortMode
@@ -74,38 +72,6 @@ async def test_weight_changes_refuse_no_connections(nftables: Nftables, network:
     assert set(counts) == {FIRST, SECOND, REMOTE}, counts
     assert sum(counts.values()) >= 8000
     assert set(_counts(outside.communicate("", timeout=300)[0])) == {FIRST, SECOND, REMOTE}
-
-
-@pytest.mark.parametrize("pin", [(), (f"{FIRST}/32",)], ids=["plain", "pinned"])
-async def test_refilling_a_map_for_a_large_service_leaves_other_services_alone(
-    network: Network, no_rules: None, caplog: pytest.LogCaptureFixture, pin: tuple[str, ...]
-) -> None:
-    """Uses two services whose addresses and published ports are in the same maps."""
-    driver = Nftables(layout="ranges")
-    addresses = [f"10.88.200.{number}" for number in range(1, 2 * DELETIONS_MAX - 50)]
-    other = a_service(FIRST, SECOND, new=(SECOND,), pin=pin)
-    vip = str(IPv4Address(VIP) + SHARDS)
-    versions = [
-        a_service(*addresses[n:], name="x", vip=vip, published=81, new=(addresses[-1],), pin=pin)
-        for n in range(6)
-    ]
-    await apply(driver, other, versions[0])
-    client = network.start(TRAFFIC_TOOL, "count", VIP, "8080", "1000", netns=network.second)
-
-    for version in versions[1:]:
-        await apply(driver, other, version)
-
-    assert set(_counts(client.communicate("", timeout=300)[0])) == {FIRST, SECOND}
-    assert "incremental update failed" not in caplog.text
-    updated = run("nft list table ip warren")
-    run("nft delete table ip warren")
-    await apply(driver, other, versions[-1])
-    await driver.close()
-    assert _words(updated) == _words(run("nft list table ip warren"))
-
-
-def _words(listing: str) -> list[str]:
-    return sorted(listing.replace(",", " ").split())
 
 
 async def test_changes_with_open_ports_refuse_no_connections(

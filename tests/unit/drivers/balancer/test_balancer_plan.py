@@ -2,11 +2,9 @@
 
 from dataclasses import replace
 
-import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from warren.drivers.balancer import plan as balancer_plan
-from warren.drivers.balancer.nftables_ranges import RangesLayout
 from warren.drivers.balancer.plan import (
     ANY_PORT,
     BalancerPlan,
@@ -309,21 +307,3 @@ def test_changes_add_up_to_the_plan(
         assert local == fresh.local_after
         assert digest == balancer_plan.digest(fresh)
         assert plan.everything() == fresh
-
-
-@pytest.mark.parametrize(("count", "is_refilled"), [(100, False), (1000, True)])
-def test_the_intervals_of_a_large_service_are_not_deleted_one_by_one(
-    count: int, is_refilled: bool
-) -> None:
-    endpoints = tuple(
-        Endpoint(address=f"10.88.{n // 250}.{n % 250}", task_id=f"t{n}", node_id="other", slot=n)
-        for n in range(count)
-    )
-    web = ServiceTraffic(name="web", vip="10.92.0.1", ports=(Port(target=80),), endpoints=endpoints)
-    plan = BalancerPlan("this")
-    plan.change({"web": web}, frozenset())
-
-    changes = plan.change({"web": replace(web, endpoints=endpoints[1:])}, frozenset())
-
-    script = RangesLayout().change(changes)
-    assert ("flush map" in script, "delete element" in script) == (is_refilled, not is_refilled)
