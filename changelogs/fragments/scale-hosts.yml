@@ -5,8 +5,8 @@ minor_changes:
     until you set ``warren_keepalive_peers`` to ``nat``. Set it to ``all`` for hosts behind a stateful firewall that
     blocks the mesh port. ``warren_mesh_peers_answering`` counts idle peers as answering.
   - >-
-    Mesh and load balancer - a node of a large cluster no longer examines all of its peers every 5 seconds or when one
-    of them changes, and updates the rules of a service with many replicas faster.
+    Mesh - a node of a large cluster no longer examines all of its peers every 5 seconds or when one
+    of them changes.
   - >-
     Hosts - the limits of the kernel's neighbor and connection tracking tables are raised, but never lowered. See
     ``warren_neighbor_table_size`` and ``warren_conntrack_max``.
