@@ -27,7 +27,6 @@ POLLING_MODULES = (
     "master",
     "mesh",
     "plain_mesh",
-    "write_coalescer",
     "health_checks",
     "pruner",
     "publisher",

@@ -52,7 +52,6 @@ NODES = ("m1", "m2", "m3")
 _DELAYS = {
     "warren.manager.api.ca.POLL_INTERVAL": timedelta(milliseconds=10),
     "warren.manager.api.watches.THROTTLE_SECONDS_MAX": 0,
-    "warren.manager.write_coalescer.BURST_PAUSE": 0,
     "warren.manager.write_coalescer.RESPONSE_WAIT": 0,
     "warren.manager.workers.publisher.PAUSE_PER_MESSAGE": 0,
     "warren.manager.workers.reports.TRANSITIONAL_WAIT": timedelta(),
