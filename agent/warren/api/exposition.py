@@ -3,21 +3,22 @@
 Pure functions in `manager/metrics.py` and `worker/metrics/node_metrics.py` define the metrics.
 Names start with `warren_`, times are in seconds, and sizes are in bytes. docs/metrics.md lists them
 all.
+
+prometheus_client is imported at the first scrape. It loads an HTTP server and client, and a daemon
+that is never scraped does not need their memory.
 """
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from itertools import accumulate
+from typing import TYPE_CHECKING, NamedTuple
 
-from prometheus_client import CollectorRegistry, ProcessCollector
-from prometheus_client.core import HistogramMetricFamily, Metric
-from prometheus_client.exposition import CONTENT_TYPE_PLAIN_0_0_4 as CONTENT_TYPE
-from prometheus_client.exposition import generate_latest
-from prometheus_client.registry import Collector
+if TYPE_CHECKING:
+    import prometheus_client
 
-__all__ = ["CONTENT_TYPE", "Metric"]
+CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -26,6 +27,24 @@ class Sample:
 
     labels: Mapping[str, str]
     value: float
+
+
+class NamedSample(NamedTuple):
+    """One line of the exposition format."""
+
+    name: str
+    labels: Mapping[str, str]
+    value: float
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Metric:
+    """A metric family. The name of a counter does not include `_total`."""
+
+    name: str
+    text: str
+    kind: str
+    samples: tuple[NamedSample, ...]
 
 
 CollectMetrics = Callable[[frozenset[str]], Awaitable[Iterable[Metric]]]
@@ -37,39 +56,43 @@ class MetricsRegistry:
 
     def __init__(self, measure: CollectMetrics) -> None:
         self._measure = measure
-        self._registry = CollectorRegistry()
-        ProcessCollector(registry=self._registry)
 
     async def text(self, details: frozenset[str] = frozenset()) -> str:
         """Collects and renders all metrics.
 
         Rendering takes 10 ms per 1,000 samples, so it runs in a thread.
         """
-        measured = await self._measure(details)
-        return await asyncio.to_thread(
-            _render_collector, _CombinedCollector(measured, self._registry)
-        )
+        measured = tuple(await self._measure(details))
+        return await asyncio.to_thread(render, measured, with_process=True)
 
 
-class _CombinedCollector(Collector):
-    """Combines the metrics of one scrape with those of a registry."""
+def render(metrics: Iterable[Metric], *, with_process: bool = False) -> str:
+    """Renders the given metrics, and optionally the standard metrics of this process."""
+    from prometheus_client import ProcessCollector, generate_latest
 
-    def __init__(self, measured: Iterable[Metric], registry: Collector) -> None:
-        self._measured = tuple(measured)
-        self._registry = registry
-
-    def collect(self) -> Iterator[Metric]:
-        yield from self._measured
-        yield from self._registry.collect()
+    families = [_library_metric(metric) for metric in metrics]
+    if with_process:
+        families += ProcessCollector(registry=None).collect()
+    return generate_latest(_Collected(families)).decode()
 
 
-def render(metrics: Iterable[Metric]) -> str:
-    """Renders only the given metrics, without process metrics."""
-    return _render_collector(_CombinedCollector(metrics, CollectorRegistry()))
+@dataclass(frozen=True, slots=True)
+class _Collected:
+    """Presents metrics as the collector that the library renders."""
+
+    families: "list[prometheus_client.Metric]"
+
+    def collect(self) -> "list[prometheus_client.Metric]":
+        return self.families
 
 
-def _render_collector(collector: Collector) -> str:
-    return generate_latest(collector).decode()
+def _library_metric(metric: Metric) -> "prometheus_client.Metric":
+    import prometheus_client
+
+    family = prometheus_client.Metric(metric.name, metric.text, metric.kind)
+    for sample in metric.samples:
+        family.add_sample(sample.name, dict(sample.labels), sample.value)
+    return family
 
 
 def gauge(name: str, text: str, value: float, **labels: str) -> Metric:
@@ -82,18 +105,26 @@ def metric_family(
 ) -> Metric:
     """Returns a metric of type `kind` with the given samples."""
     full = f"warren_{name}"
-    metric = Metric(full.removesuffix("_total") if kind == "counter" else full, text, kind)
-    for sample in samples:
-        metric.add_sample(full, dict(sample.labels), sample.value)
-    return metric
+    return Metric(
+        name=full.removesuffix("_total") if kind == "counter" else full,
+        text=text,
+        kind=kind,
+        samples=tuple(NamedSample(full, each.labels, each.value) for each in samples),
+    )
 
 
 def histogram(
     name: str, text: str, bounds: Sequence[float], counts: Sequence[int], total: float
 ) -> Metric:
     """Returns a histogram. `counts` has one item per bucket, and a last one for larger values."""
-    buckets = list(zip((*map(str, bounds), "+Inf"), accumulate(counts), strict=True))
-    return HistogramMetricFamily(f"warren_{name}", text, buckets=buckets, sum_value=total)
+    full = f"warren_{name}"
+    buckets = zip((*map(str, bounds), "+Inf"), accumulate(counts), strict=True)
+    samples = (
+        *(NamedSample(f"{full}_bucket", {"le": bound}, count) for bound, count in buckets),
+        NamedSample(f"{full}_count", {}, sum(counts)),
+        NamedSample(f"{full}_sum", {}, total),
+    )
+    return Metric(name=full, text=text, kind="histogram", samples=samples)
 
 
 def certificate_expiry(end: datetime | None) -> tuple[Metric, ...]:

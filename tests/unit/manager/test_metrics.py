@@ -2,6 +2,8 @@
 
 import asyncio
 import math
+import subprocess
+import sys
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -193,3 +195,12 @@ def test_conditions_are_given_for_nodes_that_are_ready() -> None:
         'warren_node_condition_failing{node="w1",subsystem="mesh"} 1.0',
         'warren_node_condition_failing{node="w1",subsystem="dns"} 0.0',
     ]
+
+
+@pytest.mark.parametrize("daemon", ["manager", "worker"])
+def test_a_daemon_loads_the_metrics_library_only_when_it_is_scraped(daemon: str) -> None:
+    program = f"import sys, warren.{daemon}.main; print('prometheus_client' in sys.modules)"
+
+    output = subprocess.check_output([sys.executable, "-I", "-c", program], text=True)
+
+    assert output == "False\n"
