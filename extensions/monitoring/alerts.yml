@@ -98,6 +98,14 @@ groups:
           summary: "{{ $value }} nodes cannot reach all of their mesh peers."
           description: "To list the affected nodes, run: warren mesh status."
           runbook_url: https://github.com/cuemby/warren-ansible/blob/HEAD/docs/mesh.md
+      - alert: WarrenNetworkFilling
+        expr: max by (network) (warren_network_allocations / warren_network_capacity) >= 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.network }} network is at least 80% full."
+          description: "To see the usage and what to do, run: warren cluster info."
+          runbook_url: https://github.com/cuemby/warren-ansible/blob/HEAD/docs/mesh.md
       - alert: WarrenNodeCertificateExpires
         expr: warren_node_certificate_expires_timestamp_seconds - time() < 14 * 86400
         for: 1h

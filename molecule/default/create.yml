@@ -38,6 +38,9 @@
           warren_cluster_name: molecule
           # All hosts and the tests share the CPUs of one machine.
           warren_cluster_node_down_after: 12s
+          # The first two nodes fill the task network, so that all tests also cover an extra one.
+          warren_cluster_task_network: 10.88.0.0/23
+          warren_cluster_extra_task_networks: [10.89.0.0/16]
           warren_sandbox_reserve: 1
           warren_bundle: {{ project }}/bundle
           warren_ingress: true

@@ -22,6 +22,7 @@ AT_CREATION = {
     "warren_cluster_mesh_port": 51830,
 }
 CHANGED = {
+    "warren_cluster_extra_task_networks": ["10.104.0.0/14"],
     "warren_cluster_heartbeat_interval": "2s",
     "warren_cluster_node_down_after": "45s",
     "warren_cluster_task_history": 2,

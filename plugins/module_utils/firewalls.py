@@ -30,6 +30,7 @@ def problems(address: str, options: dict[str, Any], edge_ports: list[int]) -> li
         [*((port, "tcp") for port in tcp_ports), *((port, "udp") for port in options["udp_ports"])],
         address=address,
         task_network=options["ufw"]["task_network"],
+        extra_task_networks=options["extra_task_networks"],
         mesh_interface=options["ufw"]["mesh_interface"],
     )
     commands = " && ".join(ufw.missing_commands(listing, needed))

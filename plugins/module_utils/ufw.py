@@ -40,7 +40,12 @@ def is_active(listing: str) -> bool:
 
 
 def required(
-    ports: Iterable[tuple[int, str]], *, address: str, task_network: str, mesh_interface: str
+    ports: Iterable[tuple[int, str]],
+    *,
+    address: str,
+    task_network: str,
+    mesh_interface: str,
+    extra_task_networks: Iterable[str] = (),
 ) -> Iterator[Traffic]:
     """Yields the traffic that a node needs if it listens on these (port, protocol) pairs."""
     for port, protocol in ports:
@@ -48,11 +53,12 @@ def required(
         own = address or ANYWHERE
         yield Traffic(command, "INPUT", protocol, port, "", own, own, is_external=True)
     yield Traffic(f"ufw allow in on {mesh_interface}", interface=mesh_interface)
-    names = f"ufw allow from {task_network} to any port 53"
-    for protocol in ("udp", "tcp"):
-        yield Traffic(names, "INPUT", protocol, 53, source=task_network, destination=task_network)
-    yield Traffic(f"ufw route allow from {task_network}", "FORWARD", source=task_network)
-    yield Traffic(f"ufw route allow to {task_network}", "FORWARD", destination=task_network)
+    for network in (task_network, *extra_task_networks):
+        names = f"ufw allow from {network} to any port 53"
+        for protocol in ("udp", "tcp"):
+            yield Traffic(names, "INPUT", protocol, 53, source=network, destination=network)
+        yield Traffic(f"ufw route allow from {network}", "FORWARD", source=network)
+        yield Traffic(f"ufw route allow to {network}", "FORWARD", destination=network)
 
 
 def missing_commands(listing: str, needed: Iterable[Traffic]) -> list[str]:

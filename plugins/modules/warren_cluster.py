@@ -13,8 +13,9 @@ description:
   - If O(node_name) is set and the host is not a cluster member, creates a cluster with this host as
     its first manager. The module writes the initial state to disk, and the cluster becomes
     available when the C(warren-manager) service starts.
-  - Otherwise, updates the settings of the running cluster. The networks, and all ports except
-    O(gateway_port), are immutable.
+  - Otherwise, updates the settings of the running cluster. The networks except
+    O(extra_task_networks), and all ports except O(gateway_port), are immutable.
+  - Warns if a network of the cluster is at least 80% full.
   - Also creates join tokens and issues operator certificates on a running cluster.
   - Omitted settings keep their current values.
 author:
@@ -52,6 +53,15 @@ options:
       - Network for task addresses, which is divided into one subnet per node. Defaults to
         V(10.88.0.0/14).
     type: str
+  extra_task_networks:
+    description:
+      - More networks for task addresses. New nodes get their subnets from them, in order, once
+        O(task_network) is full. Replaces the current list.
+      - Adding a network does not affect running tasks. A network can be removed only while no node
+        has a subnet in it.
+    type: list
+    elements: str
+    version_added: 0.2.0
   task_subnet_prefix:
     description: Prefix length of each node's subnet in O(task_network). Defaults to V(24).
     type: int
@@ -267,6 +277,11 @@ EXAMPLES = r"""
   vars:
     ansible_python_interpreter: /opt/warren/venv/bin/python
 
+- name: Make room for 1,024 more nodes
+  warren.core.warren_cluster:
+    extra_task_networks: [10.96.0.0/14]
+  delegate_to: localhost
+
 - name: Mark nodes as down after ten seconds without a heartbeat
   warren.core.warren_cluster:
     node_down_after: 10s
@@ -346,6 +361,7 @@ SETTINGS = (
     "name",
     "mesh_network",
     "task_network",
+    "extra_task_networks",
     "task_subnet_prefix",
     "vip_network",
     "dns_domain",
@@ -379,6 +395,7 @@ def main() -> None:
             "node_labels": {"type": "dict", "default": {}},
             "mesh_network": {"type": "str"},
             "task_network": {"type": "str"},
+            "extra_task_networks": {"type": "list", "elements": "str"},
             "task_subnet_prefix": {"type": "int"},
             "vip_network": {"type": "str"},
             "dns_domain": {"type": "str"},
@@ -495,6 +512,8 @@ def _change(module: WarrenModule) -> dict[str, Any]:
             ]
             operator = _operator(module, client)
         view = client.get_cluster()
+    for warning in view.network_warnings:
+        module.warn(warning)
     before, after = changed_lines(applied.changes)
     return {
         "changed": applied.changed or bool(durations),

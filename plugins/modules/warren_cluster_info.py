@@ -49,6 +49,8 @@ cluster:
     - For each manager, C(log) has the status of its replicated log. See C(docs/metrics.md).
     - C(nodes_silent) counts the ready nodes whose heartbeats are overdue, and C(silence) says why
       the leader has not marked them as down.
+    - C(networks) has the usage and capacity of the mesh, task and virtual IP networks, and
+      C(network_warnings) says what to do about one that is nearly full.
   returned: success
   type: dict
   sample:
@@ -62,6 +64,8 @@ cluster:
     silence: ""
     services: 1
     tasks_running: 3
+    networks: [{network: task, used: 3, capacity: 1024}]
+    network_warnings: []
     ca_digest: ""
 membership:
   description:

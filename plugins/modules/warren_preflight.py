@@ -49,6 +49,14 @@ options:
         network behind a gateway is allowed.
     type: dict
     default: {}
+  extra_task_networks:
+    description:
+      - Extra task networks of the cluster. They are checked like O(networks), and need the same ufw
+        rules as O(ufw.task_network).
+    type: list
+    elements: str
+    default: []
+    version_added: 0.2.0
   releases:
     description: Codenames of supported Debian releases.
     type: list
@@ -209,6 +217,7 @@ def main() -> None:
             "udp_ports": {"type": "list", "elements": "int", "default": []},
             "edge": {"type": "bool", "default": False},
             "networks": {"type": "dict", "default": {}},
+            "extra_task_networks": {"type": "list", "elements": "str", "default": []},
             "releases": {"type": "list", "elements": "str", "default": ["bookworm", "trixie"]},
             "packages": {"type": "list", "elements": "str", "default": []},
             "min_memory_mb": {"type": "int", "default": 0},
@@ -233,6 +242,10 @@ def main() -> None:
     packages = dpkg.packages()
     host = gather_facts(module.params["advertise_address"]) | installed.describe(packages)
     edge_ports = EDGE_PORTS if module.params["edge"] else []
+    networks = module.params["networks"] | {
+        f"warren_cluster_extra_task_networks[{position}]": network
+        for position, network in enumerate(module.params["extra_task_networks"])
+    }
     problems = [
         *system_problems(host, module.params),
         *kernel_problems(host),
@@ -241,7 +254,7 @@ def main() -> None:
         *port_problems("tcp", module.params["tcp_ports"]),
         *port_problems("udp", module.params["udp_ports"]),
         *port_problems("tcp", edge_ports, EDGE_PORT_HINT),
-        *network_problems(module.params["networks"], Path("/proc/net/route").read_text()),
+        *network_problems(networks, Path("/proc/net/route").read_text()),
     ]
     firewall_problems = firewalls.problems(host["address"], module.params, edge_ports)
     if module.params["foreign_firewalls"] == "refuse":
@@ -249,7 +262,7 @@ def main() -> None:
     else:
         for line in firewall_problems:
             module.warn(line)
-    for line in (*podman_problems(module.params["networks"]), *apparmor.warnings(host["apparmor"])):
+    for line in (*podman_problems(networks), *apparmor.warnings(host["apparmor"])):
         module.warn(line)
     module.exit_json(
         changed=False,

@@ -37,7 +37,7 @@ from warren.store.audit_file import AuditFile
 from warren.store.locking import Keyring
 from warren.store.log import LogMember
 from warren.store.store import Store
-from warren.testing.builders import a_node, a_state, counting_ids
+from warren.testing.builders import a_condition, a_node, a_state, counting_ids
 from warren.worker.session.command_streams import ExecStreamServer
 from warren.worker.tasks.volumes import VolumeManager
 
@@ -150,6 +150,12 @@ class InMemoryManager:
         """Adds a node to the cluster, and starts its worker."""
         self.state = replace(self.state, nodes={**self.state.nodes, node.id: node})
         self._run(lambda: self._start_worker(node))
+
+    def store_conditions(self) -> None:
+        """Gives every node a condition, as real agents do. The simulated workers report none."""
+        state, conditions = self.state, (a_condition("mesh"),)
+        nodes = {key: replace(node, conditions=conditions) for key, node in state.nodes.items()}
+        self.state = replace(state, nodes=nodes)
 
     def disconnect(self, *names: str) -> None:
         """Ends the sessions of these workers. Their nodes stay ready."""

@@ -1,6 +1,7 @@
 """Tests warren_node, warren_cluster, their _info modules and warren_context."""
 
 import json
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -237,3 +238,24 @@ def test_a_certificate_for_another_key_is_refused(play: Play) -> None:
     ).results
 
     assert refused["msg"] == "certificate: does not match any private key of this context"
+
+
+def test_extra_task_networks_are_planned_and_added_once(call, manager):
+    manager.store_conditions()
+    step = task("warren_cluster", {"extra_task_networks": ["10.96.0.0/14"]})
+
+    played = call({**step, "check_mode": True, "diff": True}, step, step)
+
+    assert [each["changed"] for each in played.results] == [True, True, False]
+    assert "10.96.0.0/14" in played.results[0]["diff"]["after"]
+    assert manager.state.cluster.spec.extra_task_networks == ("10.96.0.0/14",)
+
+
+def test_a_full_network_causes_a_warning(call, manager):
+    state = manager.state
+    spec = replace(state.cluster.spec, mesh_network="10.86.0.0/30")
+    manager.state = replace(state, cluster=replace(state.cluster, spec=spec))
+
+    (result,) = call(task("warren_cluster", {})).results
+
+    assert result["warnings"][0].startswith("mesh_network is full: ")

@@ -4162,6 +4162,7 @@ class ClusterSpec(_message.Message):
     TRUSTED_PROXIES_FIELD_NUMBER: _builtins.int
     INGRESS_FIELD_NUMBER: _builtins.int
     GATEWAY_PORT_FIELD_NUMBER: _builtins.int
+    EXTRA_TASK_NETWORKS_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     mesh_network: _builtins.str
     task_network: _builtins.str
@@ -4190,6 +4191,8 @@ class ClusterSpec(_message.Message):
     def trusted_proxies(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
     def ingress(self) -> Global___IngressSettings: ...
+    @_builtins.property
+    def extra_task_networks(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -4214,10 +4217,11 @@ class ClusterSpec(_message.Message):
         trusted_proxies: _abc.Iterable[_builtins.str] | None = ...,
         ingress: Global___IngressSettings | None = ...,
         gateway_port: _builtins.int = ...,
+        extra_task_networks: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["acme", b"acme", "drain_timeout", b"drain_timeout", "heartbeat_interval", b"heartbeat_interval", "ingress", b"ingress", "node_down_after", b"node_down_after"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["acme", b"acme", "api_port", b"api_port", "default_access", b"default_access", "dns_domain", b"dns_domain", "dns_forwarders", b"dns_forwarders", "drain_timeout", b"drain_timeout", "gateway_port", b"gateway_port", "heartbeat_interval", b"heartbeat_interval", "ingress", b"ingress", "join_port", b"join_port", "mesh_mtu", b"mesh_mtu", "mesh_network", b"mesh_network", "mesh_port", b"mesh_port", "name", b"name", "node_down_after", b"node_down_after", "raft_port", b"raft_port", "task_history", b"task_history", "task_network", b"task_network", "task_subnet_prefix", b"task_subnet_prefix", "trusted_proxies", b"trusted_proxies", "vip_network", b"vip_network"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["acme", b"acme", "api_port", b"api_port", "default_access", b"default_access", "dns_domain", b"dns_domain", "dns_forwarders", b"dns_forwarders", "drain_timeout", b"drain_timeout", "extra_task_networks", b"extra_task_networks", "gateway_port", b"gateway_port", "heartbeat_interval", b"heartbeat_interval", "ingress", b"ingress", "join_port", b"join_port", "mesh_mtu", b"mesh_mtu", "mesh_network", b"mesh_network", "mesh_port", b"mesh_port", "name", b"name", "node_down_after", b"node_down_after", "raft_port", b"raft_port", "task_history", b"task_history", "task_network", b"task_network", "task_subnet_prefix", b"task_subnet_prefix", "trusted_proxies", b"trusted_proxies", "vip_network", b"vip_network"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -5443,16 +5447,19 @@ class AddNode(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
     NODE_FIELD_NUMBER: _builtins.int
+    EXTRA_TASK_NETWORK_FIELD_NUMBER: _builtins.int
+    extra_task_network: _builtins.str
     @_builtins.property
     def node(self) -> Global___Node: ...
     def __init__(
         self,
         *,
         node: Global___Node | None = ...,
+        extra_task_network: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["node", b"node"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["node", b"node"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["extra_task_network", b"extra_task_network", "node", b"node"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -7956,6 +7963,8 @@ class ClusterView(_message.Message):
     COMMANDS_VERSION_FIELD_NUMBER: _builtins.int
     NODES_SILENT_FIELD_NUMBER: _builtins.int
     SILENCE_FIELD_NUMBER: _builtins.int
+    NETWORKS_FIELD_NUMBER: _builtins.int
+    NETWORK_WARNINGS_FIELD_NUMBER: _builtins.int
     id: _builtins.str
     version: _builtins.int
     leader: _builtins.str
@@ -7981,6 +7990,10 @@ class ClusterView(_message.Message):
     def managers(self) -> _containers.RepeatedCompositeFieldContainer[Global___NodeView]: ...
     @_builtins.property
     def ca_rotation(self) -> Global___CaRotationView: ...
+    @_builtins.property
+    def networks(self) -> _containers.RepeatedCompositeFieldContainer[Global___NetworkUsage]: ...
+    @_builtins.property
+    def network_warnings(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -8003,16 +8016,45 @@ class ClusterView(_message.Message):
         commands_version: _builtins.int = ...,
         nodes_silent: _builtins.int = ...,
         silence: _builtins.str = ...,
+        networks: _abc.Iterable[Global___NetworkUsage] | None = ...,
+        network_warnings: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_ca_rotation", b"_ca_rotation", "ca_rotation", b"ca_rotation", "created_at", b"created_at", "spec", b"spec"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_ca_rotation", b"_ca_rotation", "autolock", b"autolock", "ca_digest", b"ca_digest", "ca_rotation", b"ca_rotation", "commands_version", b"commands_version", "created_at", b"created_at", "id", b"id", "index", b"index", "leader", b"leader", "managers", b"managers", "nodes", b"nodes", "nodes_ready", b"nodes_ready", "nodes_silent", b"nodes_silent", "services", b"services", "silence", b"silence", "spec", b"spec", "tasks_running", b"tasks_running", "term", b"term", "version", b"version", "warren", b"warren"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_ca_rotation", b"_ca_rotation", "autolock", b"autolock", "ca_digest", b"ca_digest", "ca_rotation", b"ca_rotation", "commands_version", b"commands_version", "created_at", b"created_at", "id", b"id", "index", b"index", "leader", b"leader", "managers", b"managers", "network_warnings", b"network_warnings", "networks", b"networks", "nodes", b"nodes", "nodes_ready", b"nodes_ready", "nodes_silent", b"nodes_silent", "services", b"services", "silence", b"silence", "spec", b"spec", "tasks_running", b"tasks_running", "term", b"term", "version", b"version", "warren", b"warren"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__ca_rotation: _TypeAlias = _typing.Literal["ca_rotation"]  # noqa: Y015
     _WhichOneofArgType__ca_rotation: _TypeAlias = _typing.Literal["_ca_rotation", b"_ca_rotation"]  # noqa: Y015
     def WhichOneof(self, oneof_group: _WhichOneofArgType__ca_rotation) -> _WhichOneofReturnType__ca_rotation | None: ...
 
 Global___ClusterView: _TypeAlias = ClusterView  # noqa: Y015
+
+@_typing.final
+class NetworkUsage(_message.Message):
+    """The usage of the network "mesh" or "task" in nodes, or of the network "vip" in services."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NETWORK_FIELD_NUMBER: _builtins.int
+    USED_FIELD_NUMBER: _builtins.int
+    CAPACITY_FIELD_NUMBER: _builtins.int
+    network: _builtins.str
+    used: _builtins.int
+    capacity: _builtins.int
+    def __init__(
+        self,
+        *,
+        network: _builtins.str = ...,
+        used: _builtins.int = ...,
+        capacity: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["capacity", b"capacity", "network", b"network", "used", b"used"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___NetworkUsage: _TypeAlias = NetworkUsage  # noqa: Y015
 
 @_typing.final
 class CaRotationView(_message.Message):
@@ -12328,12 +12370,15 @@ class JoinRequest(_message.Message):
     PUBLIC_KEY_FIELD_NUMBER: _builtins.int
     ENDPOINT_FIELD_NUMBER: _builtins.int
     PROOF_FIELD_NUMBER: _builtins.int
+    ROUTES_EXTRA_TASK_NETWORKS_FIELD_NUMBER: _builtins.int
     token: _builtins.str
     csr: _builtins.str
     public_key: _builtins.str
     endpoint: _builtins.str
     proof: _builtins.bytes
     """Authenticates the CSR with the private mesh key and the cluster's join key."""
+    routes_extra_task_networks: _builtins.bool
+    """The agent supports ClusterSpec.extra_task_networks."""
     @_builtins.property
     def spec(self) -> Global___NodeSpec: ...
     @_builtins.property
@@ -12348,10 +12393,11 @@ class JoinRequest(_message.Message):
         public_key: _builtins.str = ...,
         endpoint: _builtins.str = ...,
         proof: _builtins.bytes = ...,
+        routes_extra_task_networks: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["description", b"description", "spec", b"spec"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["csr", b"csr", "description", b"description", "endpoint", b"endpoint", "proof", b"proof", "public_key", b"public_key", "spec", b"spec", "token", b"token"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["csr", b"csr", "description", b"description", "endpoint", b"endpoint", "proof", b"proof", "public_key", b"public_key", "routes_extra_task_networks", b"routes_extra_task_networks", "spec", b"spec", "token", b"token"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

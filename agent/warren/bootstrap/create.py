@@ -7,7 +7,7 @@ first log entry and deletes the file.
 import base64
 import secrets
 from datetime import UTC, datetime
-from ipaddress import IPv4Address, IPv4Network
+from ipaddress import IPv4Address
 
 from warren.api import certificates, convert
 from warren.bootstrap import host_routes, node_files
@@ -109,8 +109,7 @@ def _check(config: Config, spec: ClusterSpec, node: NodeSpec) -> None:
         raise InvalidInput(problem, path="cluster.name")
     allocator.check_networks(spec)
     advertised = IPv4Address(config.advertise_address)
-    for key in ("mesh_network", "task_network", "vip_network"):
-        network = IPv4Network(getattr(spec, key))
+    for key, network in allocator.networks(spec):
         if advertised in network:
             message = f"{network} contains this host's own address {advertised}"
             raise InvalidInput(message, path=f"cluster.{key}")

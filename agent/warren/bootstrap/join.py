@@ -66,6 +66,7 @@ def join(
         description=convert.to_message(NodeDescription(address=config.advertise_address)),
         public_key=mesh_key.public_key(config.mesh_key_path),
         endpoint=config.advertise_address,
+        routes_extra_task_networks=True,
     )
     private = mesh_key.load_or_create(config.mesh_key_path)
     response = _join_any(parsed, [_with_port(e) for e in endpoints], request, private, patience)

@@ -42,7 +42,7 @@ taken_at target task task_history task_network task_subnet_prefix tasks tasks_ne
 tasks_running tcp term timeout tls to_revision total_bytes trouble trusted_proxies type ulimits
 unfinished until up_to_date update updated_at usage user users_left users_until version versions
 vip vip_network volume_drivers voter waiting waiting_for waits_for warnings warren weight window
-with working_dir
+with working_dir capacity extra_task_networks network network_warnings networks used
 """
 SHOWN = frozenset(_SHOWN.split())
 """The allowlist of keys whose values are shown. Nested keys are checked again."""

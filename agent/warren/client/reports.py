@@ -501,6 +501,11 @@ def cluster(view: ClusterView) -> dict[str, Any]:
         "tasks_running": view.tasks_running,
         "autolock": view.autolock,
         "ca_rotation": _ca_rotation(view.ca_rotation),
+        "networks": [
+            {"network": each.network, "used": each.used, "capacity": each.capacity}
+            for each in view.networks
+        ],
+        "network_warnings": list(view.network_warnings),
         "term": view.term,
         "index": view.index,
         "ca_digest": view.ca_digest,

@@ -79,15 +79,16 @@ def _contents(callers: Callers) -> Contents:
 
 def _rules(config: GuardConfig) -> str:
     """Renders the script that replaces the table with one that has empty sets."""
-    cluster_networks = (config.mesh_network, config.task_network, config.vip_network)
+    cluster_networks = (config.mesh_network, *config.task_networks, config.vip_network)
     hosts = IPv4Network((0, config.task_subnet_prefix)).hostmask
     return _RULES.format(
         inside=", ".join(cluster_networks),
         mesh=config.mesh_network,
-        tasks=config.task_network,
+        gateways="\n    ".join(
+            f"ip saddr {network} ip saddr & {hosts} == {IPv4Address(1)} accept"
+            for network in config.task_networks
+        ),
         vips=config.vip_network,
-        hosts=hosts,
-        first=IPv4Address(1),
     )
 
 
@@ -164,7 +165,7 @@ table ip warren_guard {{
     type filter hook forward priority filter; policy accept;
     ct state {{ established, related }} accept
     ip saddr {mesh} accept
-    ip saddr {tasks} ip saddr & {hosts} == {first} accept
+    {gateways}
     ct status dnat ct original ip daddr != {vips} goto to_port
     ip daddr @guarded goto to_task
   }}

@@ -253,6 +253,8 @@ class MeshConfig:
     """The network that is routed into the mesh, except for this node's subnet. If empty, only the
     peers' networks are routed.
     """
+    extra_task_networks: tuple[str, ...] = ()
+    """More networks that are treated like `task_network`."""
     subnet: str = ""
     """The part of the task network that belongs to this node. Addresses in it without a task are
     unreachable. If there is no task network, this is a network behind this host.
@@ -323,6 +325,8 @@ class BalancerConfig:
     """The ID of this node, which identifies local endpoints for HOST ports and hairpin NAT."""
     vip_network: str
     task_network: str
+    extra_task_networks: tuple[str, ...] = ()
+    """More networks that are treated like `task_network`. Changing them disturbs no traffic."""
     mesh_interface: str
     gateway: str = ""
     """The address of this host on the task network. It is the source address of the host's own
@@ -332,6 +336,11 @@ class BalancerConfig:
     """True if a task that is neither an endpoint nor draining counts as gone, unless it still
     responds. Clients that are connected to it get a reset when they next send data.
     """
+
+    @property
+    def task_networks(self) -> tuple[str, ...]:
+        """All networks for tasks."""
+        return (self.task_network, *self.extra_task_networks)
 
 
 class Balancer(Protocol):
@@ -374,9 +383,15 @@ class GuardConfig:
 
     mesh_network: str
     task_network: str
+    extra_task_networks: tuple[str, ...] = ()
     vip_network: str
     task_subnet_prefix: int
     """The prefix length of each node's subnet. The subnet's first address belongs to the node."""
+
+    @property
+    def task_networks(self) -> tuple[str, ...]:
+        """All networks for tasks."""
+        return (self.task_network, *self.extra_task_networks)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -7,6 +7,7 @@ from datetime import datetime, timedelta
 from warren.api import exposition
 from warren.api.exposition import Metric, Sample, counter, gauge, metric_family
 from warren.core.certificates import renewal
+from warren.core.cluster import capacity
 from warren.core.placement import eligibility
 from warren.model.conditions import ConditionState
 from warren.model.jobs import RunState
@@ -93,6 +94,7 @@ def manager_metrics(
             "Number of nodes without heartbeats that this leader has not marked as down yet.",
             silent_nodes,
         ),
+        *_networks(state),
         _conditions(state),
         *service_metrics(state),
     )
@@ -169,6 +171,22 @@ def _objects(state: ClusterState) -> tuple[Metric, ...]:
                 for name, each in sorted(state.certificates.items())
                 if each.host
             ],
+        ),
+    )
+
+
+def _networks(state: ClusterState) -> tuple[Metric, ...]:
+    networks = capacity.of_cluster(state)
+    return (
+        metric_family(
+            "network_allocations",
+            "Number of mesh addresses, task subnets or virtual IPs in use.",
+            [Sample(labels={"network": each.network}, value=each.used) for each in networks],
+        ),
+        metric_family(
+            "network_capacity",
+            "Number of mesh addresses, task subnets or virtual IPs that a network has room for.",
+            [Sample(labels={"network": each.network}, value=each.capacity) for each in networks],
         ),
     )
 

@@ -3,6 +3,7 @@
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from enum import Enum
+from ipaddress import IPv4Network
 from typing import Annotated
 
 from warren.model.certificates import AcmeSettings
@@ -22,13 +23,17 @@ class DefaultAccess(Enum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ClusterSpec:
-    """The user-configurable cluster settings. The networks are immutable after creation."""
+    """The user-configurable cluster settings. Of the networks, only the extra ones can change."""
 
     name: Annotated[str, DNS_LABEL] = "warren"
     mesh_network: str = "10.86.0.0/16"
     """The network for the nodes' mesh addresses."""
     task_network: str = "10.88.0.0/14"
     """The network for tasks, which is split into one subnet for each node."""
+    extra_task_networks: tuple[Annotated[str, Network()], ...] = ()
+    """More networks for tasks. New nodes get their subnets from them, in order, once
+    `task_network` is full.
+    """
     task_subnet_prefix: Annotated[int, Range(16, 29)] = 24
     vip_network: str = "10.92.0.0/16"
     """The network for the services' virtual IPs."""
@@ -70,6 +75,22 @@ class ClusterSpec:
     Only their `X-Forwarded-For` and `X-Forwarded-Proto` headers are trusted.
     """
     ingress: IngressSettings = IngressSettings()
+
+    @property
+    def task_networks(self) -> tuple[str, ...]:
+        """All networks for tasks, in the order in which their subnets are allocated."""
+        return (self.task_network, *self.extra_task_networks)
+
+    def extra_task_network_of(self, subnet: str) -> str:
+        """Returns the extra task network that contains a node's subnet, or an empty string."""
+        return next(
+            (
+                network
+                for network in self.extra_task_networks
+                if IPv4Network(subnet).subnet_of(IPv4Network(network))
+            ),
+            "",
+        )
 
 
 class CaPhase(Enum):

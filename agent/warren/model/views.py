@@ -320,6 +320,17 @@ class CaRotationView:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class NetworkUsage:
+    """The usage of one of the cluster's networks."""
+
+    network: str
+    """`mesh`, `task` (including the extra task networks) or `vip`."""
+    used: int
+    capacity: int
+    """The number of nodes that the network has room for. For `vip`, the number of services."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class ClusterView:
     """A summary of the cluster."""
 
@@ -349,6 +360,10 @@ class ClusterView:
     """The number of ready nodes whose heartbeats are overdue, and that the leader waits for."""
     silence: str = ""
     """The reason why the leader waits for silent nodes, or empty if there are none."""
+    networks: tuple[NetworkUsage, ...] = ()
+    """The usage of the networks. Managers of older releases report none."""
+    network_warnings: tuple[str, ...] = ()
+    """The problems of the networks that need an operator, such as a nearly full task network."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

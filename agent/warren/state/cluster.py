@@ -118,6 +118,12 @@ class ClusterState(Cached):
         known = self.cache.newest(mesh_index.MeshIndex)
         return self.cache.keep(mesh_index.advance(known, self.nodes))
 
+    def nodes_in(self, network: str) -> tuple[Node, ...]:
+        """Returns the nodes whose task subnet is in this network."""
+        first, last = mesh_index.span_of(network)
+        nodes = self.nodes.values()
+        return tuple(n for n in nodes if first <= mesh_index.span_of(n.mesh.subnet)[0] <= last)
+
     def fork(self) -> "ClusterState":
         """Returns an equal state with its own cache, for hypothetical states or another thread.
 

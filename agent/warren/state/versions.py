@@ -162,6 +162,7 @@ FIELDS_SINCE: Mapping[tuple[type, str], int] = {
     (NodeStatus, "silent_since"): 6,
     (Calendar, "elapsed"): 6,
     (ClusterSpec, "ingress"): 6,
+    (ClusterSpec, "extra_task_networks"): 6,
     **{(kind, name): 6 for kind in (Route, NamedRoute) for name in _ROUTE_FIELDS_V6},
     (Certificate, "directory"): 6,
     (Certificate, "retry_after"): 6,

@@ -63,7 +63,7 @@ class FakeGuard:
     def _is_inside(self, address: str) -> bool:
         config = self.config
         return config is None or any(
-            _is_in(address, network) for network in (config.mesh_network, config.task_network)
+            _is_in(address, network) for network in (config.mesh_network, *config.task_networks)
         )
 
     def _is_node(self, address: str) -> bool:
@@ -71,7 +71,8 @@ class FakeGuard:
         if config is None or _is_in(address, config.mesh_network):
             return True
         subnet = IPv4Network((address, config.task_subnet_prefix), strict=False)
-        return _is_in(address, config.task_network) and IPv4Address(address) == subnet[1]
+        is_task = any(_is_in(address, network) for network in config.task_networks)
+        return is_task and IPv4Address(address) == subnet[1]
 
 
 def _is_in(address: str, network: str) -> bool:

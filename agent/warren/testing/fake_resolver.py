@@ -15,12 +15,15 @@ class FakeResolver:
     def __init__(self) -> None:
         self.failures: deque[WarrenError] = deque()
         """The errors that the next calls to `apply` raise, one per call."""
+        self.config: ResolverConfig | None = None
+        """The config that was applied last."""
         self._records: dict[str, list[tuple[str, str]]] = {}
         self._domain = ""
 
     async def apply(self, config: ResolverConfig, names: Mapping[str, tuple[str, ...]]) -> None:
         if self.failures:
             raise self.failures.popleft()
+        self.config = config
         self._domain = config.domain
         self._records = {}
         for record in (record for records in names.values() for record in records):

@@ -14,6 +14,9 @@ warren_cluster_api_port: 7443
 warren_cluster_join_port: 7444
 warren_cluster_raft_port: 7445
 warren_cluster_mesh_port: 51820
+# More task networks, for the nodes that do not fit into the first one. You can add one at any time, and remove
+# one that no node uses.
+warren_cluster_extra_task_networks: []
 # These settings can be changed at any time.
 warren_cluster_heartbeat_interval: 1s
 warren_cluster_node_down_after: 5s

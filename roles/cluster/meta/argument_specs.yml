@@ -23,6 +23,12 @@ argument_specs:
           is created.
         type: str
         default: 10.88.0.0/14
+      warren_cluster_extra_task_networks:
+        description: >-
+          More networks for task addresses, for the nodes that do not fit into the first one. You can add one at any
+          time, and remove one that no node uses.
+        type: raw
+        default: []
       warren_cluster_task_subnet_prefix:
         description: >-
           The prefix length of each node's task subnet. It cannot be changed after the cluster is created.

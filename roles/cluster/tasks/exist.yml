@@ -7,6 +7,7 @@
     name: "{{ warren_cluster_name }}"
     mesh_network: "{{ warren_cluster_mesh_network }}"
     task_network: "{{ warren_cluster_task_network }}"
+    extra_task_networks: "{{ __cluster_options.warren_cluster_extra_task_networks }}"
     task_subnet_prefix: "{{ warren_cluster_task_subnet_prefix }}"
     vip_network: "{{ warren_cluster_vip_network }}"
     dns_domain: "{{ warren_cluster_dns_domain }}"

@@ -37,3 +37,19 @@
     __cluster_names: >-
       {{ ansible_play_hosts | warren.core.hosts_as_nodes(hostvars, warren_cluster_name,
                                                          __cluster_known.nodes | default([])) }}
+
+- name: Check that the networks have room for the new hosts
+  ansible.builtin.assert:
+    that: __cluster_room.problems | length == 0
+    fail_msg: "{{ __cluster_room.problems | join('\n') }}"
+    success_msg: "{{ __cluster_room.notes | join('\n') }}"
+    quiet: "{{ __cluster_room.notes | length == 0 }}"
+  run_once: true
+  vars:
+    __cluster_room: >-
+      {{ ansible_play_hosts | warren.core.room_for_hosts(
+           hostvars,
+           task_networks=[warren_cluster_task_network] + __cluster_options.warren_cluster_extra_task_networks,
+           task_subnet_prefix=warren_cluster_task_subnet_prefix,
+           mesh_network=warren_cluster_mesh_network,
+           nodes=__cluster_known.nodes | default([])) }}

@@ -15,7 +15,8 @@ __cluster_node_labels: >-
      else __cluster_options.warren_node_labels }}
 __cluster_options: >-
   {{ lookup('warren.core.answers', warren_cluster_dns_forwarders=[], warren_node_labels={},
-            warren_trusted_proxies=[], warren_ingress_settings={}) }}
+            warren_trusted_proxies=[], warren_ingress_settings={},
+            warren_cluster_extra_task_networks=[]) }}
 __cluster_units: >-
   {{ (['warren-manager.service'] if __cluster_is_manager else []) + ['warren-worker.service'] }}
 __cluster_agent_python: /opt/warren/venv/bin/python

@@ -26,6 +26,7 @@ warren_cluster_name: warren
 # hosts' networks.
 warren_cluster_mesh_network: 10.86.0.0/16
 warren_cluster_task_network: 10.88.0.0/14
+warren_cluster_extra_task_networks: []
 warren_cluster_vip_network: 10.92.0.0/16
 # These ports cannot be changed after the cluster is created.
 warren_cluster_api_port: 7443

@@ -53,6 +53,10 @@ argument_specs:
         description: The network for task addresses, split into one subnet per node.
         type: str
         default: 10.88.0.0/14
+      warren_cluster_extra_task_networks:
+        description: More networks for task addresses, for the nodes that do not fit into the first one.
+        type: raw
+        default: []
       warren_cluster_vip_network:
         description: The network for the virtual IP addresses of services.
         type: str

@@ -14,6 +14,7 @@
     udp_ports: ["{{ warren_cluster_mesh_port }}"]
     edge: "{{ __preflight_options.warren_ingress }}"
     networks: "{{ __preflight_networks }}"
+    extra_task_networks: "{{ __preflight_options.warren_cluster_extra_task_networks }}"
     packages: "{{ __preflight_packages + (['haproxy'] if __preflight_options.warren_ingress else []) }}"
     releases: "{{ __preflight_options.warren_preflight_releases }}"
     min_memory_mb: "{{ warren_preflight_min_memory_mb }}"

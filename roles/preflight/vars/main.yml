@@ -1,6 +1,7 @@
 ---
 __preflight_options: >-
   {{ lookup('warren.core.answers', warren_preflight_releases=['bookworm', 'trixie'],
+            warren_cluster_extra_task_networks=[],
             warren_ingress='warren_edges' in group_names) }}
 __preflight_manager_ports: >-
   {{ [warren_cluster_api_port, warren_cluster_join_port, warren_cluster_raft_port]

@@ -104,6 +104,7 @@ def test_every_raft_metric_is_exported() -> None:
     ]
     assert 'warren_nodes{state="down"} 1.0' in lines
     assert "warren_services 0.0" in lines
+    assert 'warren_network_capacity{network="task"} 1024.0' in lines
 
 
 def test_service_metrics_are_aggregated() -> None:

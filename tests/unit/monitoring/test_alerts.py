@@ -72,6 +72,16 @@ CASES: list[tuple[str, dict[str, str], int, int, dict[str, str]]] = [
         {},
     ),
     (
+        "WarrenNetworkFilling",
+        {
+            'warren_network_allocations{network="task"}': "819 820x9",
+            'warren_network_capacity{network="task"}': "1024x19",
+        },
+        5,
+        6,
+        {"network": "task"},
+    ),
+    (
         "WarrenNodeCertificateExpires",
         {"warren_node_certificate_expires_timestamp_seconds": f"{15 * DAY * 60}x3000"},
         DAY,

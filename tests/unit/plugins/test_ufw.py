@@ -43,3 +43,16 @@ def test_a_rule_counts_for_the_traffic_that_it_accepts(rule: str, satisfied: lis
 
 def test_a_policy_that_accepts_needs_no_rules() -> None:
     assert missing("-P INPUT DROP\n-P FORWARD ACCEPT\n") == [API, MESH, DNS]
+
+
+def test_an_extra_task_network_needs_its_own_rules() -> None:
+    needed = ufw.required(
+        [],
+        address="192.0.2.11",
+        task_network="10.88.0.0/14",
+        mesh_interface="warren0",
+        extra_task_networks=["10.96.0.0/14"],
+    )
+
+    extra = [each.replace("10.88.", "10.96.") for each in (DNS, FROM_TASKS, TO_TASKS)]
+    assert ufw.missing_commands(POLICIES, needed) == [MESH, DNS, FROM_TASKS, TO_TASKS, *extra]

@@ -139,6 +139,8 @@ def info(options: Options) -> int:
         print(f"{name + ':':{width}} {value}")
     print()
     common.print_table(MEMBER_HEADERS, [_member_row(each) for each in view.managers])
+    for warning in view.network_warnings:
+        common.print_stderr(f"warning: {warning}")
     return 0
 
 
@@ -276,6 +278,17 @@ def _rotation_rows(rotation: CaRotationView | None) -> list[tuple[str, str]]:
     return [("CA rotation", text)]
 
 
+def _network_rows(view: ClusterView) -> list[tuple[str, str]]:
+    spec = view.spec
+    used = {each.network: f" ({each.used} of {each.capacity} used)" for each in view.networks}
+    tasks = f"{', '.join(spec.task_networks)}, /{spec.task_subnet_prefix} per node"
+    return [
+        ("Mesh network", spec.mesh_network + used.get("mesh", "")),
+        ("Task network", tasks + used.get("task", "")),
+        ("VIP network", spec.vip_network + used.get("vip", "")),
+    ]
+
+
 def _summary_rows(view: ClusterView) -> list[tuple[str, str]]:
     managers = ", ".join(
         each.node.spec.name + ("" if each.reachable else " (unreachable)") for each in view.managers
@@ -288,8 +301,7 @@ def _summary_rows(view: ClusterView) -> list[tuple[str, str]]:
         *([("Silent nodes", view.silence or str(view.nodes_silent))] if view.nodes_silent else []),
         ("Autolock", _autolock_status(view)),
         ("Services", f"{view.services} with {view.tasks_running} running tasks"),
-        ("Mesh network", view.spec.mesh_network),
-        ("Task network", f"{view.spec.task_network}, /{view.spec.task_subnet_prefix} per node"),
+        *_network_rows(view),
         ("Node down after", format_duration(view.spec.node_down_after)),
         ("Term, index", f"{view.term}, {view.index}"),
         ("CA", f"sha256:{view.ca_digest}"),

@@ -1,4 +1,4 @@
-"""`warren cluster update`: changes the trusted proxies and the ingress settings."""
+"""`warren cluster update`: changes the task networks, trusted proxies and ingress settings."""
 
 import argparse
 from typing import Any
@@ -13,7 +13,14 @@ from warren.model.manifest import parse_cluster, to_dict
 def register(commands: Subparsers, shared: argparse.ArgumentParser) -> None:
     """Registers `update` under `warren cluster`."""
     parser = common.add_command(
-        commands, shared, "update", "update the cluster's ingress settings", update
+        commands, shared, "update", "update the cluster's task networks or ingress settings", update
+    )
+    parser.add_argument(
+        "--extra-task-networks",
+        action="append",
+        default=[],
+        metavar="CIDR",
+        help="all task networks other than the first, including the current ones; '' for none",
     )
     parser.add_argument(
         "--trusted-proxies",
@@ -38,6 +45,8 @@ def update(options: Options) -> int:
         settings: dict[str, Any] = {"ingress": ingress}
         if options.trusted_proxies:
             settings["trusted_proxies"] = _drop_empty(options.trusted_proxies)
+        if options.extra_task_networks:
+            settings["extra_task_networks"] = _drop_empty(options.extra_task_networks)
         spec, fields = parse_cluster(settings)
         applied = client.apply_cluster(
             spec, fields, expected_version=cluster.version, dry_run=options.dry_run

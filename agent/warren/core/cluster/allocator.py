@@ -5,9 +5,13 @@ from dataclasses import dataclass
 from ipaddress import IPv4Address, IPv4Network
 from itertools import combinations
 
+from warren.core.cluster import capacity
 from warren.model.clusters import ClusterSpec
 from warren.model.errors import FailedPrecondition, InvalidInput
 from warren.state.mesh_index import MeshIndex, Span, span_of
+
+_EXTRA = "extra_task_networks"
+_RESERVED = ("0.0.0.0/8", "127.0.0.0/8", "169.254.0.0/16", "224.0.0.0/3")
 
 
 def allocate_mesh(spec: ClusterSpec, used: MeshIndex) -> tuple[str, str]:
@@ -22,14 +26,30 @@ def check_networks(spec: ClusterSpec) -> None:
     """Raises InvalidInput unless the networks are valid and disjoint, and the subnet prefix
     fits.
     """
-    networks = _networks(spec)
-    tasks = networks["task_network"]
-    for (name, network), (other, taken) in combinations(networks.items(), 2):
-        if network.overlaps(taken):
-            raise InvalidInput(f"overlaps {other} {taken}", path=f"cluster.{name}")
-    if spec.task_subnet_prefix < tasks.prefixlen:
-        message = f"a /{spec.task_subnet_prefix} is larger than task_network {tasks}"
-        raise InvalidInput(message, path="cluster.task_subnet_prefix")
+    found = networks(spec)
+    for (name, network), (other, taken) in combinations(found, 2):
+        if not network.overlaps(taken):
+            continue
+        if other == _EXTRA:
+            raise InvalidInput(f"{taken} overlaps {name} {network}", path=f"cluster.{other}")
+        raise InvalidInput(f"overlaps {other} {taken}", path=f"cluster.{name}")
+    prefix = spec.task_subnet_prefix
+    for name, network in found:
+        if name == "task_network" and prefix < network.prefixlen:
+            message = f"a /{prefix} is larger than task_network {network}"
+            raise InvalidInput(message, path="cluster.task_subnet_prefix")
+        if name == _EXTRA:
+            _check_extra(network, prefix)
+
+
+def _check_extra(network: IPv4Network, prefix: int) -> None:
+    if prefix < network.prefixlen:
+        message = f"{network} is smaller than the subnet of one node, which is a /{prefix}"
+        raise InvalidInput(message, path=f"cluster.{_EXTRA}")
+    for reserved in _RESERVED:
+        if network.overlaps(IPv4Network(reserved)):
+            message = f"{network} overlaps the reserved network {reserved}"
+            raise InvalidInput(message, path=f"cluster.{_EXTRA}")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -48,7 +68,7 @@ def check_routes(spec: ClusterSpec, routes: Iterable[HostRoute]) -> None:
     A wider network behind a router, such as a VPN's or a provider's 10.0.0.0/8, is allowed, because
     the cluster's more specific routes take precedence.
     """
-    for name, network in _networks(spec).items():
+    for name, network in networks(spec):
         for route in routes:
             hides = route.direct or route.network.subnet_of(network)
             if route.network.prefixlen and hides and route.network.overlaps(network):
@@ -58,9 +78,13 @@ def check_routes(spec: ClusterSpec, routes: Iterable[HostRoute]) -> None:
                 raise InvalidInput(f"{message} {route.interface}", path=f"cluster.{name}")
 
 
-def _networks(spec: ClusterSpec) -> dict[str, IPv4Network]:
-    names = ("mesh_network", "task_network", "vip_network")
-    return {name: _network(getattr(spec, name), f"cluster.{name}") for name in names}
+def networks(spec: ClusterSpec) -> tuple[tuple[str, IPv4Network], ...]:
+    """Returns all networks of the cluster, each with the name of its setting."""
+    fixed = (
+        (name, getattr(spec, name)) for name in ("mesh_network", "task_network", "vip_network")
+    )
+    extra = ((_EXTRA, text) for text in spec.extra_task_networks)
+    return tuple((name, _network(text, f"cluster.{name}")) for name, text in (*fixed, *extra))
 
 
 def _network(text: str, path: str) -> IPv4Network:
@@ -76,14 +100,21 @@ def _free_address(spec: ClusterSpec, taken: tuple[Span, ...]) -> str:
     hosts = (first + 1, last - 1) if network.prefixlen < 31 else (first, last)
     if (address := _lowest_free(hosts, 1, taken)) is not None:
         return str(IPv4Address(address))
-    raise FailedPrecondition(f"mesh_network {network} is full: {len(taken)} nodes have an address")
+    raise FailedPrecondition(
+        f"mesh_network {network} is full: {len(taken)} nodes have an address; "
+        f"{capacity.remedy('mesh')}"
+    )
 
 
 def _free_subnet(spec: ClusterSpec, taken: tuple[Span, ...]) -> str:
-    network, prefix = spec.task_network, spec.task_subnet_prefix
-    if (address := _lowest_free(span_of(network), 2 ** (32 - prefix), taken)) is not None:
-        return f"{IPv4Address(address)}/{prefix}"
-    raise FailedPrecondition(f"task_network {network} is full: {len(taken)} nodes have a /{prefix}")
+    prefix = spec.task_subnet_prefix
+    for network in spec.task_networks:
+        if (address := _lowest_free(span_of(network), 2 ** (32 - prefix), taken)) is not None:
+            return f"{IPv4Address(address)}/{prefix}"
+    raise FailedPrecondition(
+        f"task_network {' + '.join(spec.task_networks)} is full: {len(taken)} nodes have a "
+        f"/{prefix}; {capacity.remedy('task')}"
+    )
 
 
 def _lowest_free(within: Span, size: int, taken: tuple[Span, ...]) -> int | None:

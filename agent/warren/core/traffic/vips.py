@@ -9,6 +9,7 @@ import zlib
 from collections.abc import Collection, Iterable
 from ipaddress import IPv4Network
 
+from warren.core.cluster import capacity
 from warren.core.decisions import Decision
 from warren.model.errors import FailedPrecondition
 from warren.model.services import Service
@@ -53,28 +54,25 @@ def explain_none(state: ClusterState, service: Service) -> str:
 
 def size(vip_network: str) -> int:
     """Returns the number of services that the network has addresses for."""
-    return _size(IPv4Network(vip_network))
+    return capacity.hosts_in(vip_network)
 
 
 def _exhaustion_message(state: ClusterState) -> str:
     if state.cluster is None:
         return ""
-    pool = IPv4Network(state.cluster.spec.vip_network)
-    if len(state.services) < _size(pool):
+    pool = state.cluster.spec.vip_network
+    count = size(pool)
+    if len(state.services) < count:
         return ""
-    count = _size(pool)
     addresses = f"{count} {'address' if count == 1 else 'addresses'}"
-    return f"vip_network {pool} is full: other services use its {addresses}"
-
-
-def _size(pool: IPv4Network) -> int:
-    """Returns the number of usable addresses, excluding the network and broadcast addresses."""
-    return pool.num_addresses - 2 if pool.prefixlen < 31 else pool.num_addresses
+    return (
+        f"vip_network {pool} is full: other services use its {addresses}; {capacity.remedy('vip')}"
+    )
 
 
 def _find_free(pool: IPv4Network, taken: Collection[str], given: set[str], name: str) -> str | None:
     first = 1 if pool.prefixlen < 31 else 0
-    count = _size(pool)
+    count = capacity.hosts_in(str(pool))
     if len(taken) + len(given) >= count:
         return None
     start = zlib.crc32(name.encode()) % count

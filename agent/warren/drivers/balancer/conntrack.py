@@ -130,7 +130,7 @@ def stale_flows(
     flows: Iterable[Flow], config: BalancerConfig, endpoints: Endpoints, local: Set[str]
 ) -> set[Flow]:
     """Returns the UDP flows that no longer match the rules. `local` is this host's addresses."""
-    vips, tasks = IPv4Network(config.vip_network), IPv4Network(config.task_network)
+    vips, is_task = IPv4Network(config.vip_network), _task_address_test(config)
     found = set()
     for flow in flows:
         destination = IPv4Address(flow.destination)
@@ -143,7 +143,7 @@ def stale_flows(
         elif flow.destination in local:
             published = endpoints.get(Frontend("", Protocol.UDP, flow.port))
             translated = flow.reply_address != flow.destination
-            if published is None and not (translated and IPv4Address(flow.reply_address) in tasks):
+            if published is None and not (translated and is_task(flow.reply_address)):
                 continue  # The flow belongs to the host, or another program translated it.
             expected = published or ()
         else:
@@ -160,12 +160,18 @@ def dangling_connections(
     local: Set[str],
 ) -> set[Flow]:
     """Returns the load-balanced connections whose task no longer exists."""
-    vips, tasks = IPv4Network(config.vip_network), IPv4Network(config.task_network)
+    vips, is_task = IPv4Network(config.vip_network), _task_address_test(config)
     return {
         flow
         for flow in flows
         if not task_exists(flow.reply_address)
-        and IPv4Address(flow.reply_address) in tasks
+        and is_task(flow.reply_address)
         and flow.reply_address != flow.destination
         and (flow.destination in local or IPv4Address(flow.destination) in vips)
     }
+
+
+def _task_address_test(config: BalancerConfig) -> Callable[[str], bool]:
+    """Returns a function that tells whether an address is in one of the task networks."""
+    networks = [IPv4Network(network) for network in config.task_networks]
+    return lambda address: any(IPv4Address(address) in network for network in networks)

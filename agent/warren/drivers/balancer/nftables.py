@@ -18,7 +18,9 @@ takes precedence; the preflight checks look for such rules.
 import asyncio
 import json
 import logging
+import zlib
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from ipaddress import IPv6Address
 
 from warren.drivers.balancer import nftables_text, selftest
@@ -97,14 +99,14 @@ class Nftables:
         async with self._lock:
             layout = self._layout or await self._choose_layout(config)
             if config != self._config:
-                await self._reset(config, layout)
+                await self._reconfigure(config, layout)
             await self._find_port_conflicts(config, services)
             changes = self._plan.change(services, frozenset(self._held))
             marker, self._digest = self._marker, self._digest + balancer_plan.digest(changes)
             is_new, self._services = _differ(self._services, services), services
             try:
                 if changes and self._is_in_kernel:
-                    await self._change(layout, changes, marker)
+                    await self._change(config, layout, changes, marker)
                 elif not (is_new and self._is_in_kernel):
                     await self._verify(config, layout)
             except BaseException:
@@ -140,6 +142,21 @@ class Nftables:
             f"no load balancer layout works with nftables on this host: {'; '.join(errors)}"
         )
 
+    async def _reconfigure(self, config: BalancerConfig, layout: Layout) -> None:
+        """Applies a new configuration. If only task networks differ, only their rules change."""
+        before, marker = self._config, self._marker
+        extra = config.extra_task_networks
+        if not (
+            before and self._is_in_kernel and replace(before, extra_task_networks=extra) == config
+        ):
+            await self._reset(config, layout)
+            return
+        self._config, self._is_in_kernel = config, False
+        name = self._rules.contents
+        marks = nftables_text.delete(name, (marker,)) + nftables_text.add(name, (self._marker,))
+        code, _, _ = await self._nft("-f", "-", text=nftables_text.task_rules(config) + marks)
+        self._is_in_kernel = code == 0
+
     async def _reset(self, config: BalancerConfig, layout: Layout) -> None:
         """Resets the plan at startup or after the configuration has changed."""
         self._config, self._is_in_kernel = config, False
@@ -172,10 +189,12 @@ class Nftables:
         await ensure_route(config)
         contents = await self._contents(self._rules)
         if contents is None or self._marker not in contents.split():
-            await self._load(layout, has_rules=contents is not None)
+            await self._load(config, layout, has_rules=contents is not None)
         self._is_in_kernel = True
 
-    async def _change(self, layout: Layout, changes: PlanDiff, before: str) -> None:
+    async def _change(
+        self, config: BalancerConfig, layout: Layout, changes: PlanDiff, before: str
+    ) -> None:
         text = nftables_text.change(
             layout, changes, contents=self._rules.contents, marks=(before, self._marker)
         )
@@ -183,13 +202,16 @@ class Nftables:
         if code:
             log.warning("balancer: incremental update failed, reloading the table: %s", message)
             contents = await self._contents(self._rules)
-            await self._load(layout, has_rules=contents is not None)
+            await self._load(config, layout, has_rules=contents is not None)
 
-    async def _load(self, layout: Layout, *, has_rules: bool) -> None:
+    async def _load(self, config: BalancerConfig, layout: Layout, *, has_rules: bool) -> None:
         """Loads the full plan in one transaction. Rules and chains are kept if they are current."""
         name = self._rules.contents
         empty = nftables_text.flush(layout, name)
         begin = (empty if has_rules else "") or self._rules.text
+        if has_rules or config.extra_task_networks:
+            # Existing rules may name extra task networks that have been removed since.
+            begin += nftables_text.task_rules(config)
         everything = nftables_text.change(
             layout, self._plan.everything(), contents=name, marks=("", self._marker)
         )
@@ -200,7 +222,9 @@ class Nftables:
     @property
     def _marker(self) -> str:
         """The digest of the table's contents, encoded as an IPv6 address for storage in a set."""
-        return str(IPv6Address(self._digest % 2**128))
+        networks = self._config.extra_task_networks if self._config is not None else ()
+        digest = self._digest + zlib.crc32(" ".join(networks).encode())
+        return str(IPv6Address(digest % 2**128))
 
     async def _contents(self, rules: Rules) -> str | None:
         """Returns the listing of the marker set, or None if the table has different rules."""

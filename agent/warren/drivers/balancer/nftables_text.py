@@ -57,16 +57,28 @@ class Rules:
 
 
 def rules(config: BalancerConfig, layout: Layout) -> Rules:
-    """Renders the rules for the configuration and layout."""
+    """Renders the rules for the configuration and layout, without the extra task networks."""
+    chains = _task_chains(config, (config.task_network,))
     text = _TABLE.format(
         declarations=layout.declarations(),
         vips=config.vip_network,
-        tasks=config.task_network,
-        mesh=config.mesh_interface,
+        **{name: "\n".join(f"    {rule}" for rule in each) for name, each in chains.items()},
         others=", ".join(("127.0.0.0/8", "169.254.0.0/16", *filter(None, (config.gateway,)))),
     )
     contents = f"contents_{hashlib.sha256(text.encode()).hexdigest()[:16]}"
     return Rules(f"{text}add set {TABLE} {contents} {{ type ipv6_addr; }}\n", contents)
+
+
+def task_rules(config: BalancerConfig) -> str:
+    """Renders commands that rewrite the rules that name the task networks, including extra ones.
+
+    The chains stay attached to their hooks, so every packet sees either the old or the new rules.
+    """
+    return "".join(
+        f"flush chain {TABLE} {name}\n"
+        + "".join(f"add rule {TABLE} {name} {rule}\n" for rule in each)
+        for name, each in _task_chains(config, config.task_networks).items()
+    )
 
 
 def flush(layout: Layout, contents: str) -> str:
@@ -124,6 +136,33 @@ def target(share: Share) -> str:
     return share.address if share.port == ANY_PORT else f"{share.address} . {share.port}"
 
 
+def _task_chains(config: BalancerConfig, networks: tuple[str, ...]) -> dict[str, tuple[str, ...]]:
+    """Returns the rules of the chains that depend on the task networks.
+
+    The following traffic is masqueraded:
+    - from a task to itself;
+    - from a published port to another host, because the reply must return through this host;
+    - from any client other than a task to a virtual IP's endpoint on another host;
+    - from tasks to external networks.
+    """
+    mesh, vips = f'"{config.mesh_interface}"', config.vip_network
+    not_from_task = " ".join(f"ip saddr != {network}" for network in networks)
+    not_to_task = " ".join(f"ip daddr != {network}" for network in networks)
+    masqueraded = (
+        "ct status dnat ip saddr . ip daddr @hairpin",
+        f"ct status dnat oifname {mesh} ct original ip daddr != {vips}",
+        f"ct status dnat oifname {mesh} {not_from_task}",
+        *(f"ip saddr {network} {not_to_task} oifname != {mesh}" for network in networks),
+    )
+    clamped = (f"oifname {mesh}", *(f"ip daddr {network}" for network in networks))
+    return {
+        "postrouting": tuple(f"{match} masquerade fully-random" for match in masqueraded),
+        "forward": tuple(
+            f"{match} tcp flags syn tcp option maxseg size set rt mtu" for match in clamped
+        ),
+    }
+
+
 def _elements(statement: str, elements: Iterable[str]) -> str:
     every = tuple(elements)
     return "".join(
@@ -157,11 +196,6 @@ def _unmatched(balances: Mapping[Frontend, Distribution]) -> Iterable[str]:
 
 # The reject rule for published ports matches only new connections, because the host's outgoing
 # connections may use any source port.
-# The following traffic is masqueraded:
-# - from a task to itself;
-# - from a published port to another host, because the reply must return through this host;
-# - from any client other than a task to a virtual IP's endpoint on another host;
-# - from tasks to external networks.
 _TABLE = """\
 add table ip warren
 delete table ip warren
@@ -193,10 +227,7 @@ table ip warren {{
   }}
   chain postrouting {{
     type nat hook postrouting priority srcnat; policy accept;
-    ct status dnat ip saddr . ip daddr @hairpin masquerade fully-random
-    ct status dnat oifname "{mesh}" ct original ip daddr != {vips} masquerade fully-random
-    ct status dnat oifname "{mesh}" ip saddr != {tasks} masquerade fully-random
-    ip saddr {tasks} ip daddr != {tasks} oifname != "{mesh}" masquerade fully-random
+{postrouting}
   }}
   chain input {{
     type filter hook input priority filter; policy accept;
@@ -223,8 +254,7 @@ table ip warren {{
   }}
   chain forward {{
     type filter hook forward priority mangle; policy accept;
-    oifname "{mesh}" tcp flags syn tcp option maxseg size set rt mtu
-    ip daddr {tasks} tcp flags syn tcp option maxseg size set rt mtu
+{forward}
   }}
 }}
 """

@@ -181,6 +181,7 @@ class WireGuard:
 
     def _interface_config(self, config: MeshConfig, mtu: int) -> InterfaceConfig:
         networks = [config.mesh_network, *filter(None, [config.task_network])]
+        networks += config.extra_task_networks
         wide = tuple(networks)
         for peer in config.peers:
             if peer.subnet and not _is_within(peer.subnet, wide):

@@ -7,7 +7,7 @@ from datetime import timedelta
 import warren
 from warren.api import convert, warren_pb2
 from warren.core import views
-from warren.core.cluster import ca_rotation
+from warren.core.cluster import ca_rotation, capacity, task_networks
 from warren.core.cluster.failure_detector import Silence
 from warren.core.specs import merging, route_specs
 from warren.core.specs.merging import SpecEdit
@@ -25,6 +25,7 @@ from warren.model import manifest
 from warren.model.clusters import ClusterSpec
 from warren.model.errors import FailedPrecondition, InvalidInput
 from warren.model.services import Protocol
+from warren.state import versions
 from warren.state.cluster import ClusterState
 from warren.state.commands import PutClusterSpec
 
@@ -41,6 +42,7 @@ MUTABLE_FIELDS = (
     "trusted_proxies",
     "ingress",
     "gateway_port",
+    "extra_task_networks",
 )
 """The fields of `ClusterSpec` that can change, including everything nested in them. The others are
 part of every node's files and network, so they are fixed when the cluster is created.
@@ -76,8 +78,11 @@ class ClusterApi:
             term=self._context.store.status.term,
             warren=warren.__version__,
         )
+        networks = capacity.of_cluster(state)
         view = replace(
             view,
+            networks=networks,
+            network_warnings=(*capacity.warnings(networks), *task_networks.warnings(state)),
             ca_rotation=ca_rotation.view(state, self._ca_followed()),
             commands_version=self._context.store.commands_version,
         )
@@ -111,6 +116,7 @@ class ClusterApi:
             manifest.check(after, request.fields, ("cluster",))
             _check(cluster.spec, after)
             _check_gateway_port(state, after)
+            self._check_task_networks(state, cluster.spec, after)
             route_specs.check_settings(after.ingress)
             edit = SpecEdit(before=cluster.spec, after=after, version=cluster.version)
             expected = request.expected_version or cluster.version
@@ -125,6 +131,20 @@ class ClusterApi:
             )
 
         return decide
+
+    def _check_task_networks(
+        self, state: ClusterState, before: ClusterSpec, after: ClusterSpec
+    ) -> None:
+        """Checks the managers first, because the state names older agents only once they are
+        upgraded.
+        """
+        version = versions.FIELDS_SINCE[ClusterSpec, "extra_task_networks"]
+        is_changed = before.extra_task_networks != after.extra_task_networks
+        if is_changed and not self._context.store.knows(version):
+            raise FailedPrecondition(
+                f"{task_networks.PATH}: not all managers have been upgraded yet; run upgrade.yml"
+            )
+        task_networks.check_change(state, before, after)
 
 
 def _check_gateway_port(state: ClusterState, after: ClusterSpec) -> None:
@@ -144,6 +164,8 @@ def _check(before: ClusterSpec, after: ClusterSpec) -> None:
                 f"cannot be changed from {getattr(before, name)} to {getattr(after, name)}: "
                 "it is fixed when the cluster is created"
             )
+            if name == "task_network":
+                message += "; to make room for more nodes, add a network to extra_task_networks"
             raise InvalidInput(message, path=f"cluster.{name}")
     if after.heartbeat_interval < HEARTBEAT_MIN:
         raise InvalidInput("must be at least 100ms", path="cluster.heartbeat_interval")

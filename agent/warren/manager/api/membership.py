@@ -28,6 +28,7 @@ from warren.model.clusters import Cluster
 from warren.model.errors import (
     AlreadyExists,
     Conflict,
+    FailedPrecondition,
     InvalidInput,
     PermissionDenied,
     Unauthenticated,
@@ -81,10 +82,12 @@ class MembershipApi:
             node = self._new_node(state, cluster, request, spec)
             # Sign first, so that an invalid signing request does not leave a node behind.
             response = self._join_response(state, cluster, node, request.csr)
+            network = cluster.spec.extra_task_network_of(node.mesh.subnet)
+            command = AddNode(node=node, extra_task_network=network)
             self._reserved[node.id] = node.mesh
             try:
                 joining = ApiCaller(name=f"join token {token.id}")
-                await writes.commit(self._context, joining, AddNode(node=node))
+                await writes.commit(self._context, joining, command)
             except Conflict:
                 if attempt == ATTEMPTS:
                     raise
@@ -138,6 +141,11 @@ class MembershipApi:
         spec: NodeSpec,
     ) -> Node:
         _check_request(request, spec)
+        if cluster.spec.extra_task_networks and not request.routes_extra_task_networks:
+            raise FailedPrecondition(
+                f"cluster {cluster.spec.name} has extra_task_networks, which the agent of "
+                f"{spec.name} does not support: upgrade the agent, and join again"
+            )
         used = mesh_index.reserve(state.meshes(), self._reserved.values())
         address, subnet = allocator.allocate_mesh(cluster.spec, used)
         host, _, port = request.endpoint.partition(":")

@@ -22,6 +22,10 @@ def put_spec(state: ClusterState, command: c.PutClusterSpec) -> ClusterState:
     cluster = state.cluster
     assert cluster is not None, "`_apply` checks that the cluster exists"
     expect_version(cluster, command.expected_version, f"cluster {cluster.spec.name}")
+    for network in cluster.spec.extra_task_networks:
+        # The API checks this too, but a node may have joined since.
+        if network not in command.spec.extra_task_networks and state.nodes_in(network):
+            raise Rejection("Conflict", f"a node has a subnet in task network {network}")
     return replace(state, cluster=replace(cluster, spec=command.spec, version=state.index))
 
 

@@ -17,6 +17,9 @@ def add(state: ClusterState, command: c.AddNode) -> ClusterState:
     node = command.node
     subnet = subnet_of(node)
     routes.validate_node(state, node.spec)
+    assert state.cluster is not None, "`_apply` checks that the cluster exists"
+    if command.extra_task_network not in ("", *state.cluster.spec.extra_task_networks):
+        raise Rejection("Conflict", f"task network {command.extra_task_network} was removed")
     is_known = node.id in state.nodes or state.node_named(node.spec.name) is not None
     if is_known or state.meshes().conflicts_with(node.mesh):
         _reject_duplicate(state, node, subnet)

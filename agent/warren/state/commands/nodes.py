@@ -16,11 +16,14 @@ from warren.model.nodes import (
 from warren.state.commands.versioning import since
 
 
+@since(1, extra_task_network=6)
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AddNode:
     """Adds a node to the cluster. Proposed by the API after it has verified a join token."""
 
     node: Node
+    extra_task_network: str = ""
+    """The extra task network that contains the node's subnet, if any. It must still exist."""
 
 
 @since(1, lease=5, drain_deadline=5)

@@ -77,6 +77,7 @@ def config_of(assignment: Assignment, *, keepalive_to_all: bool = True) -> MeshC
         address=assignment.mesh.address,
         mesh_network=spec.mesh_network,
         task_network=spec.task_network,
+        extra_task_networks=spec.extra_task_networks,
         subnet=assignment.mesh.subnet,
         listen_port=spec.mesh_port,
         peers=assignment.peers,

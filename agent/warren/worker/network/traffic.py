@@ -210,6 +210,7 @@ class TrafficController:
             config=GuardConfig(
                 mesh_network=spec.mesh_network,
                 task_network=spec.task_network,
+                extra_task_networks=spec.extra_task_networks,
                 vip_network=spec.vip_network,
                 task_subnet_prefix=spec.task_subnet_prefix,
             ),
@@ -248,6 +249,7 @@ class TrafficController:
             node_id=self._node_id,
             vip_network=spec.vip_network,
             task_network=spec.task_network,
+            extra_task_networks=spec.extra_task_networks,
             mesh_interface=self._mesh_interface,
             gateway=dns.gateway(desired.assignment.mesh.subnet),
             ends_connections=desired.assignment.tells_draining,
@@ -275,11 +277,14 @@ class TrafficController:
 
     def _desired_dns(self, assignment: Assignment) -> _DesiredDns:
         spec = assignment.spec
+        # Tasks query their own node, so other extra networks are left out. Adding one would
+        # otherwise change the settings of every node's DNS server, and restart them all at once.
+        own = spec.extra_task_network_of(assignment.mesh.subnet)
         return _DesiredDns(
             config=ResolverConfig(
                 domain=spec.dns_domain,
                 listen=(dns.gateway(assignment.mesh.subnet), dns.HOST_ADDRESS),
-                allow=(spec.task_network, spec.mesh_network),
+                allow=(spec.task_network, spec.mesh_network, *filter(None, [own])),
                 forwarders=spec.dns_forwarders,
             ),
             names=self._names.of(spec.dns_domain, self._services),

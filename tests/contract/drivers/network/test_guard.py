@@ -1,6 +1,7 @@
 """Tests which clients can reach tasks, with the fake guard and with real packets."""
 
 from collections.abc import AsyncIterator
+from dataclasses import replace
 
 import pytest
 from warren.core import assignment
@@ -114,6 +115,18 @@ async def test_only_nodes_and_tasks_can_reach_tasks(host: "FakeGuard | Kernel") 
 
     assert heard == {**dict.fromkeys(heard, True), CLIENT: False}
     assert (await guard_of(host).dropped()).reasons["outside"] >= 1
+
+
+async def test_an_extra_task_network_is_guarded_like_the_first(host: "FakeGuard | Kernel") -> None:
+    config = replace(INSIDE, task_network="10.96.0.0/14", extra_task_networks=("10.88.0.0/14",))
+    callers = (CLIENT, REMOTE, OTHER_GATEWAY)
+
+    await guard_of(host).apply(config, Callers())
+    unguarded = [host.allows_caller(caller, FIRST) for caller in callers]
+    await guard_of(host).apply(config, Callers(guarded=SUBNET))
+
+    assert unguarded == [False, True, True]
+    assert [host.allows_caller(caller, FIRST) for caller in callers[1:]] == [False, True]
 
 
 async def test_a_guarded_task_answers_its_callers_and_nodes(host: "FakeGuard | Kernel") -> None:

@@ -2,6 +2,7 @@
 
 import time
 from collections.abc import AsyncIterator
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -29,6 +30,8 @@ from tests.contract.support.balancer_network import (
     line,
 )
 from tests.contract.support.namespaces import run
+
+WITH_EXTRA = replace(CONFIG, extra_task_networks=("10.96.0.0/14",))
 
 
 @pytest.fixture(params=["ranges", "chains"])
@@ -457,6 +460,40 @@ async def test_rules_follow_a_change_of_networks(nftables: Nftables, network: Ne
     assert "10.92.0.0" not in run("ip route")
     assert "10.93.0.0/16 dev lo" in run("ip route")
     assert GATEWAY not in run("ip addr show dev lo")
+
+
+async def test_changes_of_extra_task_networks_refuse_no_connections(
+    nftables: Nftables, network: Network
+) -> None:
+    services = {"web": a_service(FIRST, SECOND, REMOTE)}
+    await nftables.apply(CONFIG, services)
+    before = run("nft -a list chain ip warren prerouting"), run("nft list table ip warren")
+    client = network.start(TRAFFIC_TOOL, "count", VIP, "8080", "1000", netns=network.first)
+
+    for _ in range(15):
+        await nftables.apply(WITH_EXTRA, services)
+        assert "ip saddr 10.96.0.0/14" in run("nft list chain ip warren postrouting")
+        await nftables.apply(CONFIG, services)
+
+    assert set(_counts(client.communicate("", timeout=300)[0])) == {FIRST, SECOND, REMOTE}
+    assert (
+        run("nft -a list chain ip warren prerouting"),
+        run("nft list table ip warren"),
+    ) == before
+
+
+async def test_a_new_process_finds_that_the_extra_task_networks_changed(
+    nftables: Nftables, network: Network
+) -> None:
+    services = {"web": a_service(FIRST)}
+    await nftables.apply(WITH_EXTRA, services)
+    found = ["10.96.0.0/14" in run("nft list table ip warren")]
+
+    for config in (CONFIG, WITH_EXTRA):
+        await Nftables(layout=nftables.layout).apply(config, services)
+        found.append("10.96.0.0/14" in run("nft list table ip warren"))
+
+    assert found == [True, False, True]
 
 
 async def test_flushed_rules_are_restored(nftables: Nftables, network: Network) -> None:

@@ -67,7 +67,10 @@ def test_a_full_pool_is_reported_with_its_name_and_size() -> None:
 
     status = service_status(state, state.services["c"], ())
 
-    told = "vip_network 10.92.0.0/30 is full: other services use its 2 addresses"
+    told = (
+        "vip_network 10.92.0.0/30 is full: other services use its 2 addresses; remove unused "
+        "services, because this network cannot be enlarged"
+    )
     assert vips.decide(state).commands == ()
     assert (status.converged, status.reason) == (False, f"0 of 1 tasks are running; {told}")
     with pytest.raises(FailedPrecondition, match=told):

@@ -1,5 +1,6 @@
 """Tests the detection of stale conntrack flows and of ports that a process holds."""
 
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -146,3 +147,11 @@ async def test_a_query_from_an_ephemeral_port_does_not_hold_the_port(tmp_path: P
     listeners = Listeners(a_proc(tmp_path, udp=a_socket("00000000", 40000, "07")))
 
     assert await listeners.held({(Protocol.UDP, 40000)}, excluding="") == {}
+
+
+def test_connections_to_a_removed_task_in_an_extra_network_are_found() -> None:
+    flow = Flow("10.92.0.1", 80, "10.96.0.2", 8080)
+    config = replace(CONFIG, extra_task_networks=("10.96.0.0/14",))
+
+    assert dangling_connections([flow], config, lambda _: False, {NODE}) == {flow}
+    assert dangling_connections([flow], CONFIG, lambda _: False, {NODE}) == set()

@@ -24,6 +24,7 @@ CHANGED: dict[str, Any] = {
     "heartbeat_interval": "2s",
     "node_down_after": "20s",
     "gateway_port": 7442,
+    "extra_task_networks": ["10.96.0.0/14"],
     "dns_domain": "shop.internal",
     "dns_forwarders": ["192.0.2.53"],
     "drain_timeout": "9s",
@@ -92,7 +93,7 @@ async def test_a_fixed_setting_is_rejected_with_its_value(path: str, *, dry_run:
             await _apply(kit, path, other, dry_run=dry_run)
 
         assert (same.changed, kit.log.entries) == (False, [])
-        assert str(refused.value) == (
+        assert str(refused.value).startswith(
             f"cluster.{path}: cannot be changed from {current} to {other}: "
             "it is fixed when the cluster is created"
         )

@@ -5,6 +5,7 @@ from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import replace
 
+import pytest
 from warren.drivers.ports import BalancerConfig
 from warren.model.assignments import Assignment, Endpoint, ServiceTraffic
 from warren.model.callers import Callers, Ipv6Port
@@ -381,3 +382,24 @@ async def test_ipv6_is_applied_while_the_balancer_fails_and_its_problems_stop_no
     assert ipv6.calls == [(Ipv6Port(service="web", protocol=Protocol.TCP, port=80),)] * 2
     assert held == [(HeldPort(service="web", port=80, protocol=Protocol.TCP, holder="IPv6: x"),)]
     assert on_applied == [7]
+
+
+@pytest.mark.parametrize(("subnet", "allowed"), [("10.88.1.0/24", 0), ("10.96.1.0/24", 1)])
+@in_virtual_time
+async def test_only_its_own_extra_network_changes_the_dns_settings_of_a_node(
+    subnet: str, allowed: int
+) -> None:
+    extra, before = ("10.96.0.0/14", "10.100.0.0/14"), assigned()
+    spec, mesh = (
+        replace(before.spec, extra_task_networks=extra),
+        replace(before.mesh, subnet=subnet),
+    )
+    async with a_host() as host:
+        host.traffic.assign(replace(before, spec=spec, mesh=mesh))
+        await asyncio.sleep(0.001)
+
+        assert host.guard.config is not None
+        assert host.resolver.config is not None
+        assert host.balancer.configs[-1].extra_task_networks == extra
+        assert host.guard.config.extra_task_networks == extra
+        assert host.resolver.config.allow == ("10.88.0.0/14", "10.86.0.0/16", *extra[:allowed])
