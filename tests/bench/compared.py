@@ -54,7 +54,9 @@ class Rounds:
     kills: int = 3
     cuts: int = 3
     rest: float = 30.0
-    """The duration of the idle measurement, in seconds."""
+    """The duration of the idle measurement, in seconds. A shim does its periodic work in bursts,
+    which a shorter measurement would miss or overweight.
+    """
 
 
 QUICK = Rounds(
