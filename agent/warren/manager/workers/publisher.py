@@ -68,6 +68,8 @@ class _Subscriber:
     """True if a round could not update the session, and no later one has."""
     wake: asyncio.Event = field(default_factory=asyncio.Event)
     """Is set while the session's own task has work to do."""
+    error: Exception | None = None
+    """The error from a round's update of this session, which its own task raises."""
 
 
 class AssignmentPublisher:
@@ -126,10 +128,10 @@ class AssignmentPublisher:
             await self._start(subscriber)
             while True:
                 await subscriber.wake.wait()
-                self._require_running(session)
+                self._require_alive(subscriber)
                 await session.wait_written()
                 subscriber.wake.clear()
-                self._require_running(session)
+                self._require_alive(subscriber)
                 if self._needs_full(subscriber, self._advance()):
                     await self._start(subscriber)
                 else:
@@ -187,7 +189,11 @@ class AssignmentPublisher:
                 current.append(session.node_id)
         self._liveness.set_applied_indexes(current, newest.index)
         for number, subscriber in enumerate(due, start=1):
-            self._update(subscriber, newest)
+            try:
+                self._update(subscriber, newest)
+            except Exception as error:  # noqa: BLE001 - it ends this session, not the leader
+                subscriber.error = error
+                subscriber.wake.set()
             if number % SLICE_SESSIONS == 0:
                 await asyncio.sleep(0)
 
@@ -207,15 +213,15 @@ class AssignmentPublisher:
         return affected.union(each.session.node_id for each in pulling)
 
     def _update(self, subscriber: _Subscriber, newest: Assignments) -> None:
-        """Sends a delta if that is possible, and otherwise wakes the session's own task."""
+        """Sends a delta if that is possible, and otherwise wakes the session's own task.
+
+        Raises NotFound if the node has been removed.
+        """
         sent = subscriber.sent
-        if sent is None or sent.index > newest.index:
+        if sent is None or sent.index > newest.index or subscriber.error is not None:
             return
-        subscriber.is_skipped = (
-            not subscriber.session.is_written
-            or subscriber.session.node_id not in newest.state.nodes
-            or self._needs_full(subscriber, newest)
-        )
+        needs_full = self._needs_full(subscriber, newest)
+        subscriber.is_skipped = needs_full or not subscriber.session.is_written
         if subscriber.is_skipped:
             subscriber.wake.set()
         else:
@@ -225,7 +231,7 @@ class AssignmentPublisher:
         """Sends a full assignment, or the delta with which a new session resumes."""
         session = subscriber.session
         async with self._starts:
-            self._require_running(session)
+            self._require_alive(subscriber)
             newest = self._advance()
             resumed = self._resume(session, newest) if subscriber.sent is None else None
             self._send(subscriber, resumed, newest)
@@ -288,8 +294,11 @@ class AssignmentPublisher:
         base = session.sent_index or session.resume_index
         return delta_head(base=base, index=newest.index) + changes
 
-    def _require_running(self, session: Session) -> None:
-        self._context.require_term(session.term)
+    def _require_alive(self, subscriber: _Subscriber) -> None:
+        """Raises the reason why the session must end, if there is one."""
+        if subscriber.error is not None:
+            raise subscriber.error
+        self._context.require_term(subscriber.session.term)
         if not self._ready.is_set():
             raise LeaderMoved("the leader has changed; try again")
 

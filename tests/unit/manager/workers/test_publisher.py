@@ -233,6 +233,25 @@ async def test_a_slow_worker_gets_one_delta_for_all_that_it_missed() -> None:
         assert leader.cost.deltas == 4 * 4 + 2
 
 
+async def test_an_error_in_a_round_ends_only_the_session_that_caused_it(monkeypatch) -> None:
+    changes = encoder.AssignmentEncoder.changes
+
+    def fail_for_w1(self, sent, newest, node_id, **options):
+        if node_id == "w1":
+            raise KeyError("a bug")
+        return changes(self, sent, newest, node_id, **options)
+
+    monkeypatch.setattr(encoder.AssignmentEncoder, "changes", fail_for_w1)
+    async with connected(5) as leader:
+        failing = leader.workers.pop("w1")
+
+        await leader.set_status(3, health=Health.UNHEALTHY)
+        await leader.receive()
+
+        with pytest.raises(KeyError, match="a bug"):
+            await failing.session
+
+
 async def test_only_a_few_full_assignments_are_in_flight_at_a_time(monkeypatch) -> None:
     monkeypatch.setattr(publisher, "START_SECONDS", 3600)
     async with a_kit(a_fleet(40)) as kit, leading(kit) as leader:
