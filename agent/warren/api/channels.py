@@ -48,6 +48,13 @@ NODES = Keepalive(after=timedelta(seconds=10), timeout=timedelta(seconds=20))
 """The settings for workers and for managers' listeners. Worker sessions also have heartbeats."""
 
 
+_FIXED_WINDOW: Options = (("grpc.http2.bdp_probe", 0), ("grpc.http2.lookahead_bytes", 2**20))
+"""Replaces gRPC's bandwidth estimation with a fixed receive window of 1 MiB per call.
+
+The estimation sends a ping for almost every heartbeat, which adds 40% to an idle leader's CPU time.
+"""
+
+
 def for_user(endpoint: str, credentials: grpc.ChannelCredentials | None) -> grpc.Channel:
     """Opens a client's channel. Without credentials, the endpoint is root's Unix socket."""
     # The minimum reconnect backoff is also the timeout of the handshake.
@@ -72,6 +79,7 @@ def for_worker(address: str, credentials: grpc.ChannelCredentials) -> grpc.aio.C
     """Opens a worker's channel, for its session or for an exec stream."""
     options = _options(
         *NODES.options,
+        *_FIXED_WINDOW,
         ("grpc.enable_retries", 0),
         # A subchannel pool shared between channels would delay the retry after a failure, and would
         # keep using the old certificate after a renewal.
@@ -90,6 +98,7 @@ def server_options() -> Options:
         ("grpc.http2.min_ping_interval_without_data_ms", 2_000),
         ("grpc.http2.max_ping_strikes", 0),
         *NODES.options,
+        *_FIXED_WINDOW,
     )
 
 

@@ -76,6 +76,7 @@ class RpcServer:
 def _join_options() -> channels.Options:
     limits = {
         "grpc.max_receive_message_length": JOIN_BYTES_MAX,
+        "grpc.http2.lookahead_bytes": JOIN_BYTES_MAX,
         "grpc.max_concurrent_streams": JOIN_CALLS_MAX,
     }
     return tuple({**dict(channels.server_options()), **limits}.items())
