@@ -137,6 +137,7 @@ def test_every_setting_is_an_option_that_changes_or_is_refused(
     call: Call, manager: InMemoryManager
 ) -> None:
     manager.put(a_spec("web"))
+    manager.store_conditions()
 
     for path, value in CHANGED.items():
         options = nested(path, value)
