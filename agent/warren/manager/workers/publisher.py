@@ -4,9 +4,9 @@ One loop serves all sessions. When the state changes, it runs a round that sends
 nodes that the change affects, and does not wake the other sessions. It then pauses in proportion to
 the number of messages, so in a large cluster one round covers many changes.
 
-A round skips a session that has not written its previous messages yet, so a slow worker misses
-intermediate states instead of using up memory. A session's first message and all full assignments
-are sent by its own task instead, and only a few of these are in flight at a time.
+A round skips a session whose node is silent or that has not written its previous messages yet, so
+such a worker misses intermediate states instead of using up memory. A session's first message and
+all full assignments are sent by its own task instead, and only a few are in flight at a time.
 """
 
 import asyncio
@@ -35,8 +35,12 @@ a message and its acknowledgment cost.
 """
 PAUSE_MIN = 0.003
 """The shortest pause in seconds that is worth a timer. Small clusters therefore never pause."""
-SLICE_SESSIONS = 100
+SLICE_SESSIONS = 50
 """The number of sessions that a round updates before it lets other coroutines run."""
+BYTES_PER_SECOND = 125 * 10**6
+"""The rate at which a round queues messages, which is 1 Gbit/s. A higher rate would only fill the
+send buffers, because each session has its own copy.
+"""
 STARTS_MAX = 16
 """The number of first messages and full assignments that are in flight at a time."""
 START_SECONDS = 1.0
@@ -188,14 +192,16 @@ class AssignmentPublisher:
             if session.is_acknowledged:
                 current.append(session.node_id)
         self._liveness.set_applied_indexes(current, newest.index)
-        for number, subscriber in enumerate(due, start=1):
-            try:
-                self._update(subscriber, newest)
-            except Exception as error:  # noqa: BLE001 - it ends this session, not the leader
-                subscriber.error = error
-                subscriber.wake.set()
-            if number % SLICE_SESSIONS == 0:
-                await asyncio.sleep(0)
+        for start in range(0, len(due), SLICE_SESSIONS):
+            before = self.counts.sent_bytes.total()
+            for subscriber in due[start : start + SLICE_SESSIONS]:
+                try:
+                    self._update(subscriber, newest)
+                except Exception as error:  # noqa: BLE001 - it ends this session, not the leader
+                    subscriber.error = error
+                    subscriber.wake.set()
+            if start + SLICE_SESSIONS < len(due):
+                await asyncio.sleep((self.counts.sent_bytes.total() - before) / BYTES_PER_SECOND)
 
     def _affected_nodes(self, published: Assignments, newest: Assignments) -> frozenset[str] | None:
         """Returns the nodes that may need a message, or None if that is all of them."""
@@ -221,6 +227,9 @@ class AssignmentPublisher:
         if sent is None or sent.index > newest.index or subscriber.error is not None:
             return
         needs_full = self._needs_full(subscriber, newest)
+        if newest.state.nodes[subscriber.session.node_id].status.silent_since is not None:
+            subscriber.is_skipped = True  # The entry that ends the silence starts another round.
+            return
         subscriber.is_skipped = needs_full or not subscriber.session.is_written
         if subscriber.is_skipped:
             subscriber.wake.set()

@@ -19,8 +19,8 @@ from warren.manager.workers.sessions import Sessions
 from warren.model.services import Port
 from warren.model.tasks import Health
 from warren.state.cluster import ClusterState
-from warren.state.commands import AddNode, Batch, PutClusterSpec, SetTaskStatus
-from warren.testing.builders import a_node, a_service, a_task
+from warren.state.commands import AddNode, Batch, PutClusterSpec, SetNodeStatus, SetTaskStatus
+from warren.testing.builders import NOON, a_node, a_service, a_task
 
 from tests.unit.manager.manager_kit import Kit, ScriptedWorker, a_cluster_state, a_kit, publishing
 
@@ -203,6 +203,23 @@ async def test_a_changed_setting_is_sent_without_peers_and_services(size) -> Non
 
         assert leader.cost == Cost(updates=size, deltas=size)
         assert leader.sent_bytes < 600 * size
+
+
+async def test_a_silent_node_gets_one_delta_when_it_is_back() -> None:
+    async with connected(3) as leader:
+        store, status = leader.kit.context.store, leader.kit.state.nodes["w1"].status
+        silent = leader.workers.pop("w1")
+
+        await store.commit(SetNodeStatus(node_id="w1", status=replace(status, silent_since=NOON)))
+        await leader.receive()
+        await leader.set_status(3, health=Health.UNHEALTHY)
+        await leader.receive()
+        while_silent = leader.cost
+        leader.workers["w1"] = silent
+        await store.commit(SetNodeStatus(node_id="w1", status=status))
+        await leader.receive()
+
+        assert (while_silent.deltas, leader.cost.deltas) == (2 + 2, 2 + 2 + 3)
 
 
 async def test_older_workers_get_whole_services_and_full_assignments() -> None:
