@@ -237,11 +237,14 @@ class FailureDetector:
             for node_id, silence in overdue.items()
             if node_id not in kept
         }
-        for node_id in marked - self._marked if can_mark else ():
+        # The other nodes of a failed rack are not overdue yet, but must not get the replacements.
+        doubtful = suspects.keys() - overdue.keys() - kept if statuses else set()
+        why = f"keeping its tasks, because {self.silence.reason}"
+        for node_id in (marked | doubtful) - self._marked if can_mark else ():
             statuses[node_id] = replace(
                 self._nodes[node_id].status,
                 silent_since=now - timedelta(seconds=suspects[node_id]),
-                message=f"no heartbeat; keeping its tasks, because {self.silence.reason}",
+                message="no heartbeat" if node_id in doubtful else f"no heartbeat; {why}",
             )
         return statuses
 

@@ -57,6 +57,23 @@ def test_an_outage_is_more_than_a_fifth_of_the_nodes_or_a_rack(size: int, tolera
     assert outages.tolerated(size) == tolerated
 
 
+@pytest.mark.parametrize("returns", [False, True])
+def test_a_node_that_is_about_to_go_down_with_another_is_silent_until_then(returns):
+    leader = Leader(10)
+    leader.alive.remove("w1")
+    leader.run_until(1)
+    leader.alive.remove("w2")
+
+    leader.run_until(6)
+    first, status = leader.down(), leader.state.nodes["w2"].status
+    leader.alive |= {"w2"} if returns else set()
+    leader.run_until(7)
+
+    assert (first, status.silent_since, status.message) == ({"w1"}, at(1), "no heartbeat")
+    assert leader.down() == ({"w1"} if returns else {"w1", "w2"})
+    assert leader.state.nodes["w2"].status.silent_since is None
+
+
 def test_a_silent_node_keeps_its_ready_time_and_says_why_it_is_not_down() -> None:
     leader = Leader(10)
     before = leader.state.nodes["w1"].status
