@@ -52,8 +52,10 @@ class ManagerContext:
     plan_executor: PlanExecutor = field(default_factory=PlanExecutor)
     exclusive_write: asyncio.Lock = field(default_factory=asyncio.Lock)
     """Held while a large declaration is decided and committed. It yields to the event loop, and
-    another write must not take one of its ports in the meantime.
+    would have to start over if another write changed one of its objects in the meantime.
     """
+    claiming_write: asyncio.Lock = field(default_factory=asyncio.Lock)
+    """Held while a write that takes a port or another claim is decided and committed."""
     write_coalescer: WriteCoalescer = field(default_factory=WriteCoalescer)
     keyring: Keyring = field(default_factory=Keyring)
     """Holds the unlock key for autolock, once a user has supplied it."""

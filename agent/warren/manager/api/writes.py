@@ -5,6 +5,9 @@ It first runs on the local state without a read barrier, because the write that 
 one: it commits only while this manager leads, in which case the state was current. Every other
 outcome (a rejection, a dry run, no change) waits for a barrier first.
 
+A write that takes a port or anything else in `core/claims.py` waits for the previous such write,
+and is then decided again. The barrier before that covers the writes of an earlier leader.
+
 If an earlier attempt of the call already made the change, `decide` gets the state that the change
 was applied to. The log returns the first outcome for the call's key, so the response is the same.
 """
@@ -17,6 +20,7 @@ from dataclasses import dataclass, replace
 from typing import Any, Generic, TypeVar
 
 from warren.api import convert
+from warren.core import claims
 from warren.core.specs.merging import SpecEdit
 from warren.manager import log_entries
 from warren.manager.authorization import ApiCaller
@@ -123,19 +127,37 @@ async def execute_write(
     if not options.dry_run:
         async with context.exclusive_write:
             if exclusive:
-                return await _attempt_write(context, options, decide)
+                return await _claiming_write(context, options, decide, 1)
     return await _attempt_write(context, options, decide)
 
 
-async def _attempt_write(
-    context: ManagerContext, options: WriteOptions, decide: Decide[A] | SlicedDecide[A]
+async def _claiming_write(
+    context: ManagerContext,
+    options: WriteOptions,
+    decide: Decide[A] | SlicedDecide[A],
+    attempt: int,
 ) -> A:
-    for attempt in range(1, ATTEMPTS + 1):
+    async with context.claiming_write:
+        await context.store.barrier()
+        return await _attempt_write(context, options, decide, attempt, may_claim=True)
+
+
+async def _attempt_write(
+    context: ManagerContext,
+    options: WriteOptions,
+    decide: Decide[A] | SlicedDecide[A],
+    first_attempt: int = 1,
+    *,
+    may_claim: bool = False,
+) -> A:
+    for attempt in range(first_attempt, ATTEMPTS + 1):
         intent = await _decide(context, options, decide, attempt)
         if intent.command is not None:
             log_entries.require_fits(intent.command)
         if options.dry_run:
             return intent.respond(intent.needed, intent.version)
+        if not may_claim and claims.takes_any(context.store.state, intent.command):
+            return await _claiming_write(context, options, decide, attempt)
         try:
             if intent.command is not None:
                 return await _execute(context, options, intent, intent.command, attempt)
