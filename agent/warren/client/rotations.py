@@ -5,18 +5,29 @@ The cluster performs the rotations itself.
 
 import time
 from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
 from datetime import timedelta
 
 from warren.client import renewal
 from warren.client.client import Client
 from warren.model.certificates import CertificateState
 from warren.model.clusters import CaPhase
-from warren.model.errors import DeadlineExceeded, FailedPrecondition, Unavailable, WaitFailed
+from warren.model.errors import (
+    DeadlineExceeded,
+    FailedPrecondition,
+    NotFound,
+    Unavailable,
+    WaitFailed,
+)
 from warren.model.nodes import Node, NodeState
 from warren.model.units import format_duration
 from warren.model.views import CaRotationView, SecretKeysView
 
 _POLL_INTERVAL = 0.3
+_FEW_NODES = 5
+"""The number of nodes up to which each is read on its own, instead of the list of all nodes."""
+_NODES_PER_SECOND = 200
+"""The rate at which a wait reads nodes, which makes it poll a large cluster less often."""
 _FIRST_OVERLAP = timedelta(hours=1)
 
 Progress = Callable[[str], None]
@@ -37,8 +48,9 @@ def wait_rotated(
     deadline = time.monotonic() + timeout.total_seconds()
     waiting, reason = list(names), "no manager responded"
     while True:
+        nodes: dict[str, Node] = {}
         try:
-            nodes = {view.node.spec.name: view.node for view in client.list_nodes()}
+            nodes = _read_nodes(client, waiting)
         except (Unavailable, DeadlineExceeded) as error:
             reason = error.message
         else:
@@ -53,7 +65,19 @@ def wait_rotated(
             raise WaitFailed(
                 f"mesh key rotation not finished after {format_duration(timeout)}: {reason}"
             )
-        time.sleep(_POLL_INTERVAL)
+        interval = min(len(nodes) / _NODES_PER_SECOND, deadline - time.monotonic())
+        time.sleep(max(_POLL_INTERVAL, interval))
+
+
+def _read_nodes(client: Client, names: Sequence[str]) -> dict[str, Node]:
+    """Returns those of the named nodes that still exist, and possibly others, by name."""
+    if len(names) > _FEW_NODES:
+        return {view.node.spec.name: view.node for view in client.list_nodes()}
+    found = {}
+    for name in names:
+        with suppress(NotFound):
+            found[name] = client.get_node(name).node
+    return found
 
 
 def wait_resealed(client: Client, *, timeout: timedelta) -> SecretKeysView:
