@@ -163,7 +163,8 @@ async def _attempt_write(
                 return await _execute(context, options, intent, intent.command, attempt)
             if index := await _committed_index(context, options, intent, attempt):
                 return intent.respond(True, index)
-            intent = await _intent(decide(context.store.state, options.as_first_attempt()))
+            if options.caller.attempt != 1:
+                intent = await _intent(decide(context.store.state, options.as_first_attempt()))
             return intent.respond(False, intent.version)
         except Conflict:
             if options.expected_version or attempt == ATTEMPTS:

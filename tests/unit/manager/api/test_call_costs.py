@@ -281,3 +281,16 @@ async def test_a_watch_converts_nothing_after_an_unrelated_change(monkeypatch):
 
         assert (following.done(), converted) == (False, [])
         following.cancel()
+
+
+async def test_an_unchanged_declaration_is_not_decided_a_third_time(monkeypatch):
+    declared = [new_service(f"new{n}") for n in range(20)]
+    async with a_kit(a_cluster()) as kit:
+        call = caller_of(kit)
+        await call("ApplyDeclaration", services=declared)
+        checked = []
+        monkeypatch.setattr(services.services, "check", lambda spec, _: checked.append(spec.name))
+
+        assert not (await call("ApplyDeclaration", services=declared)).changed
+
+    assert checked.count("new0") == 2
