@@ -92,7 +92,7 @@ def _progress(state: ClusterState, replacement: Task) -> str:
 
 def _availability_message(state: ClusterState, service: Service) -> str:
     all_slots, _ = slots.group_by_slot(state, service, state.tasks_of(service.spec.name))
-    served = capacity.available_slots(all_slots)
+    served = capacity.available_slots(all_slots, eligibility.silent_nodes(state))
     policy = service.live_rollout.policy if service.live_rollout else service.spec.policy
     least = f" (min_healthy is {policy.min_healthy})" if policy.min_healthy else ""
     return f"{served} of {len(all_slots)} tasks are ready{least}"

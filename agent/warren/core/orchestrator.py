@@ -19,6 +19,7 @@ worker. Any other task that is desired to run is *old*.
 An old task stops before its replacement exists only if the update order says so or the replacement
 could not be placed otherwise, and only while `min_healthy` slots stay available. The update order
 applies to revision changes: a leaving task that cannot stop first gets its replacement first.
+Tasks on silent nodes may be dead or alive, and `min_healthy` must hold in both cases.
 
 A task that may be receiving traffic is stopped by setting it to DRAINING, and `traffic/drain.py`
 does the rest. All progress is stored in the state, so a new leader continues where the previous one
@@ -144,8 +145,8 @@ class _SlotReconciler:
     wake_ups: list[datetime | None] = field(default_factory=list)
     stopped: int = 0
     """The number of slots that lose their running task before they have a replacement."""
-    stop_budget: int | None = None
-    """The result of `_stop_budget`, which goes over all slots."""
+    stop_budgets: dict[frozenset[str], int] = field(default_factory=dict)
+    """The results of `_stop_budget`, which goes over all slots."""
     templates: dict[int, TaskTemplate | None] = field(default_factory=dict)
     """A cache of templates by revision, so that the tasks of a revision share one object."""
     room: Headroom = field(init=False)
@@ -257,14 +258,18 @@ class _SlotReconciler:
         self.stop(old)
 
     def _can_stop(self, old: Task) -> bool:
-        return old.status.state is not TaskState.RUNNING or self.stopped < self._stop_budget()
+        if old.status.state is not TaskState.RUNNING:
+            return True
+        silent = eligibility.silent_nodes(self.state)
+        # Stopping a task on a silent node costs capacity only if the silent nodes are alive.
+        return self.stopped < self._stop_budget(frozenset() if old.node_id in silent else silent)
 
-    def _stop_budget(self) -> int:
-        """Returns the number of available slots above the required minimum."""
-        if self.stop_budget is None:
+    def _stop_budget(self, dead: frozenset[str]) -> int:
+        """Returns the number of available slots above the minimum, if the given nodes are dead."""
+        if dead not in self.stop_budgets:
             floor = capacity.min_available(self._policy, self.slots, self.room)
-            self.stop_budget = capacity.available_slots(self.slots) - floor
-        return self.stop_budget
+            self.stop_budgets[dead] = capacity.available_slots(self.slots, dead) - floor
+        return self.stop_budgets[dead]
 
     @property
     def _policy(self) -> UpdatePolicy:

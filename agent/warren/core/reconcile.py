@@ -12,7 +12,7 @@ ends once it has enough commands for a log entry. The others stay queued for the
 import sys
 from collections import deque
 from collections.abc import Callable, Collection, Iterable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 
 from warren.core import decisions, orchestrator, reaper
@@ -20,7 +20,7 @@ from warren.core.cluster import mesh, nodes
 from warren.core.decisions import Decision, Steps, merge_decisions, truncate
 from warren.core.index import TasksByService
 from warren.core.jobs import cron, runs
-from warren.core.placement import loads, scheduler
+from warren.core.placement import eligibility, loads, scheduler
 from warren.core.rollouts import rollout
 from warren.core.rollouts.prepull import PrepullStatus
 from warren.core.traffic import drain, vips
@@ -131,6 +131,8 @@ class _Pass:
         yield
         of_nodes = nodes.decide(self._state, now, inputs.contacts)
         self._apply(truncate(of_nodes, 4 * self._limit))
+        if silent := eligibility.silent_nodes(self._state):  # Some may have just been marked.
+            inputs = self._inputs = replace(inputs, unreported=inputs.unreported | silent)
         queue.observe_facts(
             SessionFacts(
                 applied=drain.applied_by_all(self._state, inputs.applied),

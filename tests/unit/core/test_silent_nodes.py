@@ -3,27 +3,39 @@
 from dataclasses import replace
 from datetime import timedelta
 
-from warren.core import assignment, events
-from warren.core.placement import scheduler
+import pytest
+from warren.core import assignment, drain_status, events, orchestrator
+from warren.core.cluster.failure_detector import Findings
+from warren.core.decisions import Decision
+from warren.core.placement import rebalancing, scheduler
+from warren.core.reconcile import reconcile
 from warren.core.rollouts import analyses
 from warren.model.events import EventKind
+from warren.model.nodes import Availability
 from warren.model.rollouts import (
     Analysis,
     RolloutPhase,
     RolloutState,
     Strategy,
+    UpdateOrder,
     UpdatePolicy,
 )
-from warren.model.services import Port
+from warren.model.services import Port, PortMode
 from warren.model.tasks import TaskState
-from warren.state.commands import AssignTask, SetTaskStatus
-from warren.testing.builders import a_node, a_service, a_state, a_task, an_update, at
+from warren.state.commands import AssignTask, SetTaskDesired, SetTaskStatus
+from warren.testing.builders import a_node, a_service, a_state, a_task, an_update, at, counting_ids
 
+from tests.unit.core.placement.test_preemption import high, low, victims
 from tests.unit.core.rollout_kit import a_world, next_step, of
 
 SILENT, HEARD = a_node("w1", silent_since=at(0), message="no heartbeat"), a_node("w2")
 POLICY = UpdatePolicy(progress_deadline=timedelta(seconds=60))
 FIRST_BATCH = {"batch": (1,), "batches": 1}
+HOST_PORT = Port(target=80, published=80, mode=PortMode.HOST)
+
+
+def stopped(decision: Decision) -> list[str]:
+    return [each.task_id for each in decision.commands if isinstance(each, SetTaskDesired)]
 
 
 def test_a_task_is_placed_on_a_busier_node_rather_than_on_a_silent_one() -> None:
@@ -57,6 +69,64 @@ def test_the_endpoints_of_a_node_have_no_weight_while_it_is_silent() -> None:
 
     assert [each.weight for each in during.services["web"].endpoints] == [0, 100]
     assert [each.weight for each in after.services["web"].endpoints] == [100, 100]
+
+
+@pytest.mark.parametrize(("drained", "expected"), [("w1", ["web-1-r1"]), ("w2", [])])
+def test_a_drain_may_stop_the_task_on_a_silent_node_but_not_the_other_one(
+    drained: str, expected: list[str]
+) -> None:
+    nodes = {"w1": SILENT, "w2": HEARD}
+    spec = replace(nodes[drained].spec, availability=Availability.DRAIN)
+    nodes[drained] = replace(nodes[drained], spec=spec)
+    web = a_service(replicas=2, ports=(HOST_PORT,))
+    tasks = a_task(1, "w1"), a_task(2, "w2"), a_task(int(drained[1]), id="replacement")
+    state = a_world(web, *tasks, nodes=tuple(nodes.values()))
+
+    decision = orchestrator.decide(state, at(100), counting_ids())
+
+    assert stopped(decision) == expected
+    (departure,) = drain_status.remaining_tasks(state, nodes[drained])
+    assert departure.reason.endswith("1 of 2 tasks are ready")
+
+
+@pytest.mark.parametrize(
+    ("nodes", "expected"), [(("w2", "w1"), ["web-2-r2"]), (("w1", "w1"), ["web-1-r2"])]
+)
+def test_a_rollback_keeps_min_healthy_whether_a_silent_node_is_dead_or_alive(
+    nodes: tuple[str, str], expected: list[str]
+) -> None:
+    policy = UpdatePolicy(order=UpdateOrder.STOP_FIRST, min_healthy="1")
+    web = an_update(replicas=2, update=policy, rollout={"state": RolloutState.ROLLING_BACK})
+    tasks = (a_task(slot, node, revision=2) for slot, node in enumerate(nodes, 1))
+    state = a_world(web, *tasks, nodes=(SILENT, HEARD))
+
+    assert stopped(orchestrator.decide(state, at(100), counting_ids())) == expected
+
+
+def test_a_task_is_not_stopped_in_the_decision_that_marks_its_replacement_as_silent() -> None:
+    nodes = a_node("w1"), a_node("w2", availability=Availability.DRAIN)
+    state = a_world(a_service(), a_task(1, "w2"), a_task(1, "w1", id="new"), nodes=nodes)
+
+    decision = reconcile(state, at(100), counting_ids(), Findings(statuses={"w1": SILENT.status}))
+
+    assert stopped(decision) == []
+
+
+def test_a_task_on_a_silent_node_does_not_make_another_one_preemptible() -> None:
+    services = high(), low(update=UpdatePolicy(min_healthy="1"))
+
+    assert len(victims(*services)) == 1
+    assert victims(*services, nodes=(SILENT, HEARD)) == set()
+
+
+def test_a_service_with_a_task_on_a_silent_node_is_not_rebalanced() -> None:
+    tasks = a_task(1, "w1"), a_task(2, "w2"), a_task(3, "w2")
+    states = (
+        a_world(a_service(replicas=3), *tasks, nodes=(first, HEARD, a_node("w3")))
+        for first in (a_node("w1"), SILENT)
+    )
+
+    assert [len(rebalancing.plan(state, at(1000), 1)) for state in states] == [1, 0]
 
 
 def test_a_rollout_starts_no_batch_while_a_task_is_on_a_silent_node() -> None:

@@ -113,6 +113,15 @@ def leaving_nodes(state: ClusterState) -> frozenset[str]:
     return known.leaving.ids
 
 
+def silent_nodes(state: ClusterState) -> frozenset[str]:
+    """Returns the IDs of the silent nodes, whose tasks may or may not be running."""
+    known = state.cache.newest(_EligibilityCache)
+    if known.silent.nodes is not state.nodes:
+        silent = known.silent.advance(state.nodes, lambda node: bool(node.status.silent_since))
+        known = state.cache.keep(replace(known, silent=silent))
+    return known.silent.ids
+
+
 def drain_deadline(state: ClusterState, task: Task) -> datetime | None:
     """Returns when the task must leave its node even without a replacement, or None if never."""
     node = state.nodes.get(task.node_id)
@@ -157,6 +166,7 @@ class _EligibilityCache:
     """Caches eligibility results, because every decision repeats the same queries."""
 
     leaving: _NodeSet = _NodeSet()
+    silent: _NodeSet = _NodeSet()
     matching: Mapping[_Requirements, _NodeSet] = field(default_factory=dict)
 
 

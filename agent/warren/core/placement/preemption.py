@@ -21,7 +21,7 @@ from datetime import datetime, timedelta
 from heapq import heapify, heappop, heapreplace
 
 from warren.core import amounts, names
-from warren.core.placement import filters, loads
+from warren.core.placement import eligibility, filters, loads
 from warren.core.placement.filters import NodeInfo
 from warren.model.services import Port, Priority, RestartCondition
 from warren.model.tasks import DesiredState, Preemption, Task, TaskState
@@ -209,7 +209,8 @@ class Preemptor:
     def _budget_of(self, name: str) -> int:
         if name not in self._budgets:
             service = self.state.services[name]
-            ready = sum(task.wanted and task.ready for task in self.state.tasks_of(name))
+            tasks, silent = self.state.tasks_of(name), eligibility.silent_nodes(self.state)
+            ready = sum(task.wanted and task.ready and task.node_id not in silent for task in tasks)
             least = amounts.to_slots(service.spec.policy.min_healthy or "0", service.spec.replicas)
             live = service.live_rollout is not None
             stays = service.spec.is_global or live or service.removing

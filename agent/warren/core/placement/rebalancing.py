@@ -9,9 +9,9 @@ only improves load must exceed a threshold.
 This module chooses both the task and its target. If the task were only stopped, the scheduler might
 put it back on the same node again and again.
 
-A service's tasks never move if it is in a rollout, has an unready task, is global, has a volume on
-its node, updates with stop-first, uses `pack`, or is the target of another service's `with`. A node
-receives tasks only after it has been ready for `READY_FOR`.
+A service's tasks never move if it is in a rollout, has a task that is unready or on a silent node,
+is global, has a volume on its node, updates with stop-first, uses `pack`, or is the target of
+another service's `with`. A node receives tasks only after it has been ready for `READY_FOR`.
 """
 
 from collections.abc import Mapping
@@ -326,5 +326,7 @@ def _may_move(state: ClusterState, service: Service) -> bool:
     if any(task.wanted for task in beyond) or not all(
         slot.settled_revision == service.revision for slot in within
     ):
+        return False
+    if not eligibility.silent_nodes(state).isdisjoint(slot.wanted[0].node_id for slot in within):
         return False
     return not mounts.bindings(state, within[0].wanted[0].template)

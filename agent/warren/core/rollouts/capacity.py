@@ -4,7 +4,7 @@ A rollout always leaves `min_healthy` slots with a ready task. If the user did n
 whose tasks cannot be placed are not counted, so a service that lost a node can still be updated.
 """
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import replace
 
 from warren.core import amounts
@@ -14,9 +14,11 @@ from warren.model.rollouts import UpdateOrder, UpdatePolicy
 from warren.model.tasks import TaskState
 
 
-def available_slots(slots: Sequence[Slot]) -> int:
-    """Returns the number of slots with a ready task."""
-    return sum([slot.settled_revision != 0 or slot.served for slot in slots])
+def available_slots(slots: Sequence[Slot], silent: Collection[str]) -> int:
+    """Returns the number of slots with a ready task that is not on one of the `silent` nodes."""
+    if not silent:  # This is the common case.
+        return sum([slot.settled_revision != 0 or slot.served for slot in slots])
+    return sum(any(t.ready and t.node_id not in silent for t in slot.wanted) for slot in slots)
 
 
 def min_available(policy: UpdatePolicy, slots: Sequence[Slot], room: Headroom) -> int:

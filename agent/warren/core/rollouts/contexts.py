@@ -5,7 +5,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 from functools import cached_property
 
-from warren.core.placement import slots
+from warren.core.placement import eligibility, slots
 from warren.core.placement.headroom import Headroom
 from warren.core.placement.slots import Slot
 from warren.core.rollouts import capacity
@@ -71,7 +71,7 @@ class RolloutContext:
     @cached_property
     def served(self) -> int:
         """Returns the number of available slots."""
-        return capacity.available_slots(self.slots)
+        return capacity.available_slots(self.slots, eligibility.silent_nodes(self.state))
 
     @cached_property
     def has_ready_old_task(self) -> bool:

@@ -45,6 +45,7 @@ from typing import assert_never
 from warren.core import index, names
 from warren.core.decisions import Decision, earliest, is_in_future
 from warren.core.index import TasksByService
+from warren.core.placement import eligibility
 from warren.core.rollouts import blue_green, canary, contexts, failures, hooks, rolling
 from warren.core.rollouts.contexts import RolloutContext, RolloutStep
 from warren.core.rollouts.prepull import PrepullStatus
@@ -187,8 +188,7 @@ def _enforce_progress_deadline(context: RolloutContext, step: RolloutStep) -> Ro
     started = (task for task in new if task.status.state is not TaskState.ASSIGNED)
     if any(task.node_id in context.unreported for task in started):
         return step  # The task may have become ready while there was no leader.
-    is_any_silent = any(node.status.silent_since for node in context.state.nodes.values())
-    if is_any_silent and any(not task.node_id for task in new):
+    if eligibility.silent_nodes(context.state) and any(not task.node_id for task in new):
         return RolloutStep(rollout=context.mark_progress(context.rollout))
     return RolloutStep(rollout=handle_failure(context.rollout, error, context.now))
 
