@@ -325,6 +325,8 @@ def stray_endpoints(state: ClusterState, told: Assignment) -> Iterator[str]:
             if task.ready and state.nodes[task.node_id].status.state is not NodeState.DOWN
         ]
         expected = {task.id for task in ready if task.desired is DesiredState.RUNNING}
+        silent = {task.id for task in ready if state.nodes[task.node_id].status.silent_since}
+        expected = expected - silent or expected
         yield from traffic_split(state, traffic)
         yield from pinned_traffic(state, traffic)
         actual = {endpoint.task_id for endpoint in traffic.endpoints}

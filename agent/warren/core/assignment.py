@@ -6,12 +6,13 @@ can therefore be compared by looking only at the unshared parts, regardless of t
 and `assignment_deltas.py` turns the difference into a delta.
 """
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from warren.core import index
 from warren.core.cluster import mesh
 from warren.core.index import TaskIndex
+from warren.core.placement import eligibility
 from warren.core.traffic import edge_tables, network_policy, pins, shares
 from warren.core.traffic.edge_tables import EdgeTables
 from warren.model.assignments import (
@@ -127,7 +128,7 @@ def advance(before: Assignments, state: ClusterState) -> Assignments:
     old = before.state
     if old is state:
         return before
-    tasks, affected = index.advance(before.tasks, state, node_key=_node_weight)
+    tasks, affected = index.advance(before.tasks, state, node_key=_node_key)
     references, others = network_policy.count_references(
         before.references, old.services, state.services
     )
@@ -144,11 +145,16 @@ def advance(before: Assignments, state: ClusterState) -> Assignments:
     return _with_nodes(changed, old)
 
 
+def _node_key(node: Node | None) -> tuple[int | None, bool]:
+    """Returns the node attributes that the endpoints of its tasks depend on."""
+    return _node_weight(node), node is not None and node.status.silent_since is not None
+
+
 def _node_weight(node: Node | None) -> int | None:
     """Returns the weight of the node's endpoints, or None if the node is down or does not exist."""
     if node is None or node.status.state is NodeState.DOWN:
         return None
-    return node.spec.weight if node.status.silent_since is None else 0
+    return node.spec.weight
 
 
 def _with_traffic(
@@ -187,7 +193,7 @@ def _traffic(
         # Jobs receive no traffic, so other nodes need no updates about their short-lived tasks.
         tasks = ()
     ordered = sorted(tasks, key=lambda task: (task.slot, task.id))
-    receiving = _with_node_weights(state, filter(can_receive_traffic, ordered))
+    receiving, draining = _receiving_and_draining(state, ordered)
     rollout = service.live_rollout
     if rollout is not None:
         receiving = shares.split_weights(rollout, receiving)
@@ -210,10 +216,7 @@ def _traffic(
             for task, weight in receiving
         ),
         divided=rollout is not None and rollout.weight is not None,
-        draining=tuple(
-            endpoint(task, task.status.address, weight)
-            for task, weight in _with_node_weights(state, filter(may_have_connections, ordered))
-        ),
+        draining=tuple(endpoint(task, task.status.address, weight) for task, weight in draining),
         pin=pin,
         new_revision=new_revision,
         allow_from=service.spec.allow_from,
@@ -225,6 +228,24 @@ def _traffic(
         aliases=service.spec.aliases,
         open_ports=service.spec.open_ports,
     )
+
+
+def _receiving_and_draining(
+    state: ClusterState, tasks: Sequence[Task]
+) -> tuple[shares.Weights, shares.Weights]:
+    """Returns the tasks that get new connections, and those that only keep their open ones.
+
+    Tasks on silent nodes get new connections only if no other task can, because they may be alive.
+    """
+    receiving = _with_node_weights(state, filter(can_receive_traffic, tasks))
+    draining = filter(may_have_connections, tasks)
+    if silent := eligibility.silent_nodes(state):
+        heard = tuple(each for each in receiving if each[0].node_id not in silent)
+        if 0 < len(heard) < len(receiving):
+            withheld = {task.id for task, _ in receiving if task.node_id in silent}
+            receiving = heard
+            draining = filter(lambda t: t.id in withheld or may_have_connections(t), tasks)
+    return receiving, _with_node_weights(state, draining)
 
 
 def _with_node_weights(state: ClusterState, tasks: Iterable[Task]) -> shares.Weights:

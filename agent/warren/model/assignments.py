@@ -102,6 +102,7 @@ class ServiceTraffic:
     draining: tuple[Endpoint, ...] = ()
     """The tasks that get no new connections but may still have open ones, sorted like `endpoints`.
 
+    They include the ready tasks on silent nodes, unless the service has no other ready task.
     Older managers do not send this; see `Assignment.tells_draining`.
     """
     pin: PinnedSources | None = None

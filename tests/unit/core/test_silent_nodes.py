@@ -4,14 +4,17 @@ from dataclasses import replace
 from datetime import timedelta
 
 import pytest
-from warren.core import assignment, drain_status, events, orchestrator
+from warren.core import assignment, assignment_deltas, drain_status, events, orchestrator
 from warren.core.cluster.failure_detector import Findings
 from warren.core.decisions import Decision
 from warren.core.placement import rebalancing, scheduler
 from warren.core.reconcile import reconcile
 from warren.core.rollouts import analyses
+from warren.core.tasks import endpoints
+from warren.core.traffic import dns
+from warren.drivers.balancer import plan
 from warren.model.events import EventKind
-from warren.model.nodes import Availability
+from warren.model.nodes import Availability, Node
 from warren.model.rollouts import (
     Analysis,
     RolloutPhase,
@@ -22,6 +25,7 @@ from warren.model.rollouts import (
 )
 from warren.model.services import Port, PortMode
 from warren.model.tasks import TaskState
+from warren.state.cluster import ClusterState
 from warren.state.commands import AssignTask, SetTaskDesired, SetTaskStatus
 from warren.testing.builders import a_node, a_service, a_state, a_task, an_update, at, counting_ids
 
@@ -32,6 +36,11 @@ SILENT, HEARD = a_node("w1", silent_since=at(0), message="no heartbeat"), a_node
 POLICY = UpdatePolicy(progress_deadline=timedelta(seconds=60))
 FIRST_BATCH = {"batch": (1,), "batches": 1}
 HOST_PORT = Port(target=80, published=80, mode=PortMode.HOST)
+
+
+def serving(*nodes: Node) -> ClusterState:
+    web = a_service(replicas=2, ports=(HOST_PORT,))
+    return a_world(web, a_task(1, "w1"), a_task(2, "w2"), nodes=nodes)
 
 
 def stopped(decision: Decision) -> list[str]:
@@ -57,18 +66,55 @@ def test_a_task_waits_if_only_silent_nodes_could_run_it() -> None:
     )
 
 
-def test_the_endpoints_of_a_node_have_no_weight_while_it_is_silent() -> None:
-    web = a_service(replicas=2, ports=(Port(target=80),))
-    tasks = [a_task(1, "w1"), a_task(2, "w2")]
-    heard = a_state(nodes=[a_node("w1"), HEARD], services=[web], tasks=tasks)
+@pytest.mark.parametrize("incremental", [False, True])
+def test_the_tasks_of_a_node_are_draining_while_it_is_silent(*, incremental: bool) -> None:
+    heard = serving(a_node("w1"), HEARD)
+    silent = replace(heard, nodes={"w1": SILENT, "w2": HEARD})
+    sent = assignment.build(heard)
+    on_worker, seen = sent.of("w2"), []
 
-    during = assignment.advance(
-        assignment.build(heard), replace(heard, nodes={"w1": SILENT, "w2": HEARD})
-    )
-    after = assignment.advance(during, heard)
+    for state in (silent, heard):
+        newest = assignment.advance(sent, state)
+        delta = assignment_deltas.services_delta(sent, newest, incremental=incremental)
+        delta = replace(delta, base=sent.index, index=newest.index)
+        on_worker, sent = assignment_deltas.apply_delta(on_worker, delta), newest
+        web = on_worker.services["web"]
+        seen.append(([e.node_id for e in web.endpoints], [e.node_id for e in web.draining]))
 
-    assert [each.weight for each in during.services["web"].endpoints] == [0, 100]
-    assert [each.weight for each in after.services["web"].endpoints] == [100, 100]
+    assert seen == [(["w2"], ["w1"]), (["w1", "w2"], [])]
+
+
+def test_dns_omits_the_tasks_on_silent_nodes() -> None:
+    services = assignment.build(serving(SILENT, HEARD)).services
+
+    records = str(dns.RecordCache().of("warren", services))
+
+    assert ("10.88.0.1" in records, "10.88.0.2" in records) == (False, True)
+
+
+def test_a_node_with_weight_zero_gets_the_traffic_of_a_silent_node() -> None:
+    standby = replace(HEARD, spec=replace(HEARD.spec, weight=0))
+
+    web = assignment.build(serving(SILENT, standby)).services["web"]
+
+    assert [each.address for each in plan.shares(web.endpoints, 80)] == ["10.88.0.2"]
+
+
+def test_a_service_that_has_only_silent_nodes_keeps_its_endpoints_and_their_weights() -> None:
+    standby = replace(HEARD, spec=replace(HEARD.spec, weight=0), status=SILENT.status)
+
+    web = assignment.build(serving(SILENT, standby)).services["web"]
+
+    assert ([each.weight for each in web.endpoints], web.draining) == ([100, 0], ())
+
+
+def test_a_silent_node_keeps_its_own_tasks_as_endpoints() -> None:
+    """Their host ports would otherwise refuse connections."""
+    assigned = assignment.build(serving(SILENT, HEARD)).of("w1")
+
+    services = endpoints.with_local_statuses(assigned, "w1", {}, {})
+
+    assert services == assignment.build(serving(a_node("w1"), HEARD)).services
 
 
 @pytest.mark.parametrize(("drained", "expected"), [("w1", ["web-1-r1"]), ("w2", [])])

@@ -3,6 +3,9 @@
 A worker knows before any manager that one of its tasks is unhealthy, has ended, has a new address
 or is ready again. Its own traffic rules reflect that immediately, and keep doing so if no manager
 is reachable. Other nodes learn of the change through the managers.
+
+A worker also keeps its own ready tasks as endpoints if the leader lists them as draining because
+the node is silent. Otherwise their host ports would refuse connections.
 """
 
 from collections import defaultdict
@@ -24,12 +27,11 @@ def with_local_statuses(
 ) -> Mapping[str, ServiceTraffic]:
     """Returns the services with this node's endpoints updated from `statuses`, keyed by task ID.
 
-    Only services with a status that differs from the assignment are recomputed. A task without a
-    local status stays as assigned. `before` is the previous result, whose objects are reused if
-    equal.
+    Only services that differ from the assignment are recomputed. A task without a local status
+    stays as assigned. `before` is the previous result, whose objects are reused if equal.
     """
     services = assigned.services
-    for name, tasks in _changed_services(assigned.tasks, statuses).items():
+    for name, tasks in _changed_services(assigned, statuses).items():
         traffic = services.get(name)
         if traffic is None:
             continue
@@ -50,7 +52,7 @@ def are_equal(before: Mapping[str, ServiceTraffic], after: Mapping[str, ServiceT
 
 
 def _changed_services(
-    tasks: Iterable[Task], statuses: Mapping[str, TaskStatus]
+    assigned: Assignment, statuses: Mapping[str, TaskStatus]
 ) -> Mapping[str, list[Task]]:
     """Returns the node's tasks with their local statuses, for each service in which one differs.
 
@@ -59,7 +61,7 @@ def _changed_services(
     """
     own: defaultdict[str, list[Task]] = defaultdict(list)
     changed: set[str] = set()
-    for task in tasks:
+    for task in assigned.tasks:
         over = task.status.state.terminal
         status = task.status if over else statuses.get(task.id, task.status)
         if status is task.status or status == task.status:
@@ -67,7 +69,18 @@ def _changed_services(
         else:
             own[task.service].append(replace(task, status=status))
             changed.add(task.service)
-    return {name: own[name] for name in changed}
+    return {
+        name: tasks
+        for name, tasks in own.items()
+        if name in changed or _drains_ready_task(assigned.services.get(name), tasks)
+    }
+
+
+def _drains_ready_task(traffic: ServiceTraffic | None, own: Iterable[Task]) -> bool:
+    if traffic is None or not traffic.draining:
+        return False
+    ready = {task.id for task in own if assignment.can_receive_traffic(task)}
+    return any(each.task_id in ready for each in traffic.draining)
 
 
 def _with_local_endpoints(
