@@ -122,6 +122,21 @@ def decide_slots(
     return Decision(commands=tuple(reconciler.commands), wake_at=earliest(reconciler.wake_ups))
 
 
+def obsolete_tasks(state: ClusterState, service: Service) -> frozenset[str]:
+    """Returns the IDs of the pending tasks whose slot, revision or job run is no longer desired."""
+    tasks = state.tasks_of(service.spec.name)
+    if service.spec.is_job:
+        active = {run.number for run in service.live_runs}
+        found = [task for task in tasks if task.run not in active]
+    else:
+        within, beyond = slots.group_by_slot(state, service, tasks)
+        found = list(beyond)
+        for slot, desired in desired_revisions.for_slots(service, within):
+            kept = desired.revision, desired.alongside, desired.fallback
+            found += (task for task in slot.wanted if task.revision not in kept)
+    return frozenset(task.id for task in found if task.status.state is TaskState.PENDING)
+
+
 def _unsettle_if_leaving(slot: Slot, leaving: Container[str]) -> Slot:
     """Marks the slot as unsettled if its only task is on a node that is being vacated."""
     if slot.settled_revision and slot.wanted[0].node_id in leaving:

@@ -25,6 +25,7 @@ from warren.core.rollouts import rollout
 from warren.core.rollouts.prepull import PrepullStatus
 from warren.core.traffic import drain, vips
 from warren.core.work_queue import SessionFacts, WorkQueue
+from warren.model.tasks import Task
 from warren.state.apply import apply
 from warren.state.cluster import ClusterState
 from warren.state.commands import Batch
@@ -119,10 +120,13 @@ class _Pass:
         self._queue = queue
         self._state = state
         """The state with all commands so far applied."""
+        self._stored_tasks = state.tasks
         self._inputs = inputs
         self._limit = limit
         self._decisions: list[Decision] = []
         self._command_count = 0
+        self._obsolete: dict[str, frozenset[str]] = {}
+        """The results of `orchestrator.obsolete_tasks`, by service."""
 
     def run(self) -> Steps:
         queue, inputs, now = self._queue, self._inputs, self._inputs.now
@@ -146,11 +150,23 @@ class _Pass:
         self._apply(mesh.decide(self._state, now, inputs.applied))
         scheduled = queue.scheduled
         if scheduled is None:
-            scheduled = yield from scheduler.steps(self._state, now, limit=2 * self._limit)
+            scheduled = yield from scheduler.steps(
+                self._state, now, limit=2 * self._limit, is_obsolete=self._is_obsolete
+            )
             if not scheduled.commands:
                 queue.finish_scheduling(scheduled)
         expired = reaper.decide(self._state, now, among={})
         return merge_decisions((*self._decisions, scheduled, expired, queue.waiting_for()))
+
+    def _is_obsolete(self, task: Task) -> bool:
+        """Returns whether a pending task would have been stopped, had there been no limit."""
+        name = task.service
+        if name not in self._queue.queued or task.id not in self._stored_tasks:
+            return False
+        if name not in self._obsolete:
+            service = self._state.services[name]
+            self._obsolete[name] = orchestrator.obsolete_tasks(self._state, service)
+        return task.id in self._obsolete[name]
 
     def _decide_services(self) -> decisions.Pauses:
         ranks = scheduler.service_ranks(self._state, self._queue.queued)

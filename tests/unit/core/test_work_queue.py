@@ -14,13 +14,14 @@ from warren.core.cluster.failure_detector import Findings
 from warren.core.decisions import Decision
 from warren.core.reconcile import Inputs, Reconciliation
 from warren.core.traffic import drain
+from warren.model.jobs import JobPolicy
 from warren.model.services import Placement, Priority, Service, ServiceMode
 from warren.model.tasks import DesiredState, Health, Task, TaskState
 from warren.state import maps
 from warren.state.apply import apply
 from warren.state.cluster import ClusterState
 from warren.state.commands import AssignTask, Batch, PutService, SetTaskDesired, SetTaskStatus
-from warren.testing.builders import a_service, a_spec, a_state, a_task, at, counting_ids
+from warren.testing.builders import a_service, a_spec, a_state, a_task, an_update, at, counting_ids
 
 from tests.unit.core.scale_kit import many_nodes
 from tests.unit.core.test_costs import calls
@@ -173,6 +174,35 @@ def test_the_commands_that_stop_a_pending_task_stay_together() -> None:
     stopped = [each.task_id for each in first.commands if isinstance(each, SetTaskDesired)]
     assert stopped == [each.task_id for each in first.commands if isinstance(each, SetTaskStatus)]
     assert len(stopped) == 2
+
+
+@pytest.mark.parametrize(
+    ("service", "kept"),
+    [
+        (a_service(replicas=2), 2),
+        (replace(a_service(replicas=30), removing=True), 0),
+        (an_update(replicas=30), 0),
+        (a_service(mode=ServiceMode.JOB, job=JobPolicy()), 0),
+    ],
+    ids=["scaled down", "removed", "updated", "run ended"],
+)
+def test_pending_tasks_that_wait_to_be_stopped_are_not_placed(service: Service, kept: int) -> None:
+    pending = [a_task(slot) for slot in range(1, 31)]
+    leader = Leader(3, [service], pending, limit=4)
+
+    commands = [each for decision in leader.settle() for each in decision.commands]
+
+    assigned = {each.task_id for each in commands if isinstance(each, AssignTask)}
+    assert [task for task in pending if task.id in assigned] == pending[:kept]
+
+
+def test_a_service_that_waits_for_its_turn_gets_only_its_desired_tasks_placed() -> None:
+    pending = [a_task(slot, service="b") for slot in (1, 2, 3)]
+    leader = Leader(3, [a_service("a", replicas=4), a_service("b")], pending, limit=4)
+
+    leader.turn()
+
+    assert placed(leader.state) == {"a": 4, "b": 1}
 
 
 def test_a_truncated_decision_keeps_the_commands_for_one_task_together() -> None:

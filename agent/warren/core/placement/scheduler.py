@@ -12,7 +12,7 @@ nodes. Otherwise the first node would get every task.
 
 import sys
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from functools import cached_property
@@ -66,8 +66,12 @@ def steps(
     now: datetime,
     among: TasksByService | None = None,
     limit: int = sys.maxsize,
+    is_obsolete: Callable[[Task], bool] = lambda _: False,
 ) -> Steps:
-    """Computes the result of `decide` in steps, and ends once it has `limit` commands."""
+    """Computes the result of `decide` in steps, and ends once it has `limit` commands.
+
+    It skips the tasks for which `is_obsolete` is true, because they are about to be stopped.
+    """
     if among is None:
         tasks: Iterable[Task] = loads.for_state(state).pending.values()
     else:
@@ -89,6 +93,8 @@ def steps(
         if len(commands) >= limit:  # Preemptions and reasons wait until all that fits is placed.
             return Decision(commands=tuple(commands))
         yield
+        if is_obsolete(task):
+            continue
         if task.id in waiting:
             commands += _set_reason([task], waiting[task.id])
             continue
