@@ -144,10 +144,6 @@ class FailureDetector:
             missing=self._ready | self._assumed,
         )
 
-    def heard_at(self) -> Mapping[str, float]:
-        """Returns the time of the last heartbeat by node ID."""
-        return self._heard_at
-
     def unreported(self, reported: AbstractSet[str]) -> frozenset[str]:
         """Returns the ready nodes of the last check whose task statuses may be out of date."""
         return frozenset((self._ready - reported) | self._marked)

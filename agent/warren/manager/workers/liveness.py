@@ -73,18 +73,6 @@ class NodeLiveness:
         """Gives a worker that has stopped cleanly `length` more time before it counts as down."""
         self._detector.excuse(node_id, self._clock() + length.total_seconds())
 
-    def heartbeat_times(self, now: datetime) -> Mapping[str, datetime]:
-        """Returns the last heartbeat time by node ID, computed relative to `now`.
-
-        The intervals are unaffected by changes of the wall clock. A node with a grace period has a
-        time in the future.
-        """
-        clock = self._clock()
-        return {
-            node_id: now - timedelta(seconds=clock - heard_at)
-            for node_id, heard_at in self._detector.heard_at().items()
-        }
-
     def check(self, state: ClusterState, now: datetime, commands_version: int) -> Findings:
         """Returns the node statuses that have to change, and logs when a wait begins or ends."""
         before = self.silence
@@ -110,10 +98,6 @@ class NodeLiveness:
         if node_id not in self._reported:
             self._reported.add(node_id)
             self.updates.set(node_id)
-
-    def reported(self) -> frozenset[str]:
-        """Returns the nodes that have reported their tasks to this leader."""
-        return frozenset(self._reported)
 
     def set_enforces_access(self, node_id: str, *, guards: bool) -> None:
         """Records whether a worker enforces which callers may reach its tasks."""

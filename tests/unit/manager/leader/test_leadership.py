@@ -12,6 +12,7 @@ from warren.model.nodes import NodeState
 from warren.model.rollouts import RolloutState
 from warren.model.services import Port
 from warren.state.commands import PutService
+from warren.state.versions import COMMANDS_VERSION
 from warren.testing.builders import NOON, a_node, a_service, a_spec, a_task, an_update
 
 from tests.unit.manager.manager_kit import Kit, a_cluster_state, a_kit
@@ -72,7 +73,7 @@ async def test_a_new_leader_gives_ready_nodes_time_and_no_others() -> None:
         leadership = asyncio.create_task(Leadership(kit.context, contacts, [loop.run]).run())
         await loop.next()
 
-        assert contacts.heartbeat_times(NOON).keys() == {"w1"}
+        assert contacts.check(state, NOON, COMMANDS_VERSION).statuses == {}
         leadership.cancel()
 
 

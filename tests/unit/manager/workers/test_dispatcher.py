@@ -35,6 +35,7 @@ from warren.model.security import Allowances
 from warren.model.services import Port, Protocol
 from warren.model.tasks import Health, Task, TaskState, TaskStatus
 from warren.state.commands import AddNode, RemoveNode, SetTaskStatus
+from warren.state.versions import COMMANDS_VERSION
 from warren.store import encryption
 from warren.store.locking import Keyring
 from warren.testing.builders import NOON, a_config, a_mesh_key, a_node, a_secret, a_service, a_task
@@ -364,13 +365,14 @@ async def test_a_worker_gets_no_assignment_before_it_has_reported() -> None:
         worker.say(hello=warren_pb2.Hello())
         worker.say(heartbeat=warren_pb2.Heartbeat())
         first = await worker.hears()
-        before = set(leader.contacts.reported())
+        leader.contacts.check(leader.kit.state, NOON, COMMANDS_VERSION)
+        before = leader.contacts.unreported()
         report = warren_pb2.TaskReport(task_id=task.id, status=convert.to_message(sick))
         worker.say(status=warren_pb2.StatusReport(tasks=[report]))
         assignment = await worker.hears_assignment()
 
         assert first.WhichOneof("message") == "heard"
-        assert (before, set(leader.contacts.reported())) == (set(), {"w1"})
+        assert (before, leader.contacts.unreported()) == ({"w1", "w2"}, {"w2"})
         assert convert.from_message(assignment.tasks[0].status, TaskStatus) == sick
         assert not assignment.services["web"].endpoints
         loop.cancel()
@@ -414,8 +416,10 @@ async def test_a_worker_that_announced_a_restart_is_not_marked_down(late) -> Non
         worker.leave()
         await worker.session
 
-        silence = NOON - leader.contacts.heartbeat_times(NOON)["w1"]
-        assert silence < timedelta(seconds=1) - RESTART_GRACE_PERIOD
+        alone = a_cluster_state(nodes=[a_node("w1")])
+        down_at = leader.contacts.check(alone, NOON, COMMANDS_VERSION).wake_at
+        assert down_at is not None
+        assert down_at > NOON + RESTART_GRACE_PERIOD
 
 
 async def test_a_delta_begins_where_the_last_message_ended() -> None:

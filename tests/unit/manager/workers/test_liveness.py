@@ -1,15 +1,25 @@
 """Tests that heartbeat timeouts use the monotonic clock, not the wall clock."""
 
-from datetime import timedelta
+from datetime import datetime, timedelta
 
 from warren.core.cluster.nodes import RESTART_GRACE_PERIOD
+from warren.core.decisions import Decision
 from warren.core.reconcile import reconcile
 from warren.manager.workers.liveness import NodeLiveness
+from warren.model.nodes import NodeState
+from warren.state.cluster import ClusterState
+from warren.state.versions import COMMANDS_VERSION
 from warren.testing.builders import NOON, a_node, a_state, counting_ids
 
 from tests.unit.manager.manager_kit import Stopwatch
 
 DAY = timedelta(days=1)
+DOWN_AT = NOON + timedelta(seconds=6)
+"""The end of the timeout in the cluster of `a_state`, for a heartbeat at NOON."""
+
+
+def decide(contacts: NodeLiveness, state: ClusterState, now: datetime = NOON) -> Decision:
+    return reconcile(state, now, counting_ids(), contacts.check(state, now, COMMANDS_VERSION))
 
 
 def test_the_age_of_a_heartbeat_is_the_elapsed_time() -> None:
@@ -19,7 +29,7 @@ def test_the_age_of_a_heartbeat_is_the_elapsed_time() -> None:
 
     stopwatch.seconds += 3.0
 
-    assert contacts.heartbeat_times(NOON) == {"w1": NOON - timedelta(seconds=3)}
+    assert decide(contacts, a_state(nodes=[a_node("w1")])).wake_at == DOWN_AT - timedelta(seconds=3)
 
 
 def test_a_clock_that_jumps_a_day_takes_no_node_down() -> None:
@@ -28,7 +38,7 @@ def test_a_clock_that_jumps_a_day_takes_no_node_down() -> None:
     contacts.record_heartbeat("w1", notify=False)
 
     for now in (NOON, NOON + DAY, NOON - DAY):
-        decision = reconcile(state, now, counting_ids(), contacts.heartbeat_times(now))
+        decision = decide(contacts, state, now)
 
         assert decision.commands == ()
         assert decision.wake_at is not None
@@ -43,7 +53,7 @@ def test_a_silent_node_is_down_though_the_clock_was_set_back() -> None:
     stopwatch.seconds += 60.0
     now = NOON - DAY
 
-    decision = reconcile(state, now, counting_ids(), contacts.heartbeat_times(now))
+    decision = decide(contacts, state, now)
 
     assert len(decision.commands) == 1
 
@@ -56,7 +66,7 @@ def test_a_node_whose_agent_restarts_is_marked_down_later() -> None:
     contacts.grant_grace_period("w1", RESTART_GRACE_PERIOD)
 
     def commands() -> int:
-        return len(reconcile(state, NOON, counting_ids(), contacts.heartbeat_times(NOON)).commands)
+        return len(decide(contacts, state).commands)
 
     stopwatch.seconds += RESTART_GRACE_PERIOD.total_seconds()
     back_in_time = commands()
@@ -77,10 +87,9 @@ def test_a_leader_that_stalled_marks_no_node_down() -> None:
 
     stopwatch.seconds += 7.0
     contacts.record_heartbeat("w1", notify=False)
-    decision = reconcile(state, NOON, counting_ids(), contacts.heartbeat_times(NOON))
+    decision = decide(contacts, state)
 
-    assert decision.commands == ()
-    assert contacts.heartbeat_times(NOON) == {"w1": NOON, "w2": NOON - timedelta(seconds=0.5)}
+    assert decision == Decision(wake_at=DOWN_AT - timedelta(seconds=0.5))
 
 
 def test_an_assumed_heartbeat_counts_as_received_now() -> None:
@@ -89,4 +98,5 @@ def test_an_assumed_heartbeat_counts_as_received_now() -> None:
 
     contacts.reset(["w1"])
 
-    assert contacts.heartbeat_times(NOON) == {"w1": NOON}
+    state = a_state(nodes=[a_node("w1"), a_node("w2", state=NodeState.DOWN)])
+    assert decide(contacts, state) == Decision(wake_at=DOWN_AT)

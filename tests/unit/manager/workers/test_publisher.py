@@ -20,6 +20,7 @@ from warren.model.services import Port
 from warren.model.tasks import Health
 from warren.state.cluster import ClusterState
 from warren.state.commands import AddNode, Batch, PutClusterSpec, SetNodeStatus, SetTaskStatus
+from warren.state.versions import COMMANDS_VERSION
 from warren.testing.builders import NOON, a_node, a_service, a_task
 
 from tests.unit.manager.manager_kit import Kit, ScriptedWorker, a_cluster_state, a_kit, publishing
@@ -274,8 +275,9 @@ async def test_only_a_few_full_assignments_are_in_flight_at_a_time(monkeypatch) 
     async with a_kit(a_fleet(40)) as kit, leading(kit) as leader:
         for name in kit.state.nodes:
             leader.connect(name).reading.clear()
+        leader.liveness.check(kit.state, NOON, COMMANDS_VERSION)
         async with asyncio.timeout(10):
-            while len(leader.liveness.reported()) < publisher.STARTS_MAX:
+            while len(leader.liveness.unreported()) > 40 - publisher.STARTS_MAX:
                 await leader.liveness.updates.wait_newer(leader.liveness.updates.count)
         await leader.write_nothing()
         in_flight = leader.cost.full
