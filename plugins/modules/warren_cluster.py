@@ -503,7 +503,7 @@ def _change(module: WarrenModule) -> dict[str, Any]:
     spec, fields = parse_cluster(_settings(module.params))
     durations = [_expiry(token) for token in module.params["join_tokens"]]
     with _wait_for_manager(module) as client:
-        applied = client.apply_cluster(spec, fields, dry_run=module.check_mode)
+        applied = _apply(client, spec, fields, dry_run=module.check_mode)
         tokens, operator = [], {}
         if not module.check_mode:
             tokens = [
@@ -524,6 +524,26 @@ def _change(module: WarrenModule) -> dict[str, Any]:
         "operator": operator,
         "diff": _diff(before, after),
     }
+
+
+def _apply(client: Any, spec: Any, fields: tuple[str, ...], *, dry_run: bool) -> Any:
+    """Applies the settings, except those that an older manager lacks and that have their default.
+
+    site.yml passes every setting, and must work before the managers have been upgraded.
+    """
+    while True:
+        try:
+            return client.apply_cluster(spec, fields, dry_run=dry_run)
+        except InvalidInput as error:
+            name = error.path.removeprefix("cluster.")
+            is_unknown = name in fields and error.message.startswith(f"{error.path}: unknown field")
+            if not is_unknown:
+                raise
+            if getattr(spec, name) != getattr(type(spec)(), name):
+                raise FailedPrecondition(
+                    f"{error.path}: not all managers have been upgraded yet; run upgrade.yml"
+                ) from error
+            fields = tuple(each for each in fields if each != name)
 
 
 def _wait_for_manager(module: WarrenModule) -> Any:
