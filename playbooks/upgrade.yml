@@ -1,11 +1,10 @@
 ---
 # Upgrades Warren: first the managers one at a time with the leader last, then the workers in batches.
 # Containers keep running. The upgrade stops as soon as a manager, node or service becomes unhealthy. To
-# downgrade, run the same playbook with the previous bundle. See docs/upgrading.md.
+# downgrade, run the older version's playbook with its bundle. See docs/upgrading.md.
 #
 #   ansible-playbook -i inventory upgrade.yml -e warren_bundle=$PWD/bundle --check --diff
 #   ansible-playbook -i inventory upgrade.yml -e warren_bundle=$PWD/bundle
-#   ansible-playbook -i inventory upgrade.yml -e warren_bundle=/srv/warren-0.2.0/bundle     # downgrade
 #
 # Variables, in addition to the inventory's (set them as extra variables or in an AWX survey):
 #   warren_bundle         offline bundle of the version to install (default: the inventory's value)
