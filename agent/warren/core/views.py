@@ -154,7 +154,7 @@ def _node_summary(state: ClusterState) -> _NodeSummary:
         for held in node.held_ports:
             held_ports.setdefault(held.service, []).append((node.spec.name, held))
     ready = sum(node.status.state is NodeState.READY for node in state.nodes.values())
-    silent = sum(node.status.silent_since is not None for node in state.nodes.values())
+    silent = len(eligibility.silent_nodes(state))
     return state.cache.keep(_NodeSummary(state.nodes, ready, silent, held_ports))
 
 
