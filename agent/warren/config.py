@@ -21,6 +21,8 @@ _METRICS = re.compile(r"unix|off|mesh:([1-9][0-9]{0,4})")
 
 _HOST_NAME = re.compile(r"[A-Za-z0-9]([A-Za-z0-9.-]{0,251}[A-Za-z0-9])?")
 
+_USER_NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_.-]{0,31}")
+
 _CHOICES = {
     "mesh_driver": ("kernel", "userspace"),
     "mesh_keepalive_peers": ("all", "nat"),
@@ -32,6 +34,8 @@ _COUNT_MAX = 100
 
 DEFAULT_PATH = Path("/etc/warren/warren.toml")
 REGISTRY_CONFIG_DIR = Path("/etc/containerd/certs.d")
+DNS_DIR = Path("/var/lib/unbound/warren")
+EDGE_USER = "haproxy"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -77,6 +81,8 @@ class Config:
     """The peers that get keepalives: `all`, or `nat` for only the paths through NAT. The agent role
     sets `nat` on new hosts. Hosts of older versions lack the key, and may depend on `all`.
     """
+    runtime_dir: str = ""
+    """The directory of the portable runtime. It is empty if the host uses the system runtime."""
     runtime_endpoint: str = "unix:///run/containerd/containerd.sock"
     cni_config_dir: Path = Path("/etc/cni/net.d")
     """The CNI configuration directory, used if the runtime does not report its own."""
@@ -87,6 +93,10 @@ class Config:
     cgroup_parent: str = "/warren"
     dns: bool = True
     """True if the host runs a DNS server for services, in the unit warren-dns.service."""
+    dns_dir: Path = DNS_DIR
+    """The directory for the DNS server's files and its control socket."""
+    edge_user: str = EDGE_USER
+    """The user, and the group of the same name, that the ingress proxy runs as."""
     published_ipv6: str = "auto"
     """The IPv6 mode of published ports: `always`, `never` or `auto`. With `auto`, they accept IPv6
     clients unless a host firewall filters forwarded packets.
@@ -206,6 +216,10 @@ def _string_error(key: str, value: str) -> str:
         return "must be debug, info, warning or error"
     if key == "traces_endpoint" and not re.fullmatch(r"(https?://[^\s/]\S*)?", value):
         return "must be a URL such as http://collector:4318"
+    if key == "edge_user" and not _USER_NAME.fullmatch(value):
+        return "must be a user name such as haproxy"
+    if key == "dns_dir" or (key == "runtime_dir" and value):
+        return _path_error(value) or ""
     return ""
 
 

@@ -38,6 +38,9 @@ def test_the_file_overrides_the_defaults(tmp_path: Path) -> None:
             "fs.mqueue.*, kernel.shm*, kernel.msg* and kernel.sem",
         ),
         ("image_pulls_at_once = 0", "image_pulls_at_once: must be a number from 1 to 100"),
+        ('edge_user = ""', "edge_user: must be a user name such as haproxy"),
+        ('dns_dir = ""', "dns_dir: '' is not an absolute path without '..'"),
+        ('runtime_dir = "opt"', "runtime_dir: 'opt' is not an absolute path without '..'"),
         ("sandbox_reserve = -1", "sandbox_reserve: must be a number from 0 to 100"),
     ],
 )

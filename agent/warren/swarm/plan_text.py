@@ -37,10 +37,11 @@ inventory=$checkout/inventory/mine      # a directory with your group_vars: see 
 _CLEANUP = """\
 ## Clean up
 
-After everything has worked in Warren for a few days, remove Docker and its data from each host:
+After everything has worked in Warren for a few days, remove Docker and its data from each host.
+Keep containerd on hosts with the system runtime, because Warren uses it there.
 
 ```
-apt purge docker-ce docker-ce-cli      # or docker.io; containerd stays, as Warren uses it
+apt purge docker-ce docker-ce-cli      # or docker.io; with dnf, use `dnf remove`
 rm -r /var/lib/docker                  # **deletes the old copies of all volumes**
 ```
 """

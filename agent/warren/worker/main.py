@@ -124,9 +124,9 @@ def _drivers(config: Config, member: NodeMembership) -> Drivers:
         ),
         traffic=traffic.TrafficDrivers(
             balancer=Nftables(),
-            resolver=Unbound() if config.dns else None,
+            resolver=Unbound(config.dns_dir) if config.dns else None,
             guard=NftablesGuard(),
-            ingress=HAProxy(config.state_dir / "edge", EDGE_RUN_DIR),
+            ingress=HAProxy(config.state_dir / "edge", EDGE_RUN_DIR, user=config.edge_user),
             ipv6=RelayedPorts(config.published_ipv6),
         ),
         files=HostTaskFiles(config.run_dir, config.state_dir),

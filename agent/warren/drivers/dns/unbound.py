@@ -16,7 +16,8 @@ zones added by command corrupt other zones (#868), so none are added. That versi
 forever if a command ends without its terminator, so each command is written in a single system
 call.
 
-The files are in unbound's own directory, because Debian's AppArmor profile allows no other.
+By default, the files are in unbound's own directory, because Debian's AppArmor profile allows no
+other.
 """
 
 import asyncio
@@ -28,6 +29,7 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping
 from pathlib import Path
 
 from warren import files
+from warren.config import DNS_DIR
 from warren.drivers import commands
 from warren.drivers.dns import unbound_plan, unbound_settings
 from warren.drivers.ports import ResolverConfig
@@ -35,7 +37,6 @@ from warren.model.constraints import NameServer
 from warren.model.errors import DriverError, PartlyApplied
 from warren.state import maps
 
-DIRECTORY = Path("/var/lib/unbound/warren")
 UNIT = "warren-dns.service"
 SHARDS = 64
 MEMORY_GROWTH_BYTES_MAX = 64 << 20
@@ -85,7 +86,7 @@ class Unbound:
 
     def __init__(
         self,
-        directory: Path = DIRECTORY,
+        directory: Path = DNS_DIR,
         *,
         restart: Callable[[], Awaitable[None]] | None = None,
         resolv_conf: Path = Path("/etc/resolv.conf"),

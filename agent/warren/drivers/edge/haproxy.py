@@ -19,6 +19,7 @@ from dataclasses import replace
 from datetime import timedelta
 from pathlib import Path
 
+from warren.config import EDGE_USER
 from warren.drivers import commands
 from warren.drivers.balancer.listeners import Listeners
 from warren.drivers.edge import (
@@ -71,6 +72,7 @@ class HAProxy:
         run_dir: Path,
         *,
         restart: Callable[[], Awaitable[None]] = restart_unit,
+        user: str = EDGE_USER,
         place: HostSettings | None = None,
         listeners: Listeners | None = None,
         reload_pause: float = RELOAD_INTERVAL,
@@ -85,7 +87,7 @@ class HAProxy:
         self._old_memory_bytes = old_memory_bytes or share
         self._reload_interval = reload_pause
         self._host_settings = place or HostSettings(
-            run_dir=str(run_dir), ipv6=Path("/proc/net/if_inet6").exists()
+            run_dir=str(run_dir), user=user, ipv6=Path("/proc/net/if_inet6").exists()
         )
         self._admin = run_dir / "admin.sock"
         self._processes = HAProxyProcesses(run_dir)

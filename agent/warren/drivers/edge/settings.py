@@ -6,6 +6,7 @@ They are tested with HAProxy 2.6 and 3.0. docs/design/ingress.md explains the se
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
+from warren.config import EDGE_USER
 from warren.drivers.edge import replies, scripts
 from warren.drivers.edge.syntax import section
 from warren.model.ingress import ProxyConfig, Site
@@ -55,7 +56,7 @@ class HostSettings:
 
     run_dir: str
     """The directory for sockets."""
-    user: str = "haproxy"
+    user: str = EDGE_USER
     """The user that worker processes run as. If empty, they keep running as root."""
     ipv6: bool = True
     files_max: int = 200_000
