@@ -25,10 +25,12 @@ PACKAGES = (
 UNITS = (
     *("containerd.service", "warren-dns.service", "warren-edge.service", "warren-manager.service"),
     *("warren-resolver.path", "warren-wireguard.service", "warren-worker.service"),
+    "warren-containerd.service",
 )
 PATHS = (
     *("/etc/resolv.conf", "/run/systemd/resolve/stub-resolv.conf", "/usr/sbin/haproxy"),
     *("/usr/sbin/unbound", "/var/lib/unbound/warren", "/var/lib/warren/edge/current"),
+    "/var/lib/warren-dns",
 )
 
 

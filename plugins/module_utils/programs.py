@@ -6,15 +6,25 @@
 from __future__ import annotations
 
 import contextlib
+import os
 import subprocess
 from typing import IO
+
+from ansible_collections.warren.core.plugins.module_utils import runtimes
 
 
 def output(argv: list[str], stdin: IO[str] | None = None) -> str:
     """Returns a program's stdout, or an empty string if it cannot be started or times out."""
+    environment = {**os.environ, "PATH": runtimes.search_path()}
     with contextlib.suppress(OSError, subprocess.TimeoutExpired):
         done = subprocess.run(
-            argv, stdin=stdin, capture_output=True, text=True, check=False, timeout=20
+            argv,
+            stdin=stdin,
+            capture_output=True,
+            text=True,
+            check=False,
+            timeout=20,
+            env=environment,
         )
         return done.stdout
     return ""

@@ -63,6 +63,7 @@ from pathlib import Path
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
+from ansible_collections.warren.core.plugins.module_utils import runtimes
 
 CONFIG = Path("/etc/warren/mesh.json")
 KEY = Path("/var/lib/warren/mesh.key")
@@ -104,6 +105,7 @@ def public_key() -> str:
             capture_output=True,
             text=True,
             check=True,
+            env={"PATH": runtimes.search_path()},
         )
         return done.stdout.strip()
     return ""
@@ -112,7 +114,11 @@ def public_key() -> str:
 def mtu_of(address: str) -> int:
     with suppress(OSError, ValueError, subprocess.CalledProcessError):
         done = subprocess.run(
-            ["ip", "-json", "address"], capture_output=True, text=True, check=True
+            ["ip", "-json", "address"],
+            capture_output=True,
+            text=True,
+            check=True,
+            env={"PATH": runtimes.search_path()},
         )
         for link in json.loads(done.stdout):
             if any(each.get("local") == address for each in link.get("addr_info", ())):

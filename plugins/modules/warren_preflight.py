@@ -58,13 +58,24 @@ options:
     default: []
     version_added: 0.2.0
   releases:
-    description: Codenames of supported Debian releases.
+    description: Codenames of the Debian releases that can use the system runtime.
     type: list
     elements: str
     default: [bookworm, trixie]
+  runtime:
+    description:
+      - The runtime that the host will use. V(system) consists of Debian's packages, and V(portable)
+        is self-contained under C(/opt/warren).
+      - With V(auto), a host keeps the runtime that it has. A new host gets V(system) if it runs one
+        of O(releases), and V(portable) otherwise.
+    type: str
+    choices: [auto, system, portable]
+    default: auto
+    version_added: 0.2.0
   packages:
     description:
-      Debian packages that Warren will install. No installed package may conflict with them.
+      - Debian packages that the system runtime will install. No installed package may conflict with
+        them.
     type: list
     elements: str
     default: []
@@ -132,7 +143,9 @@ problems:
   type: list
   elements: str
 ansible_facts:
-  description: Facts about the host, under the key C(warren_host).
+  description:
+    - Facts about the host, under the key C(warren_host).
+    - C(warren_portable_runtime) describes the installed portable runtime, and is empty without one.
   returned: always
   type: dict
 """
@@ -160,6 +173,7 @@ from ansible_collections.warren.core.plugins.module_utils import (
     dpkg,
     firewalls,
     installed,
+    runtimes,
     wireguard_ports,
 )
 from ansible_collections.warren.core.plugins.module_utils.programs import output
@@ -219,6 +233,7 @@ def main() -> None:
             "networks": {"type": "dict", "default": {}},
             "extra_task_networks": {"type": "list", "elements": "str", "default": []},
             "releases": {"type": "list", "elements": "str", "default": ["bookworm", "trixie"]},
+            "runtime": {"type": "str", "choices": list(runtimes.CHOICES), "default": "auto"},
             "packages": {"type": "list", "elements": "str", "default": []},
             "min_memory_mb": {"type": "int", "default": 0},
             "min_disk_mb": {"type": "int", "default": 0},
@@ -241,6 +256,9 @@ def main() -> None:
     )
     packages = dpkg.packages()
     host = gather_facts(module.params["advertise_address"]) | installed.describe(packages)
+    releases, has_runtime = module.params["releases"], runtimes.installed_name()
+    runtime = runtimes.select(module.params["runtime"], host, releases, has_runtime)
+    host["runtime"] = runtimes.describe(runtime, host["release"])
     edge_ports = EDGE_PORTS if module.params["edge"] else []
     networks = module.params["networks"] | {
         f"warren_cluster_extra_task_networks[{position}]": network
@@ -248,9 +266,10 @@ def main() -> None:
     }
     problems = [
         *system_problems(host, module.params),
+        *runtimes.problems(runtime, host, releases, has_runtime),
         *kernel_problems(host),
         *directory_problems(DAEMON_DIRECTORIES),
-        *package_problems(module.params["packages"], packages),
+        *package_problems(module.params["packages"] if runtime == "system" else [], packages),
         *port_problems("tcp", module.params["tcp_ports"]),
         *port_problems("udp", module.params["udp_ports"]),
         *port_problems("tcp", edge_ports, EDGE_PORT_HINT),
@@ -268,7 +287,10 @@ def main() -> None:
         changed=False,
         problems=problems,
         time=time.time(),
-        ansible_facts={"warren_host": host},
+        ansible_facts={
+            "warren_host": host,
+            "warren_portable_runtime": runtimes.installed_portable(),
+        },
     )
 
 
@@ -302,12 +324,9 @@ def system_problems(host: dict[str, Any], params: dict[str, Any]) -> list[str]:
     found = []
     if os.geteuid() != 0:
         found.append("the module is not running as root: set ansible_become: true")
-    if host["distribution"] != "debian" or host["release"] not in params["releases"]:
-        supported = ", ".join(params["releases"])
-        found.append(f"{host['name']} is not supported: Warren requires Debian {supported}")
     if host["architecture"] not in ARCHITECTURES.values():
         found.append(f"architecture {host['architecture']} is not supported")
-    if sys.version_info < (3, 11):
+    if host["runtime"]["name"] == "system" and sys.version_info < (3, 11):
         found.append(f"the host has Python {host['python']}, but the agent requires 3.11 or later")
     if not Path("/run/systemd/system").is_dir():
         found.append("the init system is not systemd, which is required to run the agent")

@@ -3,6 +3,7 @@
   warren.core.warren_preflight:
     advertise_address: "{{ warren_mesh_endpoint }}"
     udp_ports: ["{{ warren_mesh_port }}"]
+    runtime: "{{ warren_runtime | default('auto') }}"
     foreign_firewalls: ignore
   register: __mesh_answer
 

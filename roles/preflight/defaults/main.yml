@@ -11,8 +11,12 @@ warren_preflight_foreign_firewalls: refuse
 # What to do if nodes of an existing cluster cannot reach each other through the mesh: `refuse` to continue,
 # `warn` or `ignore`.
 warren_preflight_mesh: warn
-# The supported Debian releases.
+# The Debian releases that can use the system runtime.
 warren_preflight_releases: [bookworm, trixie]
+# The source of containerd, Python and the other programs of a node: `system` for Debian's packages, or
+# `portable` for a self-contained directory under /opt/warren. With `auto`, a node keeps the runtime that it
+# has, and a new host gets `system` if it runs one of warren_preflight_releases.
+warren_runtime: auto
 
 # Whether this host serves the routes of services on ports 80 and 443.
 warren_ingress: "{{ 'warren_edges' in group_names }}"

@@ -33,9 +33,17 @@ argument_specs:
         type: str
         default: warren
       warren_preflight_releases:
-        description: The supported Debian releases.
+        description: The Debian releases that can use the system runtime.
         type: raw
         default: [bookworm, trixie]
+      warren_runtime:
+        description: >-
+          The source of containerd, Python and the other programs of a node. V(system) is Debian's packages, and
+          V(portable) is a self-contained directory under /opt/warren. With V(auto), a node keeps the runtime that
+          it has, and a new host gets V(system) if it runs one of O(warren_preflight_releases).
+        type: str
+        choices: [auto, system, portable]
+        default: auto
       warren_ingress:
         description: Whether this host serves the routes of services on ports 80 and 443.
         type: raw

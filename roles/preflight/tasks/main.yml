@@ -17,6 +17,7 @@
     extra_task_networks: "{{ __preflight_options.warren_cluster_extra_task_networks }}"
     packages: "{{ __preflight_packages + (['haproxy'] if __preflight_options.warren_ingress else []) }}"
     releases: "{{ __preflight_options.warren_preflight_releases }}"
+    runtime: "{{ warren_runtime }}"
     min_memory_mb: "{{ warren_preflight_min_memory_mb }}"
     min_disk_mb: "{{ warren_preflight_min_disk_mb }}"
     max_clock_skew: "{{ warren_preflight_max_clock_skew }}"
