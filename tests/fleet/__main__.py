@@ -239,7 +239,7 @@ def _add_fleet_verbs(verbs: Verbs) -> None:
     verb = _verb(verbs, "up", up, "create missing hosts and boot stopped ones")
     verb.add_argument("--hosts", type=int, help="number of hosts, named m1, m2, ... (default 3)")
     verb.add_argument("--names", help="host names, such as m1,m2,w1; overrides --hosts")
-    verb.add_argument("--release", choices=fleets.RELEASES, help="Debian release (default trixie)")
+    verb.add_argument("--release", choices=fleets.IMAGES, help="base image (default trixie)")
     verb.add_argument("--subnet", help=f"a private /24 (default {fleets.DEFAULT_SUBNET})")
     verb.add_argument(
         "--compile-once", action="store_true", help="new hosts keep the bytecode of Ansible modules"

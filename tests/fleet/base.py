@@ -4,6 +4,7 @@ An image's directory name contains a hash of its recipe, so a changed recipe bui
 image is built in a temporary directory and then renamed, so a partial one is never used.
 """
 
+import contextlib
 import dataclasses
 import functools
 import hashlib
@@ -11,7 +12,7 @@ import os
 import time
 from pathlib import Path
 
-from tests.fleet import cgroups, commands, locks, mounts
+from tests.fleet import cgroups, commands, fleets, foreign, locks, mounts
 from tests.fleet.errors import FleetError
 
 KEYRING = Path("/usr/share/keyrings/debian-archive-keyring.gpg")
@@ -83,7 +84,7 @@ touch /etc/.updated /var/.updated
 
 @dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
 class Image:
-    """The base image of one Debian release."""
+    """The base image of one Debian release, or of the foreign host."""
 
     release: str
     vm: bool = False
@@ -93,16 +94,24 @@ class Image:
         return f"vm-{self.release}" if self.vm else self.release
 
     @property
+    def suite(self) -> str:
+        return foreign.SUITE if self.release == foreign.NAME else self.release
+
+    @property
     def packages(self) -> tuple[str, ...]:
+        if self.release == foreign.NAME:
+            return (*PACKAGES, *foreign.PACKAGES)
         return (*PACKAGES, *VM_PACKAGES) if self.vm else PACKAGES
 
     @property
     def finish(self) -> str:
+        if self.release == foreign.NAME:
+            return FINISH + foreign.FINISH
         return FINISH + VM_FINISH if self.vm else FINISH
 
     @property
     def directory(self) -> Path:
-        recipe = "\n".join(("mmdebstrap", self.release, *self.packages, CGROUP_UNIT, self.finish))
+        recipe = "\n".join(("mmdebstrap", self.suite, *self.packages, CGROUP_UNIT, self.finish))
         return cache() / f"{self.name}-{hashlib.sha256(recipe.encode()).hexdigest()[:12]}"
 
 
@@ -123,7 +132,9 @@ def ready(release: str, *, vm: bool = False) -> Path:
 
 def remove_all() -> None:
     """Removes all images. Existing hosts are copies and are not affected."""
-    with locks.held("base-bookworm"), locks.held("base-trixie"):
+    with contextlib.ExitStack() as stack:
+        for release in fleets.IMAGES:
+            stack.enter_context(locks.held(f"base-{release}"))
         if cache().is_dir():
             for directory in cache().iterdir():
                 mounts.remove_tree(directory)
@@ -150,15 +161,17 @@ def _bootstrap(image: Image, target: Path) -> None:
     if not KEYRING.exists():
         raise FleetError(f"{KEYRING} is missing: install debian-archive-keyring")
     argv = ["mmdebstrap", "--variant=minbase", "--format=directory", f"--keyring={KEYRING}"]
-    argv += [f"--include={','.join(image.packages)}", release, str(target), mirror()]
+    argv += [f"--include={','.join(image.packages)}", image.suite, str(target), mirror()]
     if release == "bookworm":  # /bin is a link into /usr, as on any Debian 12
         argv.insert(1, "--hook-dir=/usr/share/mmdebstrap/hooks/merged-usr")
+    elif release == foreign.NAME:
+        argv.insert(1, f"--setup-hook={foreign.MERGE_USR}")
     try:
         cgroups.run(_group(release), ["unshare", "--mount", *argv], _environment())
     except FleetError as error:
         if any(word in str(error) for word in ("NO_PUBKEY", "Missing key", "is not signed")):
             raise FleetError(
-                f"base {release}: {KEYRING} has no key for {release}: run `apt-get install "
+                f"base {release}: {KEYRING} has no key for {image.suite}: run `apt-get install "
                 "debian-archive-keyring` to update it"
             ) from error
         raise FleetError(f"base {release}: {error}") from error

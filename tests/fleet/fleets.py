@@ -10,10 +10,12 @@ import re
 from collections.abc import Sequence
 from pathlib import Path
 
+from tests.fleet import foreign
 from tests.fleet.errors import FleetError
 
 STATE = Path("/var/lib/warren-fleet")
 RELEASES = ("bookworm", "trixie")
+IMAGES = (*RELEASES, foreign.NAME)
 DEFAULT_RELEASE = "trixie"
 DEFAULT_SUBNET = "10.77.0.0/24"
 
@@ -143,6 +145,8 @@ def in_order(hosts: Sequence[Host]) -> tuple[Host, ...]:
 
 def extend(fleet: Fleet, names: Sequence[str], release: str | None, *, vm: bool = False) -> Fleet:
     """Returns the fleet with these hosts added. Without a release, existing hosts keep theirs."""
+    if vm and release == foreign.NAME:
+        raise FleetError(f"--release {release}: only available as a container, so omit --vm")
     known = {host.name: host for host in fleet.hosts}
     for name in names:
         host = known.get(name)
