@@ -9,7 +9,6 @@ deny are not evaluated.
 
 from __future__ import annotations
 
-import itertools
 from collections.abc import Iterable, Iterator
 from ipaddress import IPv4Network
 from typing import NamedTuple
@@ -64,7 +63,7 @@ def required(
 def missing_commands(listing: str, needed: Iterable[Traffic]) -> list[str]:
     """Returns the ufw commands for the traffic that neither a policy nor a rule accepts."""
     lines = listing.splitlines()
-    rules = [dict(itertools.pairwise(line.split())) for line in lines]
+    rules = [dict(zip(words, words[1:])) for words in map(str.split, lines)]
     missing = (
         traffic.command
         for traffic in needed

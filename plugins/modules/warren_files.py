@@ -13,6 +13,7 @@ description:
   - Writes many files in one module call, as M(ansible.builtin.copy) with O(ignore:content) does for
     one file. This takes one round trip to the host instead of one per file.
   - Each file is replaced atomically. Missing parent directories are created.
+  - If SELinux is enabled, the files, links and directories get their default labels.
 author:
   - The Warren authors (@warren)
 options:
@@ -118,6 +119,7 @@ from pathlib import Path
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
+from ansible_collections.warren.core.plugins.module_utils import selinux
 
 Change = tuple[str, str, str]
 """A changed path, with its content before and after the change."""
@@ -150,17 +152,24 @@ def main() -> None:
             module.fail_json(
                 msg=f"{path} was not changed because validation failed: {error}", path=path
             )
+    new_directories = missing_parents([*module.params["files"], *module.params["links"]])
     changes = [
         *write_files(module.params, act=act),
         *create_links(module.params["links"], act=act),
         *remove_paths(module.params, act=act),
         *restore_files(module.params["restored"], act=act),
     ]
+    paths = [change[0] for change in changes]
+    if act and (warning := selinux.relabel(filter(os.path.lexists, [*new_directories, *paths]))):
+        module.warn(warning)
     module.exit_json(
-        changed=bool(changes),
-        paths=[change[0] for change in changes],
-        diff=[build_diff(*change) for change in changes],
+        changed=bool(changes), paths=paths, diff=[build_diff(*change) for change in changes]
     )
+
+
+def missing_parents(names: list[str]) -> list[str]:
+    parents = {parent for name in names for parent in Path(name).parents}
+    return sorted(str(parent) for parent in parents if not parent.exists())
 
 
 def validation_error(path: Path, content: str | None, command: str) -> str:

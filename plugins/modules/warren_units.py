@@ -96,7 +96,7 @@ def unit_states(module: AnsibleModule, names: list[str]) -> dict[str, dict[str, 
     paragraphs = output.strip().split("\n\n")
     return {
         name: dict(line.split("=", 1) for line in paragraph.splitlines())
-        for name, paragraph in zip(names, paragraphs, strict=True)
+        for name, paragraph in zip(names, paragraphs)
     }
 
 
