@@ -93,6 +93,7 @@ build_ignore:
   - unlock.yml
   - upgrade-os.yml
   - upgrade.yml
+  - tests/arm64
   - tests/bench
   - tests/certificate_files.py
   - tests/chaos
@@ -110,6 +111,7 @@ build_ignore:
   - tests/postgres
   - tests/release
   - tests/released
+  - tests/runner
   - tests/scale
   - tests/simulation
   - tests/speed

@@ -12,7 +12,7 @@ import os
 import time
 from pathlib import Path
 
-from tests.fleet import cgroups, commands, fleets, foreign, locks, mounts
+from tests.fleet import arm64, cgroups, commands, fleets, foreign, locks, mounts
 from tests.fleet.errors import FleetError
 
 KEYRING = Path("/usr/share/keyrings/debian-archive-keyring.gpg")
@@ -95,18 +95,23 @@ class Image:
 
     @property
     def suite(self) -> str:
-        return foreign.SUITE if self.release == foreign.NAME else self.release
+        suites = {foreign.NAME: foreign.SUITE, arm64.NAME: arm64.SUITE}
+        return suites.get(self.release, self.release)
 
     @property
     def packages(self) -> tuple[str, ...]:
         if self.release == foreign.NAME:
             return (*PACKAGES, *foreign.PACKAGES)
+        if self.release == arm64.NAME:
+            return (*PACKAGES, *arm64.PACKAGES)
         return (*PACKAGES, *VM_PACKAGES) if self.vm else PACKAGES
 
     @property
     def finish(self) -> str:
         if self.release == foreign.NAME:
             return FINISH + foreign.FINISH
+        if self.release == arm64.NAME:
+            return arm64.FINISH
         return FINISH + VM_FINISH if self.vm else FINISH
 
     @property
@@ -151,7 +156,8 @@ def _build(image: Image) -> None:
     _bootstrap(image, part)
     unit = part / "etc/systemd/system/fleet-cgroups.service"
     unit.write_text(CGROUP_UNIT, encoding="utf-8")
-    commands.run(["chroot", str(part), "/bin/sh", "-c", image.finish])
+    enter = ["env", f"--chdir={part}"] if image.release == arm64.NAME else ["chroot", str(part)]
+    commands.run([*enter, "/bin/sh", "-c", image.finish])
     part.rename(image.directory)
     print(f"base {image.name} built in {time.monotonic() - started:.0f} s", flush=True)
 
@@ -160,8 +166,10 @@ def _bootstrap(image: Image, target: Path) -> None:
     release = image.release
     if not KEYRING.exists():
         raise FleetError(f"{KEYRING} is missing: install debian-archive-keyring")
-    argv = ["mmdebstrap", "--variant=minbase", "--format=directory", f"--keyring={KEYRING}"]
-    argv += [f"--include={','.join(image.packages)}", image.suite, str(target), mirror()]
+    options = arm64.BOOTSTRAP_OPTIONS if release == arm64.NAME else ("--variant=minbase",)
+    argv = ["mmdebstrap", *options, "--format=directory", f"--keyring={KEYRING}"]
+    argv += [f"--include={package}" for package in image.packages]
+    argv += [image.suite, str(target), mirror()]
     if release == "bookworm":  # /bin is a link into /usr, as on any Debian 12
         argv.insert(1, "--hook-dir=/usr/share/mmdebstrap/hooks/merged-usr")
     elif release == foreign.NAME:

@@ -10,12 +10,12 @@ import re
 from collections.abc import Sequence
 from pathlib import Path
 
-from tests.fleet import foreign
+from tests.fleet import arm64, foreign
 from tests.fleet.errors import FleetError
 
 STATE = Path("/var/lib/warren-fleet")
 RELEASES = ("bookworm", "trixie")
-IMAGES = (*RELEASES, foreign.NAME)
+IMAGES = (*RELEASES, foreign.NAME, arm64.NAME)
 DEFAULT_RELEASE = "trixie"
 DEFAULT_SUBNET = "10.77.0.0/24"
 
@@ -37,6 +37,10 @@ class Host:
     release: str
     vm: bool = False
     """True if it boots Debian's kernel under qemu instead of sharing this machine's kernel."""
+
+    @property
+    def is_arm64(self) -> bool:
+        return self.release == arm64.NAME
 
     @property
     def machine(self) -> str:
@@ -156,7 +160,7 @@ def extend(fleet: Fleet, names: Sequence[str], release: str | None, *, vm: bool 
                 name=name,
                 address=address_of(name, fleet.subnet),
                 release=release or DEFAULT_RELEASE,
-                vm=vm,
+                vm=vm or release == arm64.NAME,
             )
         elif vm and not host.vm:
             raise FleetError(

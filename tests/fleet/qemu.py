@@ -17,6 +17,8 @@ ACCELERATORS = {
     # Emulating AVX is slower than running the code that libraries have for older CPUs.
     "tcg": ("-accel", "tcg,tb-size=768", "-cpu", "Nehalem"),
 }
+# The newer models have pointer authentication, which is very slow to emulate.
+ARM64 = ("qemu-system-aarch64", "-M", "virt", "-accel", "tcg,tb-size=768", "-cpu", "cortex-a72")
 HEADLESS = ("-nodefaults", "-display", "none")
 
 # These options only save time. With `norandmaps`, qemu translates each shared library once instead
@@ -39,8 +41,9 @@ def argv(host: Host) -> list[str]:
     mac = "52:54:" + ":".join(f"{int(part):02x}" for part in host.address.split("."))
     # `cache=unsafe` still loses the guest's page cache when qemu is killed, as a power cut does.
     drive = "format=raw,if=virtio,cache=unsafe"
+    machine = ARM64 if host.is_arm64 else (PROGRAM, *ACCELERATORS[accelerator(host)])
     return [
-        *(PROGRAM, *HEADLESS, *ACCELERATORS[accelerator(host)], "-m", str(MEMORY_MIB)),
+        *(*machine, *HEADLESS, "-m", str(MEMORY_MIB)),
         *("-kernel", str(vm_disks.kernel(host)), "-initrd", str(host.initrd)),
         *("-append", " ".join(_kernel_arguments(host)), "-serial", "stdio"),
         *("-drive", f"file={host.disk},{drive}", "-drive", f"file={host.swap},{drive}"),
@@ -78,7 +81,8 @@ def _kvm_boots(kernel: Path) -> bool:
 
 def _kernel_arguments(host: Host) -> list[str]:
     return [
-        *("console=ttyS0", "quiet", "fstab=no", "systemd.gpt_auto=0", "systemd.ssh_auto=0"),
+        "console=ttyAMA0" if host.is_arm64 else "console=ttyS0",
+        *("quiet", "fstab=no", "systemd.gpt_auto=0", "systemd.ssh_auto=0"),
         *FAST_KERNEL,
         *(f"systemd.mask={unit}" for unit in MASKED_UNITS),
         f"address={host.address}/24",

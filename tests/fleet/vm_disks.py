@@ -63,7 +63,7 @@ def _create_initrd(host: Host) -> None:
         tree = Path(temporary)
         for name in ("dev", "modules", "root"):
             (tree / name).mkdir()
-        shutil.copy(busybox, tree / "busybox")
+        shutil.copy(host.root / "usr/bin/busybox" if host.is_arm64 else busybox, tree / "busybox")
         (tree / "init").write_text(INIT, encoding="ascii")
         (tree / "init").chmod(0o755)
         for position, module in enumerate(_boot_modules(host)):
@@ -71,14 +71,17 @@ def _create_initrd(host: Host) -> None:
             if module.suffix == ".xz":
                 content = lzma.decompress(content)
             (tree / f"modules/{position:02}.ko").write_bytes(content)
-        script = 'cd "$1" && find . | ./busybox cpio -o -H newc > "$2"'
+        script = 'cd "$1" && find . | busybox cpio -o -H newc > "$2"'
         commands.run(["sh", "-c", script, "sh", temporary, str(host.initrd)])
 
 
 def _boot_modules(host: Host) -> list[Path]:
     """Returns the files of the modules that are not built in, in load order."""
     version = kernel(host).name.removeprefix("vmlinuz-")
-    modprobe = ["/sbin/modprobe", f"--set-version={version}", "--all", "--show-depends"]
-    lines = commands.run(["chroot", str(host.root), *modprobe, *BOOT_MODULES]).splitlines()
+    modprobe = ["chroot", str(host.root), "/sbin/modprobe"]
+    if host.is_arm64:  # this machine cannot run the host's programs
+        modprobe = ["modprobe", f"--dirname={host.root}"]
+    options = (f"--set-version={version}", "--all", "--show-depends")
+    lines = commands.run([*modprobe, *options, *BOOT_MODULES]).splitlines()
     paths = dict.fromkeys(line.split()[1] for line in lines if line.startswith("insmod "))
-    return [host.root / path.lstrip("/") for path in paths]
+    return [host.root / path.removeprefix(str(host.root)).lstrip("/") for path in paths]
