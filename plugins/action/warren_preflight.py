@@ -5,14 +5,20 @@
 
 The host reads its clock at some point between the request and the response. Only the offset from
 that interval counts as skew, so a slow connection is never mistaken for a wrong clock.
+
+It also explains why the module did not run on a host whose Python is missing or too old.
 """
 
 from __future__ import annotations
 
+import re
 import time
 from typing import Any
 
 from ansible.plugins.action import ActionBase
+
+PYTHON_MIN = (3, 9)
+NOT_FOUND = 127
 
 
 class ActionModule(ActionBase):
@@ -26,7 +32,15 @@ class ActionModule(ActionBase):
         sent_at = time.time()
         response = self._execute_module(task_vars=task_vars)
         received_at = time.time()
+        host = (task_vars or {}).get("inventory_hostname", "the host")
         if response.get("failed") or "time" not in response:
+            if problem := self._python_problem(task_vars or {}):
+                return {
+                    **result,
+                    "failed": True,
+                    "msg": f"{host}: {problem}",
+                    "problems": [problem],
+                }
             return {**result, **response}
         skew = difference(response.pop("time"), sent_at, received_at)
         allowed = float(self._task.args.get("max_clock_skew", 5))
@@ -38,9 +52,32 @@ class ActionModule(ActionBase):
             )
         response["ansible_facts"]["warren_host"]["clock_skew"] = round(skew, 1)
         if response["problems"]:
-            host = (task_vars or {}).get("inventory_hostname", "the host")
             response |= {"failed": True, "msg": f"{host}: {'; '.join(response['problems'])}"}
         return {**result, **response}
+
+    def _python_problem(self, task_vars: dict[str, Any]) -> str:
+        """Asks the host's interpreter for its version, which works without any module."""
+        interpreter = self._templar.template(task_vars.get("ansible_python_interpreter", "auto"))
+        if interpreter.startswith("auto"):
+            facts = task_vars.get("ansible_facts", {})
+            interpreter = facts.get("discovered_interpreter_python", "/usr/bin/python3")
+        done = self._low_level_execute_command(f"{interpreter} -V", sudoable=False)
+        return python_problem(interpreter, done["rc"], done["stdout"] + done["stderr"])
+
+
+def python_problem(interpreter: str, code: int, output: str) -> str:
+    """Returns the problem that the result of `python -V` shows, or an empty string."""
+    version = re.search(r"Python ((\d+)\.(\d+)\S*)", output)
+    if version and (int(version[2]), int(version[3])) < PYTHON_MIN:
+        found = f"is Python {version[1]}"
+    elif code == NOT_FOUND:
+        found = "does not exist"
+    else:
+        return ""
+    return (
+        f"{interpreter} {found}, but Warren requires Python 3.9 or later: install it, and set "
+        "ansible_python_interpreter if Ansible does not find it"
+    )
 
 
 def difference(read: float, sent_at: float, received_at: float) -> float:

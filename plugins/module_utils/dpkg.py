@@ -32,11 +32,13 @@ class InstalledPackage:
 
 
 def packages() -> list[InstalledPackage]:
-    """Returns all installed packages."""
+    """Returns all installed packages, or none on a host without dpkg."""
     show_format = "--showformat=" + "|".join(f"${{{field}}}" for field in FIELDS) + "\n"
-    done = subprocess.run(
-        ["dpkg-query", "--show", show_format], capture_output=True, text=True, check=False
-    )
+    argv = ["dpkg-query", "--show", show_format]
+    try:
+        done = subprocess.run(argv, capture_output=True, text=True, errors="replace", check=False)
+    except FileNotFoundError:
+        return []
     return parse(done.stdout)
 
 

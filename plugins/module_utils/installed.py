@@ -11,11 +11,11 @@ from __future__ import annotations
 
 import contextlib
 import os
-import subprocess
 from pathlib import Path
 from typing import Any
 
 from ansible_collections.warren.core.plugins.module_utils import dpkg
+from ansible_collections.warren.core.plugins.module_utils.programs import output
 
 PACKAGES = (
     *("ca-certificates", "conntrack", "containerd", "containernetworking-plugins", "crun"),
@@ -51,12 +51,8 @@ def _units(key: str, value: str) -> set[str]:
     """Returns the units whose property has this value. systemd prints one block per unit, in
     order.
     """
-    with contextlib.suppress(OSError):
-        argv = ["systemctl", "show", f"--property=Id,{key}", *UNITS]
-        output = subprocess.run(argv, capture_output=True, text=True, check=False).stdout
-        blocks = zip(UNITS, output.split("\n\n"), strict=False)
-        return {name for name, lines in blocks if f"{key}={value}" in lines.split()}
-    return set()
+    blocks = output(["systemctl", "show", f"--property=Id,{key}", *UNITS]).split("\n\n")
+    return {name for name, lines in zip(UNITS, blocks) if f"{key}={value}" in lines.split()}
 
 
 def _path(path: Path) -> dict[str, Any]:

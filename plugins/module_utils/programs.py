@@ -22,6 +22,7 @@ def output(argv: list[str], stdin: IO[str] | None = None) -> str:
             stdin=stdin,
             capture_output=True,
             text=True,
+            errors="replace",
             check=False,
             timeout=20,
             env=environment,

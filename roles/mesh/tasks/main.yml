@@ -4,6 +4,7 @@
     advertise_address: "{{ warren_mesh_endpoint }}"
     udp_ports: ["{{ warren_mesh_port }}"]
     runtime: "{{ warren_runtime | default('auto') }}"
+    allow_fips: "{{ warren_preflight_allow_fips | default(false) }}"
     foreign_firewalls: ignore
   register: __mesh_answer
 

@@ -11,6 +11,9 @@ warren_preflight_foreign_firewalls: refuse
 # What to do if nodes of an existing cluster cannot reach each other through the mesh: `refuse` to continue,
 # `warn` or `ignore`.
 warren_preflight_mesh: warn
+# Whether to accept a host in FIPS mode, although WireGuard and Warren's other cryptography are not FIPS
+# validated.
+warren_preflight_allow_fips: false
 # The Debian releases that can use the system runtime.
 warren_preflight_releases: [bookworm, trixie]
 # The source of containerd, Python and the other programs of a node: `system` for Debian's packages, or

@@ -28,6 +28,12 @@ argument_specs:
         type: str
         choices: [refuse, warn, ignore]
         default: warn
+      warren_preflight_allow_fips:
+        description: >-
+          Whether to accept a host in FIPS mode, although WireGuard and Warren's other cryptography are not FIPS
+          validated.
+        type: bool
+        default: false
       warren_cluster_name:
         description: The name of the cluster and of its context on the control node.
         type: str

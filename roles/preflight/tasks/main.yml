@@ -21,6 +21,7 @@
     min_memory_mb: "{{ warren_preflight_min_memory_mb }}"
     min_disk_mb: "{{ warren_preflight_min_disk_mb }}"
     max_clock_skew: "{{ warren_preflight_max_clock_skew }}"
+    allow_fips: "{{ warren_preflight_allow_fips }}"
     foreign_firewalls: "{{ warren_preflight_foreign_firewalls }}"
     ufw:
       tcp_ports: "{{ [warren_cluster_api_port, warren_cluster_join_port] if 'warren_managers' in group_names else [] }}"

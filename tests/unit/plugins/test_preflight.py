@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.warren.core.plugins.action.warren_preflight import difference
-from ansible_collections.warren.core.plugins.module_utils import dpkg
+from ansible_collections.warren.core.plugins.module_utils import dpkg, host_networks, host_system
 from ansible_collections.warren.core.plugins.modules import warren_preflight
 
 
@@ -23,7 +23,7 @@ def test_a_port_in_use_is_reported_with_its_process() -> None:
         holder.bind(("127.0.0.1", 0))
         port = holder.getsockname()[1]
 
-        found = warren_preflight.port_problems("udp", [port])
+        found = host_networks.port_problems("udp", [port])
 
     assert len(found) == 1
     assert found[0].startswith(f"port {port}/udp is in use by ")
@@ -36,7 +36,7 @@ def test_an_ingress_port_in_use_is_reported_with_advice() -> None:
         holder.listen()
         port = holder.getsockname()[1]
 
-        found = warren_preflight.port_problems("tcp", [port], warren_preflight.EDGE_PORT_HINT)
+        found = host_networks.port_problems("tcp", [port], host_networks.EDGE_PORT_HINT)
 
     name = Path("/proc/self/comm").read_text().strip()
     assert found == [
@@ -50,7 +50,7 @@ def test_a_free_port_is_accepted() -> None:
         probe.bind(("127.0.0.1", 0))
         port = probe.getsockname()[1]
 
-    assert warren_preflight.port_problems("tcp", [port]) == []
+    assert host_networks.port_problems("tcp", [port]) == []
 
 
 ROUTES = """\
@@ -66,7 +66,7 @@ warren0\t0000580A\t00000000\t0001\t0\t0\t0\t0000FCFF\t0\t0\t0
 
 def test_an_overlap_with_the_default_podman_subnet_is_reported(tmp_path: Path) -> None:
     networks = {"mesh": "10.86.0.0/16", "tasks": "10.88.0.0/14"}
-    assert warren_preflight.podman_problems(networks, tmp_path) == []
+    assert host_networks.podman_problems(networks, tmp_path) == []
     for name, text in {
         "usr/bin/podman": "",
         "usr/share/containers/containers.conf": '#default_subnet = "10.1.0.0/16"\n',
@@ -74,24 +74,24 @@ def test_an_overlap_with_the_default_podman_subnet_is_reported(tmp_path: Path) -
         (tmp_path / name).parent.mkdir(parents=True)
         (tmp_path / name).write_text(text)
 
-    (found,) = warren_preflight.podman_problems(networks, tmp_path)
+    (found,) = host_networks.podman_problems(networks, tmp_path)
 
     assert "tasks 10.88.0.0/14 overlaps podman's default subnet 10.88.0.0/16" in found
     (tmp_path / "etc/containers").mkdir(parents=True)
     (tmp_path / "etc/containers/containers.conf").write_text('default_subnet = "10.130.0.0/16"\n')
-    assert warren_preflight.podman_problems(networks, tmp_path) == []
+    assert host_networks.podman_problems(networks, tmp_path) == []
 
 
 def test_overlapping_networks_are_reported() -> None:
     networks = {"mesh": "10.86.0.0/16", "tasks": "10.88.0.0/14", "vips": "10.92.0.0/16"}
 
-    assert warren_preflight.network_problems(networks, ROUTES) == [
+    assert host_networks.network_problems(networks, ROUTES) == [
         "vips 10.92.0.0/16 overlaps the host's route to 10.92.3.0/24 on docker0"
     ]
-    assert warren_preflight.network_problems({**networks, "mesh": "10.91.0.0/16"}, "") == [
+    assert host_networks.network_problems({**networks, "mesh": "10.91.0.0/16"}, "") == [
         "mesh 10.91.0.0/16 overlaps tasks 10.88.0.0/14"
     ]
-    assert warren_preflight.network_problems({"mesh": "ten"}, "") == [
+    assert host_networks.network_problems({"mesh": "ten"}, "") == [
         "mesh is not an IPv4 network: Expected 4 octets in 'ten'"
     ]
 
@@ -138,9 +138,7 @@ def test_a_daemon_directory_that_is_a_link_is_reported(tmp_path: Path) -> None:
     (tmp_path / "lib").mkdir()
     (tmp_path / "log").symlink_to("/data/log")
 
-    found = warren_preflight.directory_problems(
-        [tmp_path / "lib", tmp_path / "log", tmp_path / "no"]
-    )
+    found = host_system.directory_problems([tmp_path / "lib", tmp_path / "log", tmp_path / "no"])
 
     assert found == [
         f"{tmp_path}/log is a symbolic link to /data/log, which prevents systemd from starting "
