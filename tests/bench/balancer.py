@@ -192,7 +192,7 @@ async def main() -> None:
     """Runs all measurements for one layout."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--services", type=int, default=10_000)
-    parser.add_argument("--layout", choices=["ranges", "chains"], default="ranges")
+    parser.add_argument("--layout", choices=["ranges", "chains", "linear"], default="ranges")
     options = parser.parse_args()
     namespaces.require("nft", "ip", "iperf3")
     with namespaces.own_network(), ExitStack() as stack:

@@ -140,7 +140,7 @@ async def main(directory: Path) -> None:
     measure_store(directory)
     with namespaces.own_network():
         await measure_mesh(directory)
-    for layout in ("ranges", "chains"):
+    for layout in ("ranges", "chains", "linear"):
         with namespaces.own_network():
             namespaces.run(f"ip addr add {balancer_network.CONFIG.gateway}/32 dev lo")
             await measure_balancer(layout)

@@ -1,10 +1,10 @@
 """Implements `ports.Balancer`: this host's virtual IPs and published ports in one nftables table.
 
-`plan.py` computes the desired state, and one of two layouts (`nftables_ranges.py`,
-`nftables_chains.py`) renders it. A self-test on the first call selects the layout. Each update is
-one `nft -f -` transaction that contains only the differences. Rules and chains stay in place: if
-the table were replaced, a packet between the old and the new hook would match neither, and the
-client would be rejected. Open connections are unaffected, because NAT sees only their first packet.
+`plan.py` computes the desired state, and one of the layouts in `selftest.LAYOUTS` renders it. A
+self-test on the first call selects the layout. Each update is one `nft -f -` transaction that
+contains only the differences. Rules and chains stay in place: if the table were replaced, a packet
+between the old and the new hook would match neither, and the client would be rejected. Open
+connections are unaffected, because NAT sees only their first packet.
 
 The table contains a marker, which is a digest of its rules and contents. With one query, a new
 process can verify that the table is up to date and leave it untouched. The same query detects rules

@@ -1,4 +1,4 @@
-"""Implements the fallback layout: one chain for each frontend, selected by a verdict map.
+"""Implements the second layout: one chain for each frontend, selected by a verdict map.
 
 It is used on kernels that do not support the `ranges` layout, and loads more slowly (one rule and
 one map per frontend). Up to Linux 6.2, a chain cannot be deleted right after the map element that
@@ -8,7 +8,7 @@ refers to it, so the empty chain stays until a later change.
 from collections.abc import Iterator
 
 from warren.drivers.balancer import nftables_text as text
-from warren.drivers.balancer.plan import ANY_PORT, Distribution, Frontend, PlanDiff
+from warren.drivers.balancer.plan import ANY_PORT, Distribution, Frontend, PlanDiff, Share
 
 
 class ChainsLayout:
@@ -43,11 +43,28 @@ class ChainsLayout:
                 *(
                     rule
                     for frontend, balance in desired.items()
-                    for rule in _rules(frontend, balance)
+                    for rule in self._rules(frontend, balance)
                 ),
                 *_verdict_updates("add", new),
             )
         )
+
+    def statements(self, shares: tuple[Share, ...], *, by_source: bool) -> Iterator[str]:
+        """Yields the part of each rule that selects an endpoint. One of them always matches."""
+        number = text.SOURCE_HASH if by_source else "numgen random mod 10000"
+        parts = ", ".join(f"{s.first}-{s.last} : {text.target(s)}" for s in shares)
+        yield f"dnat ip to {number} map {{ {parts} }}"
+
+    def _rules(self, frontend: Frontend, balance: Distribution) -> Iterator[str]:
+        """Yields the chain's rules: first for pinned sources, then for all other clients."""
+        networks = ", ".join(balance.pinned)
+        variants = ((f"ip saddr {{ {networks} }} ", balance.pinned_shares), ("", balance.shares))
+        for source_match, shares in variants if networks else variants[1:]:
+            for statement in self.statements(shares, by_source=balance.by_source):
+                yield (
+                    f"add rule {text.TABLE} {_name(frontend)} {source_match}meta l4proto "
+                    f"{frontend.protocol.value} {statement}\n"
+                )
 
 
 def _verdict_updates(verb: str, frontends: list[Frontend]) -> Iterator[str]:
@@ -60,19 +77,6 @@ def _verdict_updates(verb: str, frontends: list[Frontend]) -> Iterator[str]:
 
 def _verdict_element(frontend: Frontend) -> str:
     return f"{text.key(frontend)} : goto {_name(frontend)}"
-
-
-def _rules(frontend: Frontend, balance: Distribution) -> Iterator[str]:
-    """Yields the chain's rules: first for pinned sources, then for all other clients."""
-    number = text.SOURCE_HASH if balance.by_source else "numgen random mod 10000"
-    networks = ", ".join(balance.pinned)
-    variants = ((f"ip saddr {{ {networks} }} ", balance.pinned_shares), ("", balance.shares))
-    for source_match, shares in variants if networks else variants[1:]:
-        parts = ", ".join(f"{s.first}-{s.last} : {text.target(s)}" for s in shares)
-        yield (
-            f"add rule {text.TABLE} {_name(frontend)} {source_match}meta l4proto "
-            f"{frontend.protocol.value} dnat ip to {number} map {{ {parts} }}\n"
-        )
 
 
 def _name(frontend: Frontend) -> str:

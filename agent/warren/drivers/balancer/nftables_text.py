@@ -1,8 +1,8 @@
-"""Renders the parts of the balancer's nftables table that both layouts share.
+"""Renders the parts of the balancer's nftables table that all layouts share.
 
-A layout defines how a frontend maps to an endpoint: `nftables_ranges.py` uses interval maps, and
-`nftables_chains.py` uses one chain per frontend. This module renders the rest: hooks, reject rules
-and masquerading.
+A layout defines how a frontend maps to an endpoint: `nftables_ranges.py` uses interval maps,
+`nftables_chains.py` one chain per frontend, and `nftables_linear.py` one rule per endpoint. This
+module renders the rest: hooks, reject rules and masquerading.
 
 If no endpoint was selected for a packet to a frontend, the filter hooks reject it immediately. If
 the frontend does have endpoints, the packet is dropped instead. Kernels before 6.17 can briefly

@@ -17,6 +17,7 @@ from pathlib import Path
 
 from warren.drivers.balancer import nftables_text
 from warren.drivers.balancer.nftables_chains import ChainsLayout
+from warren.drivers.balancer.nftables_linear import LinearLayout
 from warren.drivers.balancer.nftables_ranges import RangesLayout
 from warren.drivers.balancer.nftables_text import Layout
 from warren.drivers.balancer.plan import BalancerPlan
@@ -26,7 +27,11 @@ from warren.model.assignments import Endpoint, PinnedSources, ServiceTraffic
 from warren.model.errors import DriverError
 from warren.model.services import Affinity, Port
 
-LAYOUTS: Mapping[str, Callable[[], Layout]] = {"ranges": RangesLayout, "chains": ChainsLayout}
+LAYOUTS: Mapping[str, Callable[[], Layout]] = {
+    "ranges": RangesLayout,
+    "chains": ChainsLayout,
+    "linear": LinearLayout,
+}
 """The layouts in order of preference."""
 
 _CLONE_NEWUSER = 0x10000000
@@ -51,7 +56,7 @@ async def check_layout(layout: str, command: Sequence[str] = ("nft",)) -> str:
     if code != _NO_NAMESPACE:
         return stderr if code else ""
     # This host does not allow creating namespaces, so fall back to nft's check of the rules.
-    text = nftables_text.rules(_CONFIG, LAYOUTS[layout]()).text
+    text = _first_load(LAYOUTS[layout](), BalancerPlan("this"))
     code, _, stderr = await run((*command, "-c", "-f", "-"), text)
     return stderr if code else ""
 
@@ -69,10 +74,7 @@ def main() -> None:
 def _test_layout(layout: Layout, command: Sequence[str]) -> None:
     servers = {address: _serve(address) for address in (_FIRST, _SECOND)}
     plan = BalancerPlan("this")
-    changes = plan.change(_services(_FIRST, _SECOND), frozenset())
-    rules = nftables_text.rules(_CONFIG, layout)
-    first = nftables_text.change(layout, changes, contents=rules.contents, marks=("", "::1"))
-    _load(command, rules.text + first)
+    _load(command, _first_load(layout, plan))
     responses = {_connect("10.92.0.1") for _ in range(64)}
     _expect("weighted connections reached", responses, set(servers))
     responses = {_connect("10.92.0.2") for _ in range(8)}
@@ -91,11 +93,20 @@ def _test_layout(layout: Layout, command: Sequence[str]) -> None:
     responses = {_connect("10.92.0.5") for _ in range(64)}
     _expect("connections to an address that accepts all ports reached", responses, set(servers))
     changes = plan.change(_services(_SECOND), frozenset())
-    second = nftables_text.change(layout, changes, contents=rules.contents, marks=("::1", "::2"))
+    contents = nftables_text.rules(_CONFIG, layout).contents
+    second = nftables_text.change(layout, changes, contents=contents, marks=("::1", "::2"))
     _load(command, second)
     for address in ("10.92.0.1", "10.92.0.2", "10.92.0.4", "10.92.0.5"):
         responses = {_connect(address) for _ in range(16)}
         _expect("connections after an update reached", responses, {_SECOND})
+
+
+def _first_load(layout: Layout, plan: BalancerPlan) -> str:
+    """Renders the table with the test services. Some layouts have no DNAT rule without them."""
+    changes = plan.change(_services(_FIRST, _SECOND), frozenset())
+    rules = nftables_text.rules(_CONFIG, layout)
+    first = nftables_text.change(layout, changes, contents=rules.contents, marks=("", "::1"))
+    return rules.text + first
 
 
 def _enter_namespace() -> bool:

@@ -1,4 +1,4 @@
-"""Tests that the fake `Balancer` and both nftables layouts behave the same for clients."""
+"""Tests that the fake `Balancer` and all nftables layouts behave the same for clients."""
 
 from collections.abc import AsyncIterator
 
@@ -55,7 +55,7 @@ class Balanced:
         return {line.split()[1] for line in heard if line != "refused"}
 
 
-@pytest.fixture(params=["fake", "ranges", "chains"])
+@pytest.fixture(params=["fake", "ranges", "chains", "linear"])
 async def balanced(request: pytest.FixtureRequest) -> AsyncIterator[Balanced]:
     if request.param == "fake":
         yield Balanced(FakeBalancer(), None)

@@ -1,11 +1,13 @@
-"""Tests both balancer layouts in the kernel, on a node with neighbors."""
+"""Tests all balancer layouts in the kernel, on a node with neighbors."""
 
 import time
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 
 import pytest
+from warren.drivers import commands
+from warren.drivers.balancer import selftest
 from warren.drivers.balancer.nftables import Nftables
 from warren.model.assignments import ServiceTraffic
 from warren.model.errors import DriverError
@@ -32,9 +34,11 @@ from tests.contract.support.balancer_network import (
 from tests.contract.support.namespaces import run
 
 WITH_EXTRA = replace(CONFIG, extra_task_networks=("10.96.0.0/14",))
+without_linear = pytest.mark.parametrize("nftables", ["ranges", "chains"], indirect=True)
+"""Marks a long test of updates under load. `linear` uses the update code of `chains`."""
 
 
-@pytest.fixture(params=["ranges", "chains"])
+@pytest.fixture(params=selftest.LAYOUTS)
 async def nftables(
     request: pytest.FixtureRequest, balanced_network: Network, no_rules: None
 ) -> AsyncIterator[Nftables]:
@@ -62,6 +66,7 @@ async def test_connections_are_shared_by_weight(nftables: Nftables, network: Net
         assert abs(counts[address] - 200 * weight) <= 200, counts
 
 
+@without_linear
 async def test_weight_changes_refuse_no_connections(nftables: Nftables, network: Network) -> None:
     await apply(nftables, a_service(FIRST, SECOND, REMOTE))
     client = network.start(TRAFFIC_TOOL, "count", VIP, "8080", "8000", netns=network.first)
@@ -77,6 +82,7 @@ async def test_weight_changes_refuse_no_connections(nftables: Nftables, network:
     assert set(_counts(outside.communicate("", timeout=300)[0])) == {FIRST, SECOND, REMOTE}
 
 
+@without_linear
 async def test_changes_with_open_ports_refuse_no_connections(
     nftables: Nftables, network: Network
 ) -> None:
@@ -183,16 +189,23 @@ async def test_a_client_stays_with_its_task(nftables: Nftables, network: Network
     assert _heard(network, netns=network.second, count=20) == first
 
 
-async def test_clients_are_spread_over_tasks(nftables: Nftables, network: Network) -> None:
+async def test_all_layouts_spread_clients_over_tasks_in_the_same_way(
+    network: Network, no_rules: None
+) -> None:
+    """A client must reach its task through any node, whichever layout that node uses."""
     addresses = [f"10.88.1.{number}" for number in range(100, 140)]
     for address in addresses:
         run(f"ip -n {network.first} addr replace {address}/32 dev lo")
         run(f"ip route replace {address}/32 dev task1")
-    await apply(nftables, a_service(SECOND, REMOTE, affinity=Affinity.SOURCE))
+    service = a_service(SECOND, REMOTE, weights=(70, 30), affinity=Affinity.SOURCE)
+    heard = {}
 
-    heard = {address: _heard_from(network, address) for address in addresses}
+    for layout in selftest.LAYOUTS:
+        await apply(Nftables(layout=layout), service)
+        heard[layout] = _heard_from(network, addresses)
 
-    assert set(heard.values()) == {SECOND, REMOTE}
+    assert set(heard["ranges"]) == {SECOND, REMOTE}
+    assert heard == dict.fromkeys(selftest.LAYOUTS, heard["ranges"])
 
 
 @pytest.mark.alone
@@ -542,17 +555,38 @@ async def test_the_same_services_are_not_written_again(network: Network, tmp_pat
     assert calls.read_text().split() == ["list", "-f"]
 
 
+@pytest.mark.parametrize(
+    ("unsupported", "layout"), [("flags interval", "chains"), ("flags interval| map [{]", "linear")]
+)
 async def test_the_first_layout_that_works_is_taken(
-    network: Network, no_rules: None, tmp_path: Path
+    network: Network, no_rules: None, unsupported: str, layout: str
 ) -> None:
-    """Simulates an nft that does not support intervals in concatenations."""
-    command = ("sh", "-c", _OLD_NFT, "nft")
-    nftables = Nftables(command)
+    """Also checks that a new process does not mistake the table for one with another layout."""
+    command = ("sh", "-c", _OLD_NFT, unsupported)
+    first, restarted = Nftables(command), Nftables(command)
 
-    await apply(nftables, a_service(FIRST))
+    await apply(first, a_service(FIRST))
+    await apply(restarted, a_service(SECOND))
 
-    assert nftables.layout == "chains"
-    assert _heard(network, netns="", count=1) == {FIRST}
+    assert (first.layout, restarted.layout) == (layout, layout)
+    assert _heard(network, netns="", count=1) == {SECOND}
+
+
+async def test_without_user_namespaces_nft_checks_the_rules_of_services_too(
+    network: Network, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def run_without_namespace(command: Sequence[str], text: str = "") -> tuple[int, str, str]:
+        if selftest.__name__ in command:
+            return selftest._NO_NAMESPACE, "", ""
+        return await commands.run(command, text)
+
+    monkeypatch.setattr(selftest, "run", run_without_namespace)
+    old = ("sh", "-c", _OLD_NFT, " map [{]")
+
+    errors = [await selftest.check_layout(layout, old) for layout in ("chains", "linear")]
+    errors += [await selftest.check_layout(layout) for layout in selftest.LAYOUTS]
+
+    assert errors == ["not supported", "", "", "", ""]
 
 
 async def test_the_layout_of_choice_works_here(network: Network, no_rules: None) -> None:
@@ -575,11 +609,10 @@ def _heard(network: Network, *, netns: str, count: int, address: str = VIP) -> s
     return {text.split()[1] for text in heard}
 
 
-def _heard_from(network: Network, source: str) -> str:
-    """Returns the task that responds to a client with this source address."""
-    command = f"import socket; c = socket.create_connection(('{VIP}', 8080), 2, ('{source}', 0));"
-    client = network.start("-c", f"{command} print(c.makefile().readline())", netns=network.first)
-    return client.communicate("", timeout=10)[0].split()[1]
+def _heard_from(network: Network, sources: list[str]) -> list[str]:
+    """Returns the task that responds to a client with each of these source addresses."""
+    client = network.start("-c", _CLIENTS, *sources, netns=network.first)
+    return client.communicate("", timeout=60)[0].split()
 
 
 def _counts(printed: str) -> dict[str, int]:
@@ -593,8 +626,16 @@ def _set_source_ports(low: int, high: int) -> None:
 
 _OLD_NFT = """
 text=$(cat)
-case "$text" in *"flags interval"*) echo "no intervals here" >&2; exit 1 ;; esac
+if printf "%s" "$text" | grep -Eq "$0"; then echo "not supported" >&2; exit 1; fi
 printf "%s" "$text" | nft "$@"
+"""
+"""A script that simulates an nft that rejects the pattern in `$0`."""
+
+_CLIENTS = f"""
+import socket, sys
+for source in sys.argv[1:]:
+    connection = socket.create_connection(("{VIP}", 8080), 5, (source, 0))
+    print(connection.makefile().readline().split()[1])
 """
 
 _SLOW_CLIENT = f"""

@@ -3,6 +3,7 @@
 import pytest
 from warren.drivers.balancer import nftables_text
 from warren.drivers.balancer.nftables_chains import ChainsLayout
+from warren.drivers.balancer.nftables_linear import LinearLayout
 from warren.drivers.balancer.nftables_ranges import RangesLayout
 from warren.drivers.balancer.nftables_text import Layout
 from warren.drivers.balancer.plan import Distribution, Frontend, PlanDiff, Share
@@ -210,7 +211,31 @@ def test_a_frontend_that_comes_back_keeps_its_chain() -> None:
     assert not [line for line in back if line.startswith("delete chain")]
 
 
-@pytest.mark.parametrize("layout", [RangesLayout(), ChainsLayout()])
+@pytest.mark.parametrize(
+    ("by_source", "first", "second"),
+    [
+        # The second rule gets 2,000 of 10,000 connections, and takes 1,999 of them.
+        (False, "numgen random mod 10000 <= 7999", "numgen random mod 2000 <= 1998"),
+        (True, f"{nftables_text.SOURCE_HASH} <= 7999", f"{nftables_text.SOURCE_HASH} <= 9998"),
+    ],
+)
+def test_the_linear_layout_gives_each_share_exactly_its_size(
+    by_source: bool, first: str, second: str
+) -> None:
+    shares = (
+        Share(0, 7999, "10.88.1.2", 8080),
+        Share(8000, 9998, "10.88.1.3", 8080),
+        Share(9999, 9999, "10.88.1.4", 8080),
+    )
+
+    assert list(LinearLayout().statements(shares, by_source=by_source)) == [
+        f"{first} dnat to 10.88.1.2:8080",
+        f"{second} dnat to 10.88.1.3:8080",
+        "dnat to 10.88.1.4:8080",
+    ]
+
+
+@pytest.mark.parametrize("layout", [RangesLayout(), ChainsLayout(), LinearLayout()])
 def test_different_settings_produce_different_rules(layout: Layout) -> None:
     rules = nftables_text.rules(CONFIG, layout)
     other = BalancerConfig(
