@@ -18,6 +18,7 @@ ROOT = Path(__file__).resolve().parent.parent
 POLLING_MODULES = (
     "conditions",
     "disk_check",
+    "host_runtime",
     "acme",
     "loop_monitor",
     "ingress_monitor",

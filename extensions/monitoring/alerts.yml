@@ -114,6 +114,14 @@ groups:
           summary: "The certificate of {{ $labels.instance }} expires soon and has not been renewed."
           description: "The agent renews it 30 days before expiry. Check the agent's journal for errors."
           runbook_url: https://github.com/cuemby/warren-ansible/blob/HEAD/docs/cluster-ca.md
+      - alert: WarrenRuntimeOld
+        expr: time() - max by (node) (warren_node_runtime_updated_timestamp_seconds) > 60 * 86400
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The portable runtime of {{ $labels.node }} is older than 60 days, or its age is unknown."
+          description: "To update it, run: ansible-playbook upgrade.yml -e warren_runtime_refresh=true."
+          runbook_url: https://github.com/cuemby/warren-ansible/blob/HEAD/docs/nodes.md
       - alert: WarrenDiskStuck
         expr: warren_images_disk_stuck == 1
         for: 5m

@@ -59,6 +59,9 @@ nodes:
     - The matching nodes. Empty if there is no node with that name.
     - C(conditions) reports the state of each subsystem of a node (V(starting), V(ok) or V(failing))
       and the reason. It is empty if the agent is too old to report conditions.
+    - C(description.host_runtime) has the C(name) of the node's runtime (V(system) or V(portable)).
+      For a portable runtime, it also has the C(id) and the time when it was last C(updated), or a
+      C(message) that says why the agent cannot read them.
     - With O(images=true), C(images) has the same format as a node's entry in the result of
       M(warren.core.warren_prune).
   returned: success

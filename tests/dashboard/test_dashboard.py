@@ -1,15 +1,18 @@
 """The dashboard in a real browser, against a manager in memory."""
 
 import re
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
 from playwright.async_api import Browser, Page, expect
 from warren.api import convert, warren_pb2
 from warren.model.clusters import ClusterSpec
+from warren.model.host_runtimes import HostRuntime, RuntimeName
 from warren.model.jobs import JobPolicy
 from warren.model.services import ServiceSpec
+from warren.state.commands import AddNode
+from warren.testing.builders import a_node, a_portable_runtime
 
 from tests.dashboard import journeys
 from tests.dashboard.browser import Tab, picture, tab
@@ -54,6 +57,32 @@ async def test_a_job_whose_last_run_failed_is_shown(chrome: Browser) -> None:
             # The list of events has the same text after the name of the job.
             failure = opened.page.get_by_text(re.compile("^run 1 failed: did not finish within"))
             await expect(failure).to_be_visible()
+
+
+async def test_the_age_of_portable_runtimes_is_shown(chrome: Browser) -> None:
+    """This must also run before the first test that uses `site`."""
+    now = datetime.now(UTC)
+    runtimes = (
+        a_portable_runtime(now - timedelta(days=12)),
+        a_portable_runtime(now - timedelta(days=61)),
+        HostRuntime(name=RuntimeName.PORTABLE, message="cannot read runtime.json"),
+    )
+    async with a_site() as site, tab(chrome, await sign_in(site)) as opened:
+        for number, runtime in enumerate(runtimes, 2):
+            node = a_node(f"w{number}", host_runtime=runtime)
+            await site.manager.context.store.propose(AddNode(node=node))
+
+        await opened.page.goto(f"{site.base}/nodes")
+
+        await expect(opened.page.locator("td[data-name=Runtime]")).to_have_text(
+            [
+                "system",
+                "portable, 12d",
+                "portable, 61d To update it, run: "
+                "ansible-playbook upgrade.yml -e warren_runtime_refresh=true",
+                "portable, age unknown cannot read runtime.json",
+            ]
+        )
 
 
 async def test_a_sign_in_link_works_once_and_the_session_survives_a_reload(

@@ -566,6 +566,23 @@ NODE_STATE_READY: NodeState.ValueType  # 2
 NODE_STATE_DOWN: NodeState.ValueType  # 3
 Global___NodeState: _TypeAlias = NodeState  # noqa: Y015
 
+class _RuntimeName:
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
+
+class _RuntimeNameEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_RuntimeName.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
+    RUNTIME_NAME_UNSPECIFIED: _RuntimeName.ValueType  # 0
+    RUNTIME_NAME_SYSTEM: _RuntimeName.ValueType  # 1
+    RUNTIME_NAME_PORTABLE: _RuntimeName.ValueType  # 2
+
+class RuntimeName(_RuntimeName, metaclass=_RuntimeNameEnumTypeWrapper): ...
+
+RUNTIME_NAME_UNSPECIFIED: RuntimeName.ValueType  # 0
+RUNTIME_NAME_SYSTEM: RuntimeName.ValueType  # 1
+RUNTIME_NAME_PORTABLE: RuntimeName.ValueType  # 2
+Global___RuntimeName: _TypeAlias = RuntimeName  # noqa: Y015
+
 class _Subsystem:
     ValueType = _typing.NewType("ValueType", _builtins.int)
     V: _TypeAlias = ValueType  # noqa: Y015
@@ -3782,6 +3799,37 @@ class Allowances(_message.Message):
 Global___Allowances: _TypeAlias = Allowances  # noqa: Y015
 
 @_typing.final
+class HostRuntime(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NAME_FIELD_NUMBER: _builtins.int
+    ID_FIELD_NUMBER: _builtins.int
+    UPDATED_FIELD_NUMBER: _builtins.int
+    MESSAGE_FIELD_NUMBER: _builtins.int
+    name: Global___RuntimeName.ValueType
+    id: _builtins.str
+    message: _builtins.str
+    @_builtins.property
+    def updated(self) -> _timestamp_pb2.Timestamp: ...
+    def __init__(
+        self,
+        *,
+        name: Global___RuntimeName.ValueType = ...,
+        id: _builtins.str = ...,
+        updated: _timestamp_pb2.Timestamp | None = ...,
+        message: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_updated", b"_updated", "updated", b"updated"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_updated", b"_updated", "id", b"id", "message", b"message", "name", b"name", "updated", b"updated"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__updated: _TypeAlias = _typing.Literal["updated"]  # noqa: Y015
+    _WhichOneofArgType__updated: _TypeAlias = _typing.Literal["_updated", b"_updated"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__updated) -> _WhichOneofReturnType__updated | None: ...
+
+Global___HostRuntime: _TypeAlias = HostRuntime  # noqa: Y015
+
+@_typing.final
 class NodeDescription(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -3797,6 +3845,7 @@ class NodeDescription(_message.Message):
     VOLUME_DRIVERS_FIELD_NUMBER: _builtins.int
     BIND_PATHS_FIELD_NUMBER: _builtins.int
     ALLOWS_FIELD_NUMBER: _builtins.int
+    HOST_RUNTIME_FIELD_NUMBER: _builtins.int
     address: _builtins.str
     cpus: _builtins.float
     memory: _builtins.int
@@ -3812,6 +3861,8 @@ class NodeDescription(_message.Message):
     def bind_paths(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
     def allows(self) -> Global___Allowances: ...
+    @_builtins.property
+    def host_runtime(self) -> Global___HostRuntime: ...
     def __init__(
         self,
         *,
@@ -3827,10 +3878,11 @@ class NodeDescription(_message.Message):
         volume_drivers: _abc.Iterable[_builtins.str] | None = ...,
         bind_paths: _abc.Iterable[_builtins.str] | None = ...,
         allows: Global___Allowances | None = ...,
+        host_runtime: Global___HostRuntime | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["allows", b"allows"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["allows", b"allows", "host_runtime", b"host_runtime"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["address", b"address", "allows", b"allows", "architecture", b"architecture", "bind_paths", b"bind_paths", "cpus", b"cpus", "kernel", b"kernel", "memory", b"memory", "mtu", b"mtu", "os", b"os", "runtime", b"runtime", "volume_drivers", b"volume_drivers", "warren", b"warren"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["address", b"address", "allows", b"allows", "architecture", b"architecture", "bind_paths", b"bind_paths", "cpus", b"cpus", "host_runtime", b"host_runtime", "kernel", b"kernel", "memory", b"memory", "mtu", b"mtu", "os", b"os", "runtime", b"runtime", "volume_drivers", b"volume_drivers", "warren", b"warren"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -14006,6 +14058,7 @@ class WorkerMessage(_message.Message):
     EDGE_FIELD_NUMBER: _builtins.int
     USAGE_FIELD_NUMBER: _builtins.int
     CONDITIONS_FIELD_NUMBER: _builtins.int
+    HOST_RUNTIME_FIELD_NUMBER: _builtins.int
     @_builtins.property
     def hello(self) -> Global___Hello:
         """This is the first message."""
@@ -14048,6 +14101,10 @@ class WorkerMessage(_message.Message):
     def usage(self) -> Global___UsageAnswer: ...
     @_builtins.property
     def conditions(self) -> Global___NodeConditions: ...
+    @_builtins.property
+    def host_runtime(self) -> Global___HostRuntime:
+        """This is sent if the runtime changes after Hello."""
+
     def __init__(
         self,
         *,
@@ -14069,12 +14126,13 @@ class WorkerMessage(_message.Message):
         edge: Global___EdgeReport | None = ...,
         usage: Global___UsageAnswer | None = ...,
         conditions: Global___NodeConditions | None = ...,
+        host_runtime: Global___HostRuntime | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["away", b"away", "ca_followed", b"ca_followed", "carried", b"carried", "conditions", b"conditions", "edge", b"edge", "exec", b"exec", "heartbeat", b"heartbeat", "held_ports", b"held_ports", "hello", b"hello", "image_examined", b"image_examined", "image_fetched", b"image_fetched", "images", b"images", "logs", b"logs", "measured", b"measured", "mesh_keys", b"mesh_keys", "message", b"message", "status", b"status", "usage", b"usage", "volumes", b"volumes"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["away", b"away", "ca_followed", b"ca_followed", "carried", b"carried", "conditions", b"conditions", "edge", b"edge", "exec", b"exec", "heartbeat", b"heartbeat", "held_ports", b"held_ports", "hello", b"hello", "host_runtime", b"host_runtime", "image_examined", b"image_examined", "image_fetched", b"image_fetched", "images", b"images", "logs", b"logs", "measured", b"measured", "mesh_keys", b"mesh_keys", "message", b"message", "status", b"status", "usage", b"usage", "volumes", b"volumes"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["away", b"away", "ca_followed", b"ca_followed", "carried", b"carried", "conditions", b"conditions", "edge", b"edge", "exec", b"exec", "heartbeat", b"heartbeat", "held_ports", b"held_ports", "hello", b"hello", "image_examined", b"image_examined", "image_fetched", b"image_fetched", "images", b"images", "logs", b"logs", "measured", b"measured", "mesh_keys", b"mesh_keys", "message", b"message", "status", b"status", "usage", b"usage", "volumes", b"volumes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["away", b"away", "ca_followed", b"ca_followed", "carried", b"carried", "conditions", b"conditions", "edge", b"edge", "exec", b"exec", "heartbeat", b"heartbeat", "held_ports", b"held_ports", "hello", b"hello", "host_runtime", b"host_runtime", "image_examined", b"image_examined", "image_fetched", b"image_fetched", "images", b"images", "logs", b"logs", "measured", b"measured", "mesh_keys", b"mesh_keys", "message", b"message", "status", b"status", "usage", b"usage", "volumes", b"volumes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    _WhichOneofReturnType_message: _TypeAlias = _typing.Literal["hello", "heartbeat", "status", "logs", "exec", "carried", "mesh_keys", "measured", "held_ports", "away", "volumes", "images", "ca_followed", "image_examined", "image_fetched", "edge", "usage", "conditions"]  # noqa: Y015
+    _WhichOneofReturnType_message: _TypeAlias = _typing.Literal["hello", "heartbeat", "status", "logs", "exec", "carried", "mesh_keys", "measured", "held_ports", "away", "volumes", "images", "ca_followed", "image_examined", "image_fetched", "edge", "usage", "conditions", "host_runtime"]  # noqa: Y015
     _WhichOneofArgType_message: _TypeAlias = _typing.Literal["message", b"message"]  # noqa: Y015
     def WhichOneof(self, oneof_group: _WhichOneofArgType_message) -> _WhichOneofReturnType_message | None: ...
 

@@ -29,7 +29,7 @@ lag last_index last_used latency_ms leader leaders left limits links locked log 
 max_attempts max_delay max_failure_ratio max_per_node members memory memory_bytes mesh mesh_address
 mesh_keepalive mesh_mtu mesh_network mesh_port message min_healthy mode monitor mounts moves mtu
 name names no_new_privileges node node_down_after nodes nodes_left nodes_ready on_failure
-nodes_silent silence silent_since
+nodes_silent silence silent_since host_runtime updated
 oom_score_adj open_ports order os owner pack parallelism pause phase pids pinned placement port
 ports preempts priority privileged problems progress_at protocol public_key published pull
 raft_port reachable read_only ready_new ready_old reason received_bytes registry_secret removing

@@ -11,7 +11,7 @@ from warren.client import job_results, stacks
 from warren.client.answers import LogLine
 from warren.client.mesh_reports import mesh as mesh
 from warren.client.mesh_reports import mesh_problems as mesh_problems
-from warren.model import hardening, manifest
+from warren.model import hardening, manifest, units
 from warren.model.accesses import Access
 from warren.model.certificates import CertificateView
 from warren.model.events import Event
@@ -608,7 +608,7 @@ def address(view: NodeView) -> str:
 
 def time_text(value: datetime) -> str:
     """Formats a UTC time with millisecond precision: `2026-06-01T12:00:03.120Z`."""
-    return value.isoformat(timespec="milliseconds").replace("+00:00", "Z")
+    return units.format_time(value)
 
 
 # These names were released and remain as aliases.

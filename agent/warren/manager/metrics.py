@@ -96,6 +96,7 @@ def manager_metrics(
         ),
         *_networks(state),
         _conditions(state),
+        _runtimes(state),
         *service_metrics(state),
     )
 
@@ -204,6 +205,23 @@ def _conditions(state: ClusterState) -> Metric:
     ]
     return metric_family(
         "node_condition_failing", "1 if a subsystem of a ready node is failing.", samples
+    )
+
+
+def _runtimes(state: ClusterState) -> Metric:
+    """Returns when each portable runtime was updated. An unknown time is 0, so that it alerts."""
+    samples = [
+        Sample(labels={"node": name}, value=runtime.updated.timestamp() if runtime.updated else 0)
+        for name, runtime in sorted(
+            (node.spec.name, node.description.host_runtime)
+            for node in state.nodes.values()
+            if node.description.host_runtime.is_portable
+        )
+    ]
+    return metric_family(
+        "node_runtime_updated_timestamp_seconds",
+        "Unix time at which a node's portable runtime was last updated, or 0 if it is unknown.",
+        samples,
     )
 
 

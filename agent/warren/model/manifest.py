@@ -11,7 +11,7 @@ import re
 import types
 from collections.abc import Callable, Container, Mapping
 from dataclasses import MISSING, Field, fields, is_dataclass, replace
-from datetime import timedelta
+from datetime import datetime, timedelta
 from difflib import get_close_matches
 from enum import Enum
 from typing import (
@@ -411,6 +411,14 @@ def _quantity(parse: Callable[[object], Q], value: object, path: Path, low: Q, h
     return parsed
 
 
+def _time(value: object, path: Path) -> datetime:
+    try:
+        return datetime.fromisoformat(_text(value, path))
+    except ValueError:
+        message = "must be a time such as 2026-06-01T12:00:00Z"
+        raise InvalidInput(message, path=format_path(path)) from None
+
+
 def _format_value(value: object) -> str:
     """Formats a value as the user wrote it, truncated for an error message."""
     if isinstance(value, bool):
@@ -435,6 +443,10 @@ def _write_duration(value: Any, _form: Form) -> object:
     return units.format_duration(value)
 
 
+def _write_time(value: Any, _form: Form) -> object:
+    return units.format_time(value)
+
+
 def _write_number(value: Any, _form: Form) -> object:
     return int(value) if value == int(value) else value
 
@@ -445,6 +457,7 @@ _SCALARS: dict[type, tuple[Reader, Writer]] = {
     float: (_number, _write_number),
     bool: (_boolean, _as_is),
     timedelta: (_duration, _write_duration),
+    datetime: (_time, _write_time),
 }
 _NEW_TYPES: dict[Any, tuple[Reader, Writer]] = {
     Bytes: (_size, _write_size),

@@ -16,6 +16,7 @@ from warren.model.constraints import (
     Range,
     SocketAddress,
 )
+from warren.model.host_runtimes import HostRuntime
 from warren.model.provenance import Provenance
 from warren.model.security import Allowances
 from warren.model.services import Bytes, Protocol
@@ -92,6 +93,8 @@ class NodeDescription:
     """The host paths that tasks may bind-mount, including everything below them."""
     allows: Allowances = Allowances()
     """The other privileges that the host allows tasks. Devices are listed only if they exist."""
+    host_runtime: HostRuntime = HostRuntime()
+    """The system or portable runtime. The worker also reports changes during a session."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

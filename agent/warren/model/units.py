@@ -1,11 +1,11 @@
 """Parses and formats sizes and durations: `256MiB`, `1.5GB`, `500ms`, `2m30s`.
 
 The parsers raise ValueError with the accepted forms, and the manifest parser adds the path. The
-formatters return the shortest exact form, so that values round-trip.
+formatters return the shortest exact form, so that values round-trip. Times are only formatted.
 """
 
 import re
-from datetime import timedelta
+from datetime import datetime, timedelta
 from decimal import Decimal
 from typing import NewType
 
@@ -76,6 +76,11 @@ def parse_duration(value: object) -> timedelta:
             "seconds"
         )
     return sum((float(number) * _DURATIONS[unit] for number, unit in parts), timedelta())
+
+
+def format_time(value: datetime) -> str:
+    """Formats a UTC time with millisecond precision: `2026-06-01T12:00:03.120Z`."""
+    return value.isoformat(timespec="milliseconds").replace("+00:00", "Z")
 
 
 def format_duration(value: timedelta) -> str:

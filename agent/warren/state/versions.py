@@ -158,6 +158,7 @@ FIELDS_SINCE: Mapping[tuple[type, str], int] = {
     (TaskTemplate, "hostname_aliases"): 6,
     (Security, "apparmor"): 6,
     (Allowances, "apparmor_profiles"): 6,
+    (NodeDescription, "host_runtime"): 6,
     (Node, "conditions"): 6,
     (NodeStatus, "silent_since"): 6,
     (Calendar, "elapsed"): 6,

@@ -16,6 +16,7 @@ from warren.model.accesses import Access, AccessRole
 from warren.model.certificates import Certificate, CertificateFacts
 from warren.model.clusters import Cluster, ClusterSpec, JoinToken
 from warren.model.conditions import ConditionState, NodeCondition, Subsystem
+from warren.model.host_runtimes import HostRuntime, RuntimeName
 from warren.model.jobs import Calendar, JobPolicy, RunState
 from warren.model.leases import Lease
 from warren.model.nodes import (
@@ -91,6 +92,11 @@ def a_mesh_key(seed: str) -> str:
     return base64.b64encode(hashlib.sha256(seed.encode()).digest()).decode()
 
 
+def a_portable_runtime(updated: datetime = NOON) -> HostRuntime:
+    """Builds a portable runtime."""
+    return HostRuntime(name=RuntimeName.PORTABLE, id="1a2b3c4d5e6f", updated=updated)
+
+
 def a_condition(subsystem: str, state: str = "ok", message: str = "") -> NodeCondition:
     """Builds a node condition that has been in this state since NOON."""
     return NodeCondition(
@@ -114,6 +120,7 @@ def a_node(
     volume_drivers: tuple[str, ...] = ("local",),
     bind_paths: tuple[str, ...] = (),
     allows: Allowances | None = None,
+    host_runtime: HostRuntime | None = None,
     message: str = "",
     edge: bool = False,
     silent_since: datetime | None = None,
@@ -136,6 +143,7 @@ def a_node(
             volume_drivers=volume_drivers,
             bind_paths=bind_paths,
             allows=allows or Allowances(),
+            host_runtime=host_runtime or HostRuntime(),
         ),
         mesh=NodeMesh(
             public_key=a_mesh_key(name),

@@ -40,6 +40,7 @@ from warren.model.tasks import Task
 from warren.model.views import MeshLink
 from warren.worker.conditions import ConditionTracker
 from warren.worker.disk_check import DiskCheck
+from warren.worker.host_runtime import HostRuntimeMonitor
 from warren.worker.logs.log_rotation import LogRotator
 from warren.worker.logs.reader import LogFileReader
 from warren.worker.metrics import node_metrics, task_metrics
@@ -117,6 +118,7 @@ class Worker:
         self._held_ports = LatestValue[tuple[HeldPort, ...]]()
         self._ca_followed = LatestValue[int]()
         self._conditions = ConditionTracker(_now)
+        self._host_runtime = HostRuntimeMonitor(config.runtime_dir)
         self._disk_check = DiskCheck(
             (config.state_dir, config.log_dir),
             drivers.images,
@@ -198,6 +200,7 @@ class Worker:
                 held_ports=self._held_ports,
                 edge_report=self._edge_report,
                 conditions=self._conditions.updates,
+                host_runtime=self._host_runtime.updates,
                 requests=requests.RequestServer(
                     requests.RequestContext(
                         logs=LogFileReader(config.log_dir),
@@ -242,6 +245,7 @@ class Worker:
                 group.create_task(self._renewer.run()),
                 group.create_task(self._log_rotation.run()),
                 group.create_task(self._disk_check.run()),
+                group.create_task(self._host_runtime.run()),
                 group.create_task(self._volumes.run()),
                 group.create_task(self._command_streams.run()),
                 group.create_task(self._remove_leftovers()),
@@ -362,6 +366,7 @@ class Worker:
             volume_drivers=self._volumes.drivers,
             bind_paths=self._volumes.bind_paths,
             allows=self._admission.allows,
+            host_runtime=self._host_runtime.read(),
         )
         keys = await self._network.mesh.keys()
         return warren_pb2.Hello(

@@ -13,11 +13,20 @@ from warren.api import exposition
 from warren.api.exposition import Sample, metric_family
 from warren.api.metrics_server import MetricsServer
 from warren.manager import metrics
+from warren.model.host_runtimes import HostRuntime, RuntimeName
 from warren.model.nodes import NodeState
 from warren.model.rollouts import RolloutState
 from warren.model.tasks import TaskState
 from warren.store.log import LogStatus, MemberMetrics
-from warren.testing.builders import a_condition, a_node, a_state, a_task, an_update
+from warren.testing.builders import (
+    NOON,
+    a_condition,
+    a_node,
+    a_portable_runtime,
+    a_state,
+    a_task,
+    an_update,
+)
 
 from tests.unit.monitoring import every_metric
 
@@ -182,6 +191,22 @@ async def test_a_page_that_fails_is_answered_with_its_error(
 
     assert answer.startswith(b"HTTP/1.1 500 Internal Server Error")
     assert answer.endswith(f"{error}\n".encode())
+
+
+def test_only_portable_runtimes_have_an_update_time_and_an_unknown_one_is_zero() -> None:
+    unknown = HostRuntime(name=RuntimeName.PORTABLE, message="cannot read runtime.json")
+    nodes = [
+        a_node("w1"),
+        a_node("w2", host_runtime=a_portable_runtime()),
+        a_node("w3", host_runtime=unknown),
+    ]
+
+    samples = metrics._runtimes(a_state(nodes=nodes)).samples
+
+    assert {each.labels["node"]: each.value for each in samples} == {
+        "w2": NOON.timestamp(),
+        "w3": 0,
+    }
 
 
 def test_conditions_are_given_for_nodes_that_are_ready() -> None:

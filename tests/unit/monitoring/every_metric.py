@@ -52,8 +52,9 @@ LOG = LogMetrics(
 
 
 def all_manager_metrics() -> tuple[Metric, ...]:
+    node = builders.a_node("m1", host_runtime=builders.a_portable_runtime())
     state = builders.a_state(
-        nodes=[replace(builders.a_node("m1"), conditions=(builders.a_condition("mesh"),))],
+        nodes=[replace(node, conditions=(builders.a_condition("mesh"),))],
         services=[
             builders.an_update(rollout={"state": RolloutState.RUNNING}),
             builders.a_job(runs=[builders.a_run(state=RunState.FAILED)]),

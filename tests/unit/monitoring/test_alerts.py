@@ -88,6 +88,13 @@ CASES: list[tuple[str, dict[str, str], int, int, dict[str, str]]] = [
         DAY + 70,
         HOST,
     ),
+    (
+        "WarrenRuntimeOld",
+        {'warren_node_runtime_updated_timestamp_seconds{node="w1"}': f"{600 - 60 * DAY * 60}x90"},
+        70,
+        71,
+        {"node": "w1"},
+    ),
     ("WarrenDiskStuck", {"warren_images_disk_stuck": "0 1x9"}, 5, 6, HOST),
     ("WarrenTaskPending", {"warren_task_oldest_pending_timestamp_seconds": "60x19"}, 6, 7, {}),
     (

@@ -1,16 +1,19 @@
 """`warren node`: manages the nodes of the cluster."""
 
 import argparse
-from datetime import timedelta
+import sys
+from collections.abc import Sequence
+from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, Any
 
 from warren.cli import common
 from warren.cli.commands import cluster_lease, node_images
 from warren.cli.common import Options, Subparsers
 from warren.cli.output import listing
-from warren.model import units
+from warren.model import host_runtimes, units
 from warren.model.conditions import ConditionState
 from warren.model.errors import InvalidInput, NotFound
+from warren.model.host_runtimes import HostRuntime
 from warren.model.manifest import parse_node
 from warren.model.nodes import Availability, HeldPort, NodeRole, NodeState
 from warren.model.views import NodeView
@@ -161,6 +164,7 @@ def ls(options: Options) -> int:
 
     with common.client(options) as client:
         views = client.list_nodes(stale=options.stale)
+    has_portable = any(view.node.description.host_runtime.is_portable for view in views)
     headers = (
         "NAME",
         "ROLES",
@@ -170,10 +174,15 @@ def ls(options: Options) -> int:
         "CPUS",
         "MEMORY",
         "ADDRESS",
+        *(("RUNTIME",) if has_portable else ()),
         "MESSAGE",
     )
     data = [reports.node(view) if listing.needs_data(options) else {} for view in views]
-    return listing.show(options, data, headers, [_row(view) for view in views])
+    listing.show(options, data, headers, [_row(view, with_runtime=has_portable) for view in views])
+    if options.output == "table" and not options.quiet and (hint := _refresh_hint(views)):
+        sys.stdout.flush()  # The hint must follow the table if both streams go to one pipe.
+        common.print_stderr(hint)
+    return 0
 
 
 def inspect(options: Options) -> int:
@@ -345,7 +354,7 @@ def systemd_units(roles: tuple[NodeRole, ...]) -> str:
     return "warren-manager warren-worker" if NodeRole.MANAGER in roles else "warren-worker"
 
 
-def _row(view: NodeView) -> tuple[str, ...]:
+def _row(view: NodeView, *, with_runtime: bool = False) -> tuple[str, ...]:
     node = view.node
     roles = ",".join(role.value for role in node.spec.roles)
     memory = units.format_bytes_short
@@ -353,7 +362,8 @@ def _row(view: NodeView) -> tuple[str, ...]:
     current = node.conditions if node.status.state is NodeState.READY else ()
     problems = [each.summary for each in current if each.state is not ConditionState.OK]
     state = node.status.state.value if node.status.silent_since is None else "silent"
-    messages = (node.status.message, *problems, disk, *map(_port_conflict, node.held_ports))
+    runtime, ports = node.description.host_runtime, map(_port_conflict, node.held_ports)
+    messages = (node.status.message, *problems, disk, *ports, runtime.message)
     return (
         node.spec.name,
         f"{roles} (leader)" if view.leader else roles,
@@ -363,7 +373,27 @@ def _row(view: NodeView) -> tuple[str, ...]:
         f"{view.reserved_cpus:g}/{node.description.cpus:g}",
         f"{memory(view.reserved_memory)}/{memory(node.description.memory)}",
         node.description.address or node.mesh.endpoint.rpartition(":")[0],
+        *((_runtime(runtime),) if with_runtime else ()),
         "; ".join(filter(None, messages)),
+    )
+
+
+def _runtime(runtime: HostRuntime) -> str:
+    if not runtime.is_portable:
+        return runtime.name.value
+    return f"portable, {common.age(runtime.updated) if runtime.updated else 'age unknown'}"
+
+
+def _refresh_hint(views: Sequence[NodeView]) -> str:
+    """Returns the advice to refresh outdated runtimes, or "" if there are none."""
+    now = datetime.now(UTC)
+    names = [v.node.spec.name for v in views if v.node.description.host_runtime.is_outdated(now)]
+    if not names:
+        return ""
+    nodes = names[0] if len(names) == 1 else f"{len(names):,} nodes"
+    return (
+        f"the portable runtime of {nodes} is older than {host_runtimes.AGE_MAX.days} days; to "
+        "install security updates, run: ansible-playbook upgrade.yml -e warren_runtime_refresh=true"
     )
 
 

@@ -19,7 +19,7 @@ from warren.api import convert, status, warren_pb2
 from warren.core.cluster import heartbeats, nodes
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext, cluster_of
-from warren.manager.workers import conditions, mesh_keys
+from warren.manager.workers import conditions, host_runtimes, mesh_keys
 from warren.manager.workers.liveness import NodeLiveness
 from warren.manager.workers.publisher import AssignmentPublisher
 from warren.manager.workers.reports import StatusBatcher
@@ -33,6 +33,7 @@ from warren.model.errors import (
     Unavailable,
     WarrenError,
 )
+from warren.model.host_runtimes import HostRuntime
 from warren.model.nodes import HeldPort, Node, NodeDescription, NodeState
 from warren.model.security import Allowances
 from warren.model.tasks import TaskStatus
@@ -49,7 +50,9 @@ logger = logging.getLogger(__name__)
 
 HELLO_TIMEOUT = timedelta(seconds=10)
 _DOWNGRADES: tuple[Callable[[NodeDescription], NodeDescription], ...] = (
-    lambda node: replace(node, allows=replace(node.allows, apparmor_profiles=())),
+    lambda node: replace(
+        node, allows=replace(node.allows, apparmor_profiles=()), host_runtime=HostRuntime()
+    ),
     lambda node: replace(node, allows=Allowances()),
     lambda node: replace(node, volume_drivers=(), bind_paths=()),
 )
@@ -109,6 +112,7 @@ class Dispatcher:
         session.copies_files = hello.copies_files
         session.is_incremental, session.term = hello.incremental, self._context.store.status.term
         session.resume_index, session.resume_token = hello.resume_index, hello.resume_token
+        session.host_runtime = convert.from_message(hello.description.host_runtime, HostRuntime)
         session.conditions = conditions.read(hello.conditions)
         # Conditions are stored before the node counts as ready, or it could get tasks too early.
         await conditions.save(self._context.store, session)
@@ -131,6 +135,7 @@ class Dispatcher:
             asyncio.create_task(_write(session, write)),
             asyncio.create_task(self._assign(session)),
             asyncio.create_task(conditions.run_saver(self._context.store, session)),
+            asyncio.create_task(host_runtimes.run_saver(self._context.store, session)),
             asyncio.create_task(session.wait_replaced()),
         ]
         try:
@@ -241,13 +246,8 @@ class Dispatcher:
                     await self._store_keys(session, message.mesh_keys)
                 case "held_ports":
                     await self._store_held_ports(session, message.held_ports)
-                case "conditions":
-                    session.conditions = conditions.read(message.conditions.conditions)
-                    session.conditions_changed.set()
-                case "edge":
-                    session.edge = convert.from_message(message.edge, EdgeReport)
-                case "ca_followed":
-                    session.ca_followed = message.ca_followed.step
+                case "conditions" | "host_runtime" | "edge" | "ca_followed" as kind:
+                    _record_report(session, kind, message)
                 case "away":
                     session.is_restarting = True
                     self._liveness.grant_grace_period(session.node_id, nodes.RESTART_GRACE_PERIOD)
@@ -289,6 +289,21 @@ class Dispatcher:
         message = f"the leader is {leader.name}, at {leader.api}"
         metadata = ((status.ERROR_KEY, "FailedPrecondition"), (status.LEADER_KEY, leader.api))
         await stream.abort(grpc.StatusCode.FAILED_PRECONDITION, message, metadata)
+
+
+def _record_report(session: Session, kind: str, message: warren_pb2.WorkerMessage) -> None:
+    """Keeps a report in the session, where other tasks of the leader read it."""
+    match kind:
+        case "conditions":
+            session.conditions = conditions.read(message.conditions.conditions)
+            session.conditions_changed.set()
+        case "host_runtime":
+            session.host_runtime = convert.from_message(message.host_runtime, HostRuntime)
+            session.host_runtime_changed.set()
+        case "edge":
+            session.edge = convert.from_message(message.edge, EdgeReport)
+        case "ca_followed":
+            session.ca_followed = message.ca_followed.step
 
 
 def _downgrade(

@@ -26,6 +26,7 @@ from warren.model.clusters import CaTrust, ClusterSpec
 from warren.model.conditions import NodeCondition
 from warren.model.edges import EdgeReport
 from warren.model.errors import InvalidInput, WarrenError
+from warren.model.host_runtimes import HostRuntime
 from warren.model.nodes import HeldPort
 from warren.model.tasks import TaskStatus
 from warren.worker import failures
@@ -72,6 +73,7 @@ class SessionContext:
     edge_report: LatestValue[EdgeReport]
     """The ingress status, on an edge node."""
     conditions: LatestValue[tuple[NodeCondition, ...]]
+    host_runtime: LatestValue[HostRuntime]
     requests: RequestServer
     several_starting: Callable[[], bool] = lambda: False
     """Returns True if several tasks are starting on this node."""
@@ -274,6 +276,7 @@ class ManagerSession:
                 group.create_task(self._send_ca_followed(sender)),
                 group.create_task(self._send_edge_report(sender)),
                 group.create_task(self._send_conditions(sender)),
+                group.create_task(self._send_host_runtime(sender)),
                 group.create_task(self._close_gracefully(sender)),
             ]
             messages = aiter(call)
@@ -413,6 +416,12 @@ class ManagerSession:
             conditions = await self._context.conditions.wait_update()
             message = warren_pb2.NodeConditions(conditions=map(convert.to_message, conditions))
             await sender.send(warren_pb2.WorkerMessage(conditions=message))
+
+    async def _send_host_runtime(self, sender: "_Sender") -> None:
+        """Sends a changed runtime. If it is lost with the session, the next Hello has it."""
+        while True:
+            runtime = await self._context.host_runtime.wait_update()
+            await sender.send(warren_pb2.WorkerMessage(host_runtime=convert.to_message(runtime)))
 
     async def _report(self, sender: "_Sender") -> None:
         """Sends all task statuses, and then batches of changes.

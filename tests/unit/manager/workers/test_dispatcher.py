@@ -10,6 +10,7 @@ import pytest
 from warren.api import convert, warren_pb2
 from warren.core import assignment
 from warren.core.cluster.nodes import RESTART_GRACE_PERIOD
+from warren.manager.workers import host_runtimes
 from warren.manager.workers.dispatcher import Dispatcher
 from warren.manager.workers.liveness import NodeLiveness
 from warren.manager.workers.reports import StatusBatcher
@@ -23,6 +24,7 @@ from warren.model.errors import (
     NotFound,
     Unavailable,
 )
+from warren.model.host_runtimes import HostRuntime
 from warren.model.nodes import HeldPort, NodeDescription, NodeState
 from warren.model.secrets import (
     ConfigReference,
@@ -38,7 +40,17 @@ from warren.state.commands import AddNode, RemoveNode, SetTaskStatus
 from warren.state.versions import COMMANDS_VERSION
 from warren.store import encryption
 from warren.store.locking import Keyring
-from warren.testing.builders import NOON, a_config, a_mesh_key, a_node, a_secret, a_service, a_task
+from warren.testing.builders import (
+    NOON,
+    a_config,
+    a_mesh_key,
+    a_node,
+    a_portable_runtime,
+    a_secret,
+    a_service,
+    a_task,
+    at,
+)
 
 from tests.unit.manager.manager_kit import (
     Kit,
@@ -167,6 +179,39 @@ async def test_a_newer_worker_is_accepted_while_managers_are_upgraded() -> None:
     of_version_3 = replace(of_version_4, volume_drivers=())
     of_version_5 = replace(description, allows=Allowances(devices=("/dev/kvm",)))
     assert noted == [of_version_3, of_version_4, of_version_5, description]
+
+
+async def wait_runtime(manager: RunningManager, expected: HostRuntime) -> None:
+    store = manager.context.store
+    async with asyncio.timeout(10):
+        while store.state.nodes[node_id(manager)].description.host_runtime != expected:
+            await store.changes.wait_newer(store.changes.count)
+
+
+async def test_the_runtime_is_stored_once_all_managers_are_upgraded_and_on_each_change(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    soon = timedelta(milliseconds=10)
+    monkeypatch.setattr(host_runtimes, "BACKOFF", Backoff(first=soon, longest=soon))
+    refreshed = a_portable_runtime(at(60))
+    description = NodeDescription(address="127.0.0.1", cpus=2.0, host_runtime=a_portable_runtime())
+    async with running_manager() as manager:
+        manager.log.known_version = 5
+        worker = ScriptedWorker(manager, node_id(manager))
+        worker.say(hello=warren_pb2.Hello(description=convert.to_message(description)))
+        await worker.hears_assignment()
+        while_mixed = manager.context.store.state.nodes[node_id(manager)].description
+
+        manager.log.known_version = 6
+        await wait_runtime(manager, description.host_runtime)
+        worker.say(host_runtime=convert.to_message(refreshed))
+        await wait_runtime(manager, refreshed)
+        last = manager.context.store.state.nodes[node_id(manager)].description
+        worker.leave()
+        await worker.session
+
+    assert while_mixed == replace(description, host_runtime=HostRuntime())
+    assert last == replace(description, host_runtime=refreshed)
 
 
 async def test_a_new_session_replaces_the_old_one() -> None:

@@ -18,7 +18,7 @@ export function Nodes() {
       ${data && html`<span class="quiet" role="status">${count(data.total, "node")}</span>`}
     </div>
     <${ErrorNotice} error=${error} data=${data} />
-    ${data && html`<${Table} label="Nodes" rows=${data.items} keyOf=${row => row.id} columns=${COLUMNS}
+    ${data && html`<${Table} label="Nodes" rows=${data.items} keyOf=${row => row.id} columns=${columnsFor(data.items)}
       empty="No matching nodes." /><${Pagination} total=${data.total} />`}`;
 }
 
@@ -36,8 +36,25 @@ const COLUMNS = [
   ["Memory", row => html`<${Reservation} used=${row.reserved.memory_bytes} all=${parseBytes(row.description.memory)} show=${size} />`],
   ["Mesh", row => row.mesh.address],
   ["Version", row => row.description.warren],
+  ["Runtime", row => html`<${Runtime} runtime=${row.description.host_runtime} />`],
   ["", row => html`<${Availability} node=${row} />`],
 ];
+const RUNTIME_DAYS_MAX = 60;
+
+function columnsFor(nodes) {
+  const hasPortable = nodes.some(node => node.description.host_runtime.name === "portable");
+  return COLUMNS.filter(([name]) => hasPortable || name !== "Runtime");
+}
+
+function Runtime({runtime}) {
+  if (runtime.name !== "portable") return runtime.name;
+  if (!runtime.updated) return html`<${State} of="portable, age unknown" as="busy" /> <span class="why">${runtime.message}</span>`;
+  const days = Math.max(0, (Date.now() - new Date(runtime.updated)) / 86400000);
+  const text = `portable, ${Math.floor(days)}d`;
+  if (days <= RUNTIME_DAYS_MAX) return html`<span title=${runtime.id}>${text}</span>`;
+  return html`<${State} of=${text} as="busy" />${" "}
+    <span class="why">To update it, run: ansible-playbook upgrade.yml -e warren_runtime_refresh=true</span>`;
+}
 
 function Reservation({used, all, show = Number}) {
   if (!all) return used ? show(used) : "";
