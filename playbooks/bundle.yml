@@ -4,10 +4,12 @@
 #   ansible-playbook bundle.yml
 #
 # Variables:
-#   warren_bundle_dir       directory to build the bundle in (default: bundle/ in the checkout)
-#   warren_bundle_releases  Debian releases of the hosts (default: [bookworm, trixie])
-#   warren_bundle_images    additional images to include (default: none)
-#   warren_bundle_refresh   fetch newer versions from the mirror and the package index (default: false)
+#   warren_bundle_dir            directory to build the bundle in (default: bundle/ in the checkout)
+#   warren_bundle_releases       Debian releases of the hosts, and portable for all other systems
+#                                (default: [bookworm, trixie, portable])
+#   warren_bundle_architectures  architectures of the hosts: amd64, arm64 (default: the control node's)
+#   warren_bundle_images         additional images to include (default: none)
+#   warren_bundle_refresh        fetch newer versions from the mirror and the package index (default: false)
 #
 # For the other variables of the bundle role, see docs/roles.md.
 - name: Build the offline bundle

@@ -7,11 +7,12 @@
 #   ansible-playbook -i inventory upgrade.yml -e warren_bundle=$PWD/bundle
 #
 # Variables, in addition to the inventory's (set them as extra variables or in an AWX survey):
-#   warren_bundle         offline bundle of the version to install (default: the inventory's value)
-#   upgrade_serial        workers per batch, as a number or a percentage (default: 20%)
-#   upgrade_gate_timeout  seconds to wait for managers, nodes and services to be healthy (default: 120)
-#   warren_context        context to connect with (default: WARREN_ENDPOINTS or WARREN_CONTEXT, then the
-#                         inventory's warren_cluster_name, then the current context)
+#   warren_bundle           offline bundle of the version to install (default: the inventory's value)
+#   warren_runtime_refresh  rebuild the portable runtime with Debian's current security updates (default: false)
+#   upgrade_serial          workers per batch, as a number or a percentage (default: 20%)
+#   upgrade_gate_timeout    seconds to wait for managers, nodes and services to be healthy (default: 120)
+#   warren_context          context to connect with (default: WARREN_ENDPOINTS or WARREN_CONTEXT, then the
+#                           inventory's warren_cluster_name, then the current context)
 - name: Run preflight checks
   hosts: warren_managers:warren_workers
   gather_facts: false

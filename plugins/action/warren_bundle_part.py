@@ -33,12 +33,14 @@ class ActionModule(ActionBase):
             {
                 "bundle": {"type": "path", "required": True},
                 "release": {"type": "str", "required": True},
+                "architecture": {"type": "str", "choices": ["amd64", "arm64"]},
                 "path": {"type": "path", "default": "/opt/warren/bundle"},
             }
         )
         bundle = Path(arguments["bundle"])
         try:
-            part = bundle_files.part(bundle_files.load_manifest(bundle), str(arguments["release"]))
+            manifest = bundle_files.load_manifest(bundle)
+            part = bundle_files.part(manifest, str(arguments["release"]), arguments["architecture"])
         except bundle_files.BundleError as error:
             raise AnsibleActionFail(str(error)) from None
 
@@ -53,7 +55,7 @@ class ActionModule(ActionBase):
         )
         changed = remote_state["digest"] != part["digest"]
         if changed and not self._task.check_mode:
-            response = self._send(bundle, part, missing, arguments, task_vars)
+            response = self._send(bundle / part["prefix"], part, missing, arguments, task_vars)
             if response.get("failed"):
                 return {**result, **response}
         return {**result, "changed": changed, "sent": len(missing), "digest": part["digest"]}

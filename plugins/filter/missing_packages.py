@@ -19,6 +19,7 @@ author:
   - The Warren authors
 description:
   - If the result is empty, M(warren.core.warren_packages) can be skipped.
+  - A host with the portable runtime needs no Debian packages.
 positional: host, bundle
 options:
   _input:
@@ -53,6 +54,8 @@ _value:
 
 
 def missing_packages(names: Iterable[str], host: Mapping[str, Any], bundle: str = "") -> list[str]:
+    if host.get("runtime", {}).get("name") == "portable":
+        return []
     installed = host["packages"]
     available = (
         dpkg.available_versions(Path(bundle).expanduser() / "debs" / host["release"])

@@ -33,6 +33,10 @@ options:
     description: Version of containerd to generate the files for.
     type: str
     default: "1.7"
+  root:
+    description: Directory from which containerd reads the files.
+    type: str
+    default: /etc/containerd/certs.d
 """
 
 EXAMPLES = r"""
@@ -62,14 +66,16 @@ HUB_NAMES = (DOCKER_HUB, "index.docker.io", HUB_HOST)
 HOST = re.compile(r"(?:[A-Za-z0-9][A-Za-z0-9.-]*|\[[0-9A-Fa-f:.]+\])(?::[0-9]{1,5})?")
 
 
-def registry_files(registries: Any, containerd: str = "1.7") -> dict[str, str]:
+def registry_files(
+    registries: Any, containerd: str = "1.7", root: str = DIRECTORY
+) -> dict[str, str]:
     if not isinstance(registries, (list, tuple)):
         raise AnsibleFilterError(f"{VARIABLE}: must be a list of registries")
     files: dict[str, str] = {}
     for index, registry in enumerate(registries):
         field_path = f"{VARIABLE}[{index}]"
         host = _host(registry, field_path)
-        directory = f"{DIRECTORY}/{host}"
+        directory = f"{root}/{host}"
         if f"{directory}/hosts.toml" in files:
             raise AnsibleFilterError(f"{field_path}.host: {host} is listed twice")
         ca_path = _ca_path(registry, field_path, directory)

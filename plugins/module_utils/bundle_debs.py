@@ -43,13 +43,13 @@ class PrivateApt:
         The minimal system is the latest point release. A host may lack security updates, so the
         bundle includes the updates that its packages depend on.
         """
+        release, *updates = debian_sources(self.release)
         for name in ("etc/parts", "etc/sources", "etc/preferences", "etc/trusted"):
             (self.directory / name).mkdir(parents=True, exist_ok=True)
         for name in ("state/lists/partial", "cache/archives/partial"):
             (self.directory / name).mkdir(parents=True, exist_ok=True)
         self._copy_keyring()
         self.config.write_text(self._config(), encoding="utf-8")
-        release, *updates = debian_sources(self.release)
         self._update([release])
         base = self._would_install([*self._required(), *BASE])
         self.base = self._as_installed({package[0] for package in base})
@@ -178,22 +178,41 @@ def index(directory: Path) -> str:
     return "\n".join(stanzas)
 
 
-def debian_sources(release: str) -> list[str]:
-    """Returns sources.list lines that use this machine's mirrors, with the base release first."""
+def mirrors() -> dict[str, str]:
+    """Returns the URIs of this machine's Debian mirrors, by label. Empty without Debian's apt."""
+    if not shutil.which("apt-get"):
+        return {}
     target_format = "$(ORIGIN)|$(LABEL)|$(REPO_URI)"
     listing = run(["apt-get", "indextargets", "--format", target_format, "Created-By: Packages"])
-    mirrors: dict[str, str] = {}
+    found: dict[str, str] = {}
     for line in listing.splitlines():
         origin, label, uri = line.split("|", 2)
         if origin == "Debian":
-            mirrors.setdefault(label, uri)
-    if "Debian" not in mirrors:
+            found.setdefault(label, uri)
+    return found
+
+
+def proxies() -> dict[str, str]:
+    """Returns the proxies of this machine's apt, as environment variables."""
+    if not shutil.which("apt-config"):
+        return {}
+    settings = run(["apt-config", "dump", "Acquire::http", "Acquire::https"])
+    found = re.findall(r'^Acquire::(https?)::Proxy "(http.*)";$', settings, re.MULTILINE)
+    return {f"{scheme}_proxy": url for scheme, url in found}
+
+
+def debian_sources(release: str) -> list[str]:
+    """Returns sources.list lines that use this machine's mirrors, with the base release first."""
+    uris = mirrors()
+    if "Debian" not in uris:
         raise BundleError(
-            "bundle: apt on this machine has no Debian package lists: run `apt-get update` first"
+            f"bundle: the packages of {release} need apt with Debian's package lists on this "
+            "machine: on Debian, run `apt-get update` first; elsewhere, set warren_bundle_releases "
+            "to [portable] and warren_runtime to portable"
         )
-    lines = [f"deb {mirrors['Debian']} {suite} main" for suite in (release, f"{release}-updates")]
-    if "Debian-Security" in mirrors:
-        lines.append(f"deb {mirrors['Debian-Security']} {release}-security main")
+    lines = [f"deb {uris['Debian']} {suite} main" for suite in (release, f"{release}-updates")]
+    if "Debian-Security" in uris:
+        lines.append(f"deb {uris['Debian-Security']} {release}-security main")
     return lines
 
 

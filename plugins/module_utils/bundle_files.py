@@ -22,6 +22,9 @@ from typing import Any
 
 FORMAT = 1
 MANIFEST = "manifest.json"
+PORTABLE = "portable"
+"""The name under which a bundle lists the portable runtime among its Debian releases."""
+RUNTIME = f"runtime/{PORTABLE}/runtime.tar.gz"
 
 
 class BundleError(Exception):
@@ -104,21 +107,51 @@ def problem(directory: Path, name: str, expected: dict[str, Any]) -> str:
     return ""
 
 
-def part(manifest: dict[str, Any], release: str) -> dict[str, Any]:
-    """Returns the subset of a bundle that hosts of this release need, with a content digest."""
+def architectures(manifest: dict[str, Any]) -> list[str]:
+    """Returns the bundle's architectures. Bundles of earlier versions have only one."""
+    return list(manifest.get("architectures", [manifest["architecture"]]))
+
+
+def prefix(manifest: dict[str, Any], release: str, architecture: str) -> str:
+    """Returns the directory of the files for a host, and fails if the bundle has none.
+
+    The files of the first architecture are at the top, and each other one has a subdirectory.
+    """
     if release not in manifest["releases"]:
         known = ", ".join(sorted(manifest["releases"]))
         raise BundleError(
             f"bundle: built for {known}, but not for {release}: add {release} to "
             "warren_bundle_releases and rebuild it"
         )
-    prefixes = (f"debs/{release}/", f"wheels/{release}/", "images/")
-    files = {name: entry for name, entry in manifest["files"].items() if name.startswith(prefixes)}
+    if architecture not in architectures(manifest):
+        known = ", ".join(architectures(manifest))
+        raise BundleError(
+            f"bundle: built for {known}, but not for {architecture}: add {architecture} to "
+            "warren_bundle_architectures and rebuild it"
+        )
+    return "" if architecture == manifest["architecture"] else f"{architecture}/"
+
+
+def part(manifest: dict[str, Any], release: str, architecture: str = "") -> dict[str, Any]:
+    """Returns the subset of a bundle that such hosts store, with a content digest.
+
+    The names of the files are relative to `prefix`. The portable runtime is not among them, because
+    a host keeps it only in unpacked form.
+    """
+    architecture = architecture or manifest["architecture"]
+    top = prefix(manifest, release, architecture)
+    wanted = (f"{top}debs/{release}/", f"{top}wheels/{release}/", f"{top}images/")
+    files = {
+        name.removeprefix(top): entry
+        for name, entry in manifest["files"].items()
+        if name.startswith(wanted)
+    }
     content = {name: entry["sha256"] for name, entry in files.items()}
     return {
         "format": FORMAT,
         "release": release,
-        "architecture": manifest["architecture"],
+        "architecture": architecture,
+        "prefix": top,
         "digest": digest_of(content),
         "files": files,
     }

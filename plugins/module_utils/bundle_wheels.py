@@ -19,13 +19,14 @@ from typing import Any
 
 from ansible_collections.warren.core.plugins.module_utils.bundle_debs import run
 from ansible_collections.warren.core.plugins.module_utils.bundle_files import (
+    PORTABLE,
     BundleError,
     digest_of,
     sha256,
 )
 
 # Each supported release maps to its Python version and glibc minor version.
-RELEASES = {"bookworm": ("3.11", 36), "trixie": ("3.13", 41)}
+RELEASES = {"bookworm": ("3.11", 36), "trixie": ("3.13", 41), PORTABLE: ("3.13", 41)}
 MACHINES = {"amd64": "x86_64", "arm64": "aarch64"}
 
 # This file in the agent's sources lists the packages that are pinned by hash. They are published

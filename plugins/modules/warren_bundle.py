@@ -11,10 +11,12 @@ short_description: Build and verify the offline bundle on the control node
 version_added: 0.1.0
 description:
   - A bundle contains everything needed to install a cluster on air-gapped hosts. It has the Debian
-    packages and Python wheels for each Debian release, and container images.
+    packages and Python wheels for each Debian release, the portable runtime with its wheels, and
+    container images.
   - The bundle's manifest lists every file with its SHA-256 checksum, size and purpose.
-  - Building requires a Debian machine with apt and pip, but not root. It uses the Debian mirror and
-    the Python package index that are configured on that machine.
+  - Building requires pip, but not root, and uses the Python package index that is configured for
+    pip. The packages of a Debian release also require a Debian machine, and come from its mirror.
+    The portable runtime does not require apt.
 author:
   - The Warren authors (@warren)
 options:
@@ -25,12 +27,16 @@ options:
   state:
     description:
       - V(built) builds the parts that are missing, corrupted or out of date, and keeps the others.
+      - V(refreshed) rebuilds only the portable runtime of an existing bundle, from Debian's current
+        packages.
       - V(verified) changes nothing, and fails unless every file matches the manifest.
     type: str
-    choices: [built, verified]
+    choices: [built, refreshed, verified]
     default: built
   releases:
-    description: Codenames of the Debian releases to build or verify the bundle for.
+    description:
+      - Codenames of the Debian releases to build or verify the bundle for.
+      - V(portable) stands for all hosts that use the portable runtime.
     type: list
     elements: str
     default: [bookworm, trixie]
@@ -40,6 +46,24 @@ options:
       module runs.
     type: str
     choices: [amd64, arm64]
+  architectures:
+    description: Debian architecture names of the hosts. An alternative to O(architecture).
+    type: list
+    elements: str
+    choices: [amd64, arm64]
+    version_added: 0.2.0
+  mirror:
+    description:
+      URL of the Debian archive from which the portable runtime is built. Defaults to the mirror of
+      this machine's apt, and otherwise to C(https://deb.debian.org/debian).
+    type: str
+    default: ""
+    version_added: 0.2.0
+  security_mirror:
+    description: URL of Debian's security archive. Its default is chosen like that of O(mirror).
+    type: str
+    default: ""
+    version_added: 0.2.0
   packages:
     description: Debian packages to include, together with their dependencies.
     type: list
@@ -107,7 +131,7 @@ path:
   type: str
 built:
   description: The parts of the bundle that were built, or would be in check mode.
-  returned: when O(state=built)
+  returned: unless O(state=verified)
   type: list
   elements: str
   sample: [agent, debs/trixie]
@@ -123,48 +147,42 @@ size:
 
 import os
 import platform
+import re
 import shutil
-from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.warren.core.plugins.module_utils import (
-    bundle_debs,
     bundle_files,
-    bundle_images,
+    bundle_sections,
     bundle_wheels,
-    image_names,
 )
-from ansible_collections.warren.core.plugins.module_utils.bundle_files import BundleError
+from ansible_collections.warren.core.plugins.module_utils.bundle_files import PORTABLE, BundleError
+from ansible_collections.warren.core.plugins.module_utils.bundle_sections import (
+    Builder,
+    Files,
+    Section,
+)
 
-# Increment this when the build procedure changes, so that existing bundles are rebuilt.
-BUILD_VERSION = 2
-
-ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
-
-Files = dict[str, dict[str, Any]]
-
-
-@dataclass(frozen=True)
-class Section:
-    """A part of the bundle that is rebuilt as a unit when its key changes."""
-
-    name: str
-    key: str
-    build: Callable[[Path], Files]
-    """The function that writes the files under a directory and returns their manifest entries."""
+ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64", "arm64": "arm64"}
 
 
 def main() -> None:
     module = AnsibleModule(
         argument_spec={
             "path": {"type": "path", "required": True},
-            "state": {"type": "str", "choices": ["built", "verified"], "default": "built"},
+            "state": {
+                "type": "str",
+                "choices": ["built", "refreshed", "verified"],
+                "default": "built",
+            },
             "releases": {"type": "list", "elements": "str", "default": ["bookworm", "trixie"]},
             "architecture": {"type": "str", "choices": ["amd64", "arm64"]},
+            "architectures": {"type": "list", "elements": "str", "choices": ["amd64", "arm64"]},
+            "mirror": {"type": "str", "default": ""},
+            "security_mirror": {"type": "str", "default": ""},
             "packages": {"type": "list", "elements": "str", "default": []},
             "agent": {"type": "path"},
             "images": {
@@ -180,7 +198,8 @@ def main() -> None:
             "cache": {"type": "path"},
             "refresh": {"type": "bool", "default": False},
         },
-        required_if=[("state", "built", ("agent", "cache"))],
+        required_if=[("state", "built", ("agent", "cache")), ("state", "refreshed", ("cache",))],
+        mutually_exclusive=[("architecture", "architectures")],
         supports_check_mode=True,
     )
     try:
@@ -189,7 +208,8 @@ def main() -> None:
         else:
             result = build(module.params, check_mode=module.check_mode)
     except BundleError as error:
-        module.fail_json(msg=str(error), path=module.params["path"])
+        without_passwords = re.sub(r"://[^/\s]*@", "://", str(error))
+        module.fail_json(msg=without_passwords, path=module.params["path"])
     for line in result.pop("doubts", []):
         module.warn(line)
     module.exit_json(path=module.params["path"], **result)
@@ -207,165 +227,79 @@ def verify(directory: Path, releases: list[str]) -> dict[str, Any]:
 
 
 def build(params: dict[str, Any], *, check_mode: bool) -> dict[str, Any]:
-    directory, cache = Path(params["path"]), Path(params["cache"])
-    params = {**params, "images": _with_full_names(params["images"])}
+    directory = Path(params["path"])
+    params = {**params, "images": bundle_sections.with_full_names(params["images"])}
+    operation = _refresh_runtime if params["state"] == "refreshed" else _build
     if check_mode:
-        return _build(params, directory, cache, check_mode=True)
+        return operation(params, directory, check_mode=True)
     directory.parent.mkdir(parents=True, exist_ok=True)
-    with bundle_files.locked(cache / "lock"):
+    with bundle_files.locked(Path(params["cache"]) / "lock"):
         _recover(directory)
-        return _build(params, directory, cache, check_mode=False)
+        return operation(params, directory, check_mode=False)
 
 
-def _build(
-    params: dict[str, Any], directory: Path, cache: Path, *, check_mode: bool
-) -> dict[str, Any]:
-    sections = _sections(params, cache)
+def _build(params: dict[str, Any], directory: Path, *, check_mode: bool) -> dict[str, Any]:
+    architectures, releases = _architectures(params), _releases(params)
+    sections = [
+        section
+        for builder in _builders(params, architectures)
+        for section in builder.sections(releases)
+    ]
     before = _load_if_usable(directory)
     reusable = {} if params["refresh"] else _usable_sections(directory, before)
     stale = [each for each in sections if reusable.get(each.name) != each.key]
     names = [each.name for each in stale]
     obsolete = set(before.get("sections", {})) - {each.name for each in sections}
     if check_mode or not (stale or obsolete):
-        return {"changed": bool(stale or obsolete), "built": names, **_summary(params, before)}
+        return {"changed": bool(stale or obsolete), "built": names, **_summary(before)}
+    header = {
+        "format": bundle_files.FORMAT,
+        "architecture": architectures[0],
+        "architectures": architectures,
+        "releases": {each: {"python": bundle_wheels.RELEASES[each][0]} for each in releases},
+        "sections": {each.name: each.key for each in sections},
+    }
+    manifest = _rebuild(directory, before, header, stale)
+    return {"changed": True, "built": names, **_summary(manifest)}
+
+
+def _refresh_runtime(
+    params: dict[str, Any], directory: Path, *, check_mode: bool
+) -> dict[str, Any]:
+    """Rebuilds the portable runtime of an existing bundle, and keeps everything else."""
+    before = bundle_files.load_manifest(directory)
+    builders = _builders(params, bundle_files.architectures(before))
+    stale = [each.runtime() for each in builders if PORTABLE in before["releases"]]
+    names = [each.name for each in stale]
+    if check_mode or not stale:
+        return {"changed": bool(stale), "built": names, **_summary(before)}
+    verify(directory, [])
+    sections = {**before["sections"], **{each.name: each.key for each in stale}}
+    manifest = _rebuild(directory, before, {**before, "sections": sections}, stale)
+    return {"changed": manifest != before, "built": names, **_summary(manifest)}
+
+
+def _builders(params: dict[str, Any], architectures: list[str]) -> list[Builder]:
+    first, *others = architectures
+    return [Builder(params, first, ""), *(Builder(params, each, f"{each}/") for each in others)]
+
+
+def _rebuild(
+    directory: Path, before: dict[str, Any], header: dict[str, Any], stale: list[Section]
+) -> dict[str, Any]:
+    """Replaces the bundle with one in which the stale sections are new. Returns its manifest."""
     part = directory.with_name(f".{directory.name}.part")
     shutil.rmtree(part, ignore_errors=True)
-    files = _link_unchanged(directory, part, before, {each.name for each in sections} - set(names))
+    unchanged = set(header["sections"]) - {each.name for each in stale}
+    files = _link_unchanged(directory, part, before, unchanged)
     with ThreadPoolExecutor(max_workers=4) as pool:
-        for section, built in pool.map(lambda each: (each.name, each.build(part)), stale):
-            files |= {name: {**entry, "section": section} for name, entry in built.items()}
-    manifest = {
-        "format": bundle_files.FORMAT,
-        "architecture": _architecture(params),
-        "releases": {
-            each: {"python": bundle_wheels.RELEASES[each][0]} for each in _releases(params)
-        },
-        "sections": {each.name: each.key for each in sections},
-        "files": files,
-    }
+        for section, built in pool.map(lambda each: (each, each.build(part / each.prefix)), stale):
+            for name, entry in built.items():
+                files[section.prefix + name] = {**entry, "section": section.name}
+    manifest = {**header, "files": files}
     bundle_files.save_manifest(part, manifest)
     _swap(part, directory)
-    return {"changed": True, "built": names, **_summary(params, manifest)}
-
-
-def _sections(params: dict[str, Any], cache: Path) -> list[Section]:
-    architecture, agent = _architecture(params), Path(params["agent"])
-    releases, packages = _releases(params), sorted(params["packages"])
-    wheels = bundle_wheels.requirements(agent), bundle_wheels.pinned(agent)
-    images = [{"name": params["pause_image"]}, *params["images"]]
-    archives = [
-        _archive_checksum(each["archive"]) for each in params["images"] if each.get("archive")
-    ]
-
-    def key(*content: object) -> str:
-        return bundle_files.digest_of([BUILD_VERSION, architecture, *content])
-
-    def debs_of(release: str) -> Section:
-        def build(part: Path) -> Files:
-            apt = bundle_debs.PrivateApt(cache / release, release, architecture)
-            apt.prepare()
-            target = _directory(part, f"debs/{release}")
-            entries = apt.download(apt.closure(packages), target)
-            (target / "Packages").write_text(bundle_debs.index(target), encoding="utf-8")
-            entries["Packages"] = _entry(target / "Packages", "makes debs a repository for apt")
-            return {f"debs/{release}/{name}": entry for name, entry in entries.items()}
-
-        return Section(f"debs/{release}", key(packages, bundle_debs.BASE), build)
-
-    def wheels_of(release: str) -> Section:
-        def build(part: Path) -> Files:
-            work, target = _scratch(cache, f"wheels-{release}"), f"wheels/{release}"
-            fetched = _scratch(cache, f"fetched-{release}")
-            bundle_wheels.download(agent, release, architecture, work, fetched)
-            return _publish(fetched, part, [target])
-
-        return Section(f"wheels/{release}", key(*wheels, bundle_wheels.RELEASES[release]), build)
-
-    def build_agent(part: Path) -> Files:
-        work, built = _scratch(cache, "agent-sources"), _scratch(cache, "agent")
-        bundle_wheels.build_agent(agent, work, built)
-        return _publish(built, part, [f"wheels/{release}" for release in releases])
-
-    def build_images(part: Path) -> Files:
-        apt = bundle_debs.PrivateApt(cache / "images", releases[-1], architecture)
-        apt.prepare()
-        return _build_images(apt, params, part, _scratch(cache, "image"))
-
-    return [
-        *map(debs_of, releases),
-        *map(wheels_of, releases),
-        Section("agent", key(releases, bundle_wheels.sources_digest(agent)), build_agent),
-        Section("images", key(images, archives), build_images),
-    ]
-
-
-def _build_images(
-    apt: bundle_debs.PrivateApt, params: dict[str, Any], part: Path, work: Path
-) -> Files:
-    target = _directory(part, "images")
-    (package,) = (each for each in apt.closure(["catatonit"]) if each.startswith("catatonit="))
-    apt.download([package], work)
-    for archive in work.glob("catatonit_*.deb"):
-        bundle_debs.run(["dpkg-deb", "--extract", str(archive), str(work)])
-    bundle_images.write_single_program(
-        target / "pause.tar",
-        name=params["pause_image"],
-        program=work / "usr/bin/catatonit",
-        arguments=["-P"],
-        architecture=apt.architecture,
-    )
-    purpose = f"sandbox of every task: {package}"
-    entries = {
-        "images/pause.tar": _image_entry(target / "pause.tar", params["pause_image"], purpose)
-    }
-    for image in params["images"]:
-        archive = target / f"{bundle_files.digest_of(image['name'])[:16]}.tar"
-        if image.get("archive"):
-            shutil.copyfile(image["archive"], archive)
-        else:
-            _pull(image["name"], archive, apt.architecture)
-        bundle_images.set_name(archive, image["name"])
-        entries[f"images/{archive.name}"] = _image_entry(archive, image["name"], "asked for")
-    return entries
-
-
-def _with_full_names(images: list[dict[str, Any]]) -> list[dict[str, Any]]:
-    """Returns the images with the fully qualified names that the container runtime looks up."""
-    for image in images:
-        if not image_names.is_name(image["name"]):
-            raise BundleError(f"bundle: images: {image['name']} is not a valid image name")
-    return [{**image, "name": image_names.full_name(image["name"])} for image in images]
-
-
-def _pull(name: str, archive: Path, architecture: str) -> None:
-    platform = ["--override-os", "linux", "--override-arch", architecture]
-    source, target = f"docker://{name}", f"oci-archive:{archive}"
-    try:
-        bundle_debs.run(["skopeo", *platform, "copy", "--quiet", source, target])
-    except BundleError as error:
-        if "no image found in" not in str(error):
-            raise
-        raise BundleError(f"bundle: images: {name} is not available for {architecture}") from None
-
-
-def _image_entry(path: Path, name: str, purpose: str) -> dict[str, Any]:
-    architecture = bundle_images.architecture(path)
-    return {**_entry(path, purpose), "image": name, "architecture": architecture}
-
-
-def _entry(path: Path, purpose: str) -> dict[str, Any]:
-    size, digest = path.stat().st_size, bundle_files.sha256(path)
-    return {"sha256": digest, "size": size, "purpose": purpose}
-
-
-def _publish(source: Path, part: Path, targets: list[str]) -> Files:
-    entries: Files = {}
-    for target in targets:
-        directory = _directory(part, target)
-        for wheel in sorted(source.glob("*.whl")):
-            shutil.copyfile(wheel, directory / wheel.name)
-            entries[f"{target}/{wheel.name}"] = bundle_wheels.describe(wheel)
-    return entries
+    return manifest
 
 
 def _load_if_usable(directory: Path) -> dict[str, Any]:
@@ -432,46 +366,30 @@ def _releases(params: dict[str, Any]) -> list[str]:
     return sorted(set(params["releases"]))
 
 
-def _architecture(params: dict[str, Any]) -> str:
+def _architectures(params: dict[str, Any]) -> list[str]:
     machine = platform.machine()
+    if params["architectures"]:
+        return sorted(set(params["architectures"]))
     if params["architecture"]:
-        return str(params["architecture"])
+        return [params["architecture"]]
     if machine not in ARCHITECTURES:
         raise BundleError(f"bundle: architecture: {machine} is not supported")
-    return ARCHITECTURES[machine]
+    return [ARCHITECTURES[machine]]
 
 
-def _archive_checksum(archive: str) -> str:
-    try:
-        return bundle_files.sha256(Path(archive))
-    except OSError as error:
-        raise BundleError(f"bundle: images: {archive}: {error.strerror}") from None
-
-
-def _directory(part: Path, name: str) -> Path:
-    (part / name).mkdir(parents=True, exist_ok=True)
-    return part / name
-
-
-def _scratch(cache: Path, name: str) -> Path:
-    shutil.rmtree(cache / "scratch" / name, ignore_errors=True)
-    return _directory(cache / "scratch", name)
-
-
-def _summary(params: dict[str, Any], manifest: dict[str, Any]) -> dict[str, Any]:
+def _summary(manifest: dict[str, Any]) -> dict[str, Any]:
     """Returns the bundle's file count and size, and warnings about images for other architectures.
 
     A mismatch is only a warning because the architecture label of an image is sometimes wrong.
     """
-    files, wanted = manifest.get("files", {}), _architecture(params)
-    return {
-        **_totals(files),
-        "doubts": [
-            f"image {entry['image']} is labeled for {entry['architecture']}, not {wanted}"
-            for entry in files.values()
-            if "image" in entry and entry.get("architecture", wanted) not in ("", wanted)
-        ],
-    }
+    files, doubts = manifest.get("files", {}), []
+    for name, entry in files.items():
+        wanted = name.partition("images/")[0].rstrip("/") or manifest["architecture"]
+        if "image" in entry and entry.get("architecture", wanted) not in ("", wanted):
+            doubts.append(
+                f"image {entry['image']} is labeled for {entry['architecture']}, not {wanted}"
+            )
+    return {**_totals(files), "doubts": doubts}
 
 
 def _totals(files: Files) -> dict[str, int]:

@@ -23,9 +23,14 @@ options:
     type: path
     required: true
   release:
-    description: Codename of the host's Debian release.
+    description: Codename of the host's Debian release, or V(portable) for the portable runtime.
     type: str
     required: true
+  architecture:
+    description: Debian architecture name of the host. Defaults to the bundle's first architecture.
+    type: str
+    choices: [amd64, arm64]
+    version_added: 0.2.0
   path:
     description: Destination directory on the host.
     type: path
@@ -71,10 +76,9 @@ from pathlib import Path
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.warren.core.plugins.module_utils import bundle_files
+from ansible_collections.warren.core.plugins.module_utils import bundle_files, versioned_directories
 from ansible_collections.warren.core.plugins.module_utils.bundle_files import BundleError
 
-LOCK = Path("/run/lock/warren-install")
 MACHINES = {"amd64": "x86_64", "arm64": "aarch64"}
 
 
@@ -83,6 +87,7 @@ def main() -> None:
         argument_spec={
             "bundle": {"type": "path", "required": True},
             "release": {"type": "str", "required": True},
+            "architecture": {"type": "str", "choices": list(MACHINES)},
             "path": {"type": "path", "default": "/opt/warren/bundle"},
             "part": {"type": "dict"},
             "archive": {"type": "path"},
@@ -93,7 +98,7 @@ def main() -> None:
     try:
         if not module.params["archive"]:
             module.exit_json(changed=False, present=local_state(directory))
-        with bundle_files.locked(LOCK):
+        with bundle_files.locked(versioned_directories.LOCK):
             receive(directory, module.params["part"], Path(module.params["archive"]))
     except BundleError as error:
         module.fail_json(msg=str(error))

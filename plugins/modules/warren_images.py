@@ -27,6 +27,16 @@ options:
     description: The containerd namespace to import into.
     type: str
     default: k8s.io
+  ctr:
+    description: Name or path of containerd's client.
+    type: str
+    default: ctr
+    version_added: 0.2.0
+  address:
+    description: Path of containerd's socket.
+    type: path
+    default: /run/containerd/containerd.sock
+    version_added: 0.2.0
 attributes:
   check_mode:
     description: Can run in check mode and return changed status without importing.
@@ -68,16 +78,19 @@ def main() -> None:
         argument_spec={
             "directory": {"type": "path", "required": True},
             "namespace": {"type": "str", "default": "k8s.io"},
+            "ctr": {"type": "str", "default": "ctr"},
+            "address": {"type": "path", "default": "/run/containerd/containerd.sock"},
         },
         supports_check_mode=True,
     )
-    ctr = ["ctr", "--namespace", module.params["namespace"], "images"]
+    program, address = module.params["ctr"], module.params["address"]
+    ctr = [program, "--address", address, "--namespace", module.params["namespace"], "images"]
     desired = {
         full_name(archive_name): (archive, archive_name, digest)
         for archive in sorted(Path(module.params["directory"]).glob("*.tar"))
         for archive_name, digest in archive_images(archive).items()
     }
-    if module.check_mode and not shutil.which("ctr"):
+    if module.check_mode and not (shutil.which(program) and Path(address).exists()):
         module.exit_json(changed=True, imported=sorted(desired))
     listing = module.run_command([*ctr, "ls"], check_rc=True)[1]
     existing = {row[0]: row[2] for line in listing.splitlines()[1:] if len(row := line.split()) > 2}

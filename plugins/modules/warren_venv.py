@@ -14,7 +14,7 @@ description:
     link to the current environment. An interrupted or failed run leaves the current environment
     unchanged.
   - With O(wheels), all packages are installed from that directory, and no package index is
-    contacted.
+    contacted unless O(use_index) is set.
   - All environments except the current and the previous one are removed.
 author:
   - The Warren authors (@warren)
@@ -32,6 +32,15 @@ options:
       - The agent's package was called C(warren) in version 0.1.0. Either name installs the agent.
     type: str
     default: warren-cluster[daemon]
+  python:
+    description: Interpreter of the environment. Defaults to the one that runs the module.
+    type: path
+    version_added: 0.2.0
+  use_index:
+    description: Whether packages that are not in O(wheels) may come from the host's package index.
+    type: bool
+    default: false
+    version_added: 0.2.0
   pinned:
     description:
       - Requirements with hashes, in the format of a pip requirements file, to install before
@@ -68,17 +77,32 @@ import shutil
 import subprocess
 import sys
 import tempfile
+from dataclasses import dataclass
 from pathlib import Path
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.warren.core.plugins.module_utils import bundle_files
+from ansible_collections.warren.core.plugins.module_utils import (
+    bundle_files,
+    selinux,
+    versioned_directories,
+)
 
-LOCK = Path("/run/lock/warren-install")
 COMPLETE = ".complete"
 
 
 class InstallError(Exception):
     """The environment could not be created. The message is a single line for the user."""
+
+
+@dataclass(frozen=True)
+class Recipe:
+    """The module's options that determine the content of an environment."""
+
+    package: str
+    wheels: Path | None = None
+    pinned: str = ""
+    python: str = ""
+    use_index: bool = False
 
 
 def main() -> None:
@@ -87,22 +111,31 @@ def main() -> None:
             "path": {"type": "path", "default": "/opt/warren/venv"},
             "wheels": {"type": "path"},
             "package": {"type": "str", "default": "warren-cluster[daemon]"},
+            "python": {"type": "path"},
+            "use_index": {"type": "bool", "default": False},
             "pinned": {"type": "str", "default": ""},
         },
         supports_check_mode=True,
     )
     link = Path(module.params["path"])
     wheels = Path(module.params["wheels"]) if module.params["wheels"] else None
-    package = resolve_package_name(module.params["package"], wheels)
-    pinned = "" if wheels else module.params["pinned"]
-    environment = link.with_name(f"{link.name}-{content_digest(wheels, package, pinned)}")
+    recipe = Recipe(
+        package=resolve_package_name(module.params["package"], wheels),
+        wheels=wheels,
+        pinned="" if wheels else module.params["pinned"],
+        python=module.params["python"] or "",
+        use_index=module.params["use_index"],
+    )
+    environment = link.with_name(f"{link.name}-{content_digest(recipe)}")
     current = is_current(link, environment)
     try:
         if not current and not module.check_mode:
-            with bundle_files.locked(LOCK):
+            with bundle_files.locked(versioned_directories.LOCK):
                 if not (environment / COMPLETE).exists():
-                    create_environment(environment, wheels, package, pinned)
-                activate(link, environment)
+                    create_environment(environment, recipe)
+                if warning := selinux.relabel([environment], recursive=True):
+                    module.warn(warning)
+                versioned_directories.activate(link, environment)
     except InstallError as error:
         module.fail_json(msg=str(error))
     module.exit_json(changed=not current, environment=str(environment))
@@ -124,56 +157,42 @@ def is_current(link: Path, environment: Path) -> bool:
     return (environment / COMPLETE).exists() and link.resolve() == environment.resolve()
 
 
-def content_digest(wheels: Path | None, package: str, pinned: str) -> str:
-    """Returns a digest of the requirements, the content of the wheels and the Python version."""
-    digest = hashlib.sha256(f"{sys.version_info[:2]} {package} {pinned}".encode())
-    for wheel in sorted(wheels.glob("*.whl")) if wheels else ():
+def content_digest(recipe: Recipe) -> str:
+    """Returns a digest of the requirements, the content of the wheels and the interpreter."""
+    python = recipe.python or sys.version_info[:2]
+    digest = hashlib.sha256(f"{python} {recipe.package} {recipe.pinned}".encode())
+    for wheel in sorted(recipe.wheels.glob("*.whl")) if recipe.wheels else ():
         digest.update(wheel.name.encode() + hashlib.sha256(wheel.read_bytes()).digest())
     return digest.hexdigest()[:12]
 
 
-def create_environment(environment: Path, wheels: Path | None, package: str, pinned: str) -> None:
+def create_environment(environment: Path, recipe: Recipe) -> None:
     """Creates the environment. The marker file that shows it is complete is written last."""
     shutil.rmtree(environment, ignore_errors=True)
-    # The IPv6 relay runs as an unprivileged user and must be able to read the environment,
-    # regardless of root's umask.
-    os.umask(0o022)
-    environment.parent.mkdir(parents=True, exist_ok=True)
-    environment.parent.chmod(environment.parent.stat().st_mode | 0o011)
+    versioned_directories.prepare(environment)
+    venv = [recipe.python or sys.executable, "-m", "venv"]
     python = str(environment / "bin" / "python")
-    if wheels:
+    if recipe.wheels:
         # Debian's minimal Python does not include pip, so pip runs from its own wheel.
-        pip = next(iter(sorted(wheels.glob("pip-*.whl"))), None)
+        pip = next(iter(sorted(recipe.wheels.glob("pip-*.whl"))), None)
         if pip is None:
-            raise InstallError(f"{wheels} does not contain a wheel of pip")
-        _run([sys.executable, "-m", "venv", "--without-pip", str(environment)])
-        install = ["--no-index", f"--find-links={wheels}", package]
+            raise InstallError(f"{recipe.wheels} does not contain a wheel of pip")
+        _run([*venv, "--without-pip", str(environment)])
+        index = [] if recipe.use_index else ["--no-index"]
+        install = [*index, f"--find-links={recipe.wheels}", recipe.package]
         with tempfile.TemporaryDirectory(dir=environment) as unpacked:
             # Running pip from the ZIP file would compile all its modules twice.
             shutil.unpack_archive(pip, unpacked, "zip")
             _run([python, "-m", "pip", "install", *install], PYTHONPATH=unpacked)
     else:
-        _run([sys.executable, "-m", "venv", str(environment)])
-        if pinned:
+        _run([*venv, str(environment)])
+        if recipe.pinned:
             hashes = environment / "pinned.txt"
-            hashes.write_text(pinned, encoding="utf-8")
+            hashes.write_text(recipe.pinned, encoding="utf-8")
             install = ["--no-deps", "--require-hashes", "-r", str(hashes)]
             _run([python, "-m", "pip", "install", *install])
-        _run([python, "-m", "pip", "install", package])
+        _run([python, "-m", "pip", "install", recipe.package])
     (environment / COMPLETE).touch()
-
-
-def activate(link: Path, environment: Path) -> None:
-    """Atomically points the link to the environment, and removes older environments."""
-    # Daemons may still be running from the previous environment.
-    kept = (environment.resolve(), link.resolve())
-    new_link = link.with_name(f".{link.name}.new")
-    new_link.unlink(missing_ok=True)
-    new_link.symlink_to(environment.name)
-    new_link.replace(link)
-    for other in link.parent.glob(f"{link.name}-*"):
-        if other.resolve() not in kept:
-            shutil.rmtree(other, ignore_errors=True)
 
 
 def _run(argv: list[str], **environment: str) -> None:

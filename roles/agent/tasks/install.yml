@@ -7,17 +7,36 @@
       {{ warren_bundle_host_dir ~ '/debs/' ~ __agent_host.release if warren_bundle else omit }}
   when: __agent_packages | warren.core.missing_packages(__agent_host, warren_bundle) | length > 0
 
+# The portable runtime has no nft, because the sets of a newer nft crash the host's own.
+- name: Install nftables with apt
+  warren.core.warren_packages:
+    names: [nftables]
+  when: __agent_is_portable and not __agent_host.nft and __agent_host.package_manager == 'apt'
+
+- name: Install nftables with dnf or zypper
+  ansible.builtin.command:
+    argv: "{{ __agent_installers[__agent_host.package_manager] + ['nftables'] }}"
+    creates: /usr/sbin/nft
+  vars:
+    __agent_installers: {dnf: [dnf, --assumeyes, install], zypper: [zypper, --non-interactive, install]}
+  when: __agent_is_portable and not __agent_host.nft and __agent_host.package_manager != 'apt'
+
 - name: Build and copy the agent's wheel
   ansible.builtin.include_tasks: wheel.yml
-  when: not warren_bundle and not warren_agent_package
+  when: not __agent_has_wheels and not warren_agent_package
 
+# The interpreter's path contains the runtime's ID, so a new runtime gets a new environment and restarts the daemons.
 - name: Install the agent package
   warren.core.warren_venv:
+    python: "{{ ansible_facts.warren_portable_runtime.directory ~ '/bin/python3' if __agent_is_portable else omit }}"
     wheels: >-
-      {{ warren_bundle_host_dir ~ '/wheels/' ~ __agent_host.release if warren_bundle else omit }}
+      {{ warren_bundle_host_dir ~ '/wheels/' ~ __agent_runtime.bundle_release if __agent_has_wheels else omit }}
+    use_index: "{{ not warren_bundle and (warren_agent_package | length > 0 or __agent_extras != 'daemon') }}"
     package: >-
-      {{ 'warren-cluster[daemon]' if warren_bundle else warren_agent_package or __agent_wheel_package }}
+      {{ 'warren-cluster[daemon]' if warren_bundle else warren_agent_package
+         or ('warren-cluster[' ~ __agent_extras ~ ']' if __agent_is_portable else __agent_wheel_package) }}
     pinned: >-
-      {{ '' if warren_bundle
+      {{ '' if __agent_has_wheels
          else lookup('ansible.builtin.file', warren_agent_sources ~ '/pinned.txt', errors='ignore') or '' }}
+  environment: "{{ __agent_runtime.environment }}"
   notify: "{{ __agent_restarts }}"

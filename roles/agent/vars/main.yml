@@ -5,6 +5,9 @@ __agent_answers: >-
             warren_allow_sysctls=[], warren_allow_apparmor_profiles=[],
             warren_gateway_names=[]) }}
 __agent_host: "{{ ansible_facts.warren_host }}"
+__agent_runtime: "{{ ansible_facts.warren_host.runtime }}"
+__agent_is_portable: "{{ __agent_runtime.name == 'portable' }}"
+__agent_has_wheels: "{{ warren_bundle | length > 0 or __agent_is_portable }}"
 __agent_packages: >-
   {{ ['conntrack', 'iproute2', 'nftables'] + ([] if warren_bundle else ['python3-venv']) }}
 # A node keeps its setting, because it may depend on keepalives for a reason that Warren cannot detect.
@@ -34,13 +37,19 @@ __agent_config:
   gateway_key: "{{ warren_gateway_key }}"
   # These directories must match the configuration that the containerd role writes.
   cni_config_dir: /etc/cni/warren
-  registry_config_dir: /etc/containerd/certs.d
+  registry_config_dir: "{{ __agent_runtime.registry_dir }}"
   image_prune_begin: "{{ warren_image_prune_begin | int }}"
   image_prune_end: "{{ warren_image_prune_end | int }}"
   image_pulls_at_once: "{{ warren_image_pulls_at_once | int }}"
   sandbox_reserve: "{{ warren_sandbox_reserve | int }}"
   # This must match containerd's SystemdCgroup setting: systemd accepts only slices.
   cgroup_parent: "{{ 'warren.slice' if __agent_host.cgroup == 'v2' else '/warren' }}"
+# The defaults of these settings are those of the system runtime.
+__agent_portable_config:
+  runtime_dir: /opt/warren/runtime
+  runtime_endpoint: "unix://{{ __agent_runtime.containerd_socket }}"
+  dns_dir: "{{ __agent_runtime.dns_dir }}"
+  edge_user: "{{ __agent_runtime.edge_user }}"
 # A manager that is being demoted keeps its unit until the cluster has demoted it.
 __agent_roles: "{{ ansible_facts.warren_host.member.roles | default([]) }}"
 __agent_is_manager: >-

@@ -1,8 +1,16 @@
 ---
 # The directory on the control node in which the offline bundle is built.
 warren_bundle_dir: "{{ role_path | realpath | dirname | dirname }}/bundle"
-# The Debian releases to build the bundle for.
-warren_bundle_releases: [bookworm, trixie]
+# The Debian releases to build the bundle for, and `portable` for all hosts with the portable runtime.
+warren_bundle_releases: [bookworm, trixie, portable]
+# The architectures of the hosts: amd64, arm64 or both. If empty, that of the control node is used.
+warren_bundle_architectures: []
+# The URLs of Debian's archive and of its security archive, from which the portable runtime is built. If empty,
+# the mirrors of the control node's apt are used, or else deb.debian.org.
+warren_bundle_mirror: ""
+warren_bundle_security_mirror: ""
+# Whether to rebuild the portable runtime from Debian's current packages, and install it. Use it with upgrade.yml.
+warren_runtime_refresh: false
 # The agent's source directory.
 warren_bundle_agent: "{{ role_path | realpath | dirname | dirname }}/agent"
 # The Debian packages that the roles install. Dependencies are resolved against a minimal Debian system.

@@ -11,9 +11,23 @@ argument_specs:
         type: path
         default: "{{ role_path | realpath | dirname | dirname }}/bundle"
       warren_bundle_releases:
-        description: The Debian releases to build the bundle for.
+        description: The Debian releases to build the bundle for, and V(portable) for the portable runtime.
         type: raw
-        default: [bookworm, trixie]
+        default: [bookworm, trixie, portable]
+      warren_bundle_architectures:
+        description: The architectures of the hosts, V(amd64) or V(arm64). If empty, that of the control node is used.
+        type: raw
+        default: []
+      warren_bundle_mirror: &mirror
+        description: >-
+          The URL of the Debian archive from which the portable runtime is built. If empty, the mirror of the control
+          node's apt is used, or else deb.debian.org.
+        type: str
+        default: ""
+      warren_bundle_security_mirror: &security_mirror
+        description: The URL of Debian's security archive. If empty, it is chosen like O(warren_bundle_mirror).
+        type: str
+        default: ""
       warren_bundle_agent:
         description: The agent's source directory.
         type: path
@@ -60,6 +74,7 @@ argument_specs:
     short_description: Reject an incomplete or corrupted bundle before any host is changed
     description:
       - Reads the bundle on the control node and verifies the checksum of every file.
+      - Builds the portable runtime if a host needs it and there is no bundle.
     author: [The Warren authors]
     options:
       warren_bundle: &bundle
@@ -68,14 +83,22 @@ argument_specs:
           repositories.
         type: path
         default: ""
+      warren_bundle_mirror: *mirror
+      warren_bundle_security_mirror: *security_mirror
+      warren_runtime_refresh: &refresh
+        description: Whether to rebuild the portable runtime from Debian's current packages, and install it.
+        type: raw
+        default: false
 
   host:
     short_description: Copy the bundle to a host
     description:
       - Copies the files for the host's Debian release, and removes files left over from an earlier bundle.
+      - Installs the portable runtime on a host that uses it.
     author: [The Warren authors]
     options:
       warren_bundle: *bundle
+      warren_runtime_refresh: *refresh
       warren_bundle_host_dir:
         description: The directory in which a host stores its part of the bundle.
         type: path

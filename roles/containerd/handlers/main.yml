@@ -11,7 +11,7 @@
 
 - name: Restart containerd
   ansible.builtin.systemd_service:
-    name: containerd.service
+    name: "{{ __containerd_runtime.containerd_unit }}"
     state: restarted
     daemon_reload: true
   when: not ansible_check_mode

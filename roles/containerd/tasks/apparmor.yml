@@ -2,9 +2,9 @@
 # Containerd checks for AppArmor only once, so it restarts when the drop-in is first written.
 - name: Load the AppArmor profile of tasks whenever containerd starts
   warren.core.warren_files:
-    files:
-      /etc/systemd/system/containerd.service.d/warren-apparmor.conf: >-
-        {{ lookup('ansible.builtin.file', 'apparmor.conf', rstrip=false) }}
+    files: >-
+      {{ {__containerd_unit_file ~ '.d/warren-apparmor.conf':
+          lookup('ansible.builtin.file', 'apparmor.conf', rstrip=false)} }}
   notify: Restart containerd
 
 - name: Install the AppArmor profile of tasks

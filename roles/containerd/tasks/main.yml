@@ -18,7 +18,8 @@
 - name: Install the runc and crun wrappers
   warren.core.warren_files:
     files: >-
-      {{ {__containerd_ulimits: lookup('ansible.builtin.file', 'runc-with-ulimits'),
+      {{ {__containerd_ulimits: lookup('ansible.builtin.file', 'runc-with-ulimits')
+                                | replace('/usr/bin/python3', __containerd_runtime.python),
           __containerd_crun_wrapper: lookup('ansible.builtin.file', 'crun-with-oom-score')} }}
     mode: "0755"
 
@@ -26,29 +27,35 @@
   ansible.builtin.import_tasks: apparmor.yml
   when: __containerd_host.apparmor.usable
 
+- name: Install the systemd unit of the portable containerd
+  warren.core.warren_files:
+    files: "{{ {__containerd_unit_file: lookup('ansible.builtin.template', 'warren-containerd.service.j2')} }}"
+  when: __containerd_is_portable
+  notify: Restart containerd
+
 - name: Configure containerd
   warren.core.warren_files:
-    files:
-      /etc/containerd/config.toml: "{{ lookup('ansible.builtin.template', 'config.toml.j2') }}"
-      /etc/systemd/system/containerd.service.d/warren.conf: >-
-        {{ lookup('ansible.builtin.file', 'limits.conf', rstrip=false) }}
-    checks:
-      /etc/containerd/config.toml: containerd --config %s config dump
-    backup: true
+    files: >-
+      {{ {__containerd_runtime.containerd_config: lookup('ansible.builtin.template', 'config.toml.j2'),
+          __containerd_unit_file ~ '.d/warren.conf': lookup('ansible.builtin.file', 'limits.conf', rstrip=false)} }}
+    checks: >-
+      {{ {__containerd_runtime.containerd_config: __containerd_runtime.containerd ~ ' --config %s config dump'} }}
+    backup: "{{ not __containerd_is_portable }}"
   notify: Restart containerd
 
 # Containerd reads these files on every pull, so no restart is needed.
 - name: Configure the registries
   warren.core.warren_files:
     files: >-
-      {{ __containerd_registries | warren.core.registry_files(containerd=__containerd_version) }}
-    swept: {directory: /etc/containerd/certs.d, mark: "# Written by Warren"}
+      {{ __containerd_registries | warren.core.registry_files(
+           containerd=__containerd_version, root=__containerd_runtime.registry_dir) }}
+    swept: {directory: "{{ __containerd_runtime.registry_dir }}", mark: "# Written by Warren"}
 
 - name: Start containerd
   warren.core.warren_units:
-    names: [containerd.service]
+    names: ["{{ __containerd_runtime.containerd_unit }}"]
   when:
-    - __containerd_installed is changed or 'containerd.service' not in __containerd_host.running
+    - __containerd_installed is changed or __containerd_runtime.containerd_unit not in __containerd_host.running
     - not (ansible_check_mode and __containerd_installed is changed)
 
 - name: Run handlers to apply the containerd configuration
@@ -57,4 +64,6 @@
 - name: Import the images from the bundle
   warren.core.warren_images:
     directory: "{{ warren_bundle_host_dir }}/images"
-  when: warren_bundle | length > 0
+    ctr: "{{ __containerd_runtime.ctr }}"
+    address: "{{ __containerd_runtime.containerd_socket }}"
+  when: __containerd_has_images

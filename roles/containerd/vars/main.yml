@@ -2,10 +2,13 @@
 __containerd_registries: >-
   {{ lookup('warren.core.answers', warren_containerd_registries=[]).warren_containerd_registries }}
 __containerd_host: "{{ ansible_facts.warren_host }}"
+__containerd_runtime: "{{ ansible_facts.warren_host.runtime }}"
+__containerd_is_portable: "{{ __containerd_runtime.name == 'portable' }}"
+__containerd_unit_file: "/etc/systemd/system/{{ __containerd_runtime.containerd_unit }}"
 # The crun in Debian 12 fails when systemd manages cgroups. A bundle may have been built without crun.
 __containerd_crun_supported: >-
-  {{ __containerd_host.release != 'bookworm' and not __containerd_host.cgroup_mixed
-     and (not warren_bundle or query('ansible.builtin.fileglob', __containerd_bundled_crun) | length > 0) }}
+  {{ not __containerd_host.cgroup_mixed and (__containerd_is_portable or __containerd_host.release != 'bookworm'
+     and (not warren_bundle or query('ansible.builtin.fileglob', __containerd_bundled_crun) | length > 0)) }}
 __containerd_bundled_crun: "{{ warren_bundle | expanduser | realpath }}/debs/{{ __containerd_host.release }}/crun_*"
 __containerd_crun: >-
   {{ __containerd_crun_supported if warren_containerd_oci_runtime == 'auto' else warren_containerd_oci_runtime == 'crun' }}
@@ -13,10 +16,11 @@ __containerd_packages: >-
   {{ ['ca-certificates', 'containerd', 'containernetworking-plugins'] + (['crun'] if __containerd_crun else []) }}
 # In check mode, a bare host has no containerd version, so the most common one is assumed.
 __containerd_version: >-
-  {{ (__containerd_installed.versions | default(__containerd_host.packages)).containerd | default('1.7') }}
+  {{ (ansible_facts.warren_portable_runtime.versions | default({}) if __containerd_is_portable
+      else __containerd_installed.versions | default(__containerd_host.packages)).containerd | default('1.7') }}
+__containerd_has_images: "{{ warren_bundle | length > 0 or __containerd_is_portable }}"
 __containerd_sandbox_image: >-
-  {{ warren_containerd_bundled_sandbox_image if warren_bundle | length > 0
-     else warren_containerd_sandbox_image }}
+  {{ warren_containerd_bundled_sandbox_image if __containerd_has_images else warren_containerd_sandbox_image }}
 # The runtime wrapper that containerd runs for tasks with ulimits.
 __containerd_ulimits: /opt/warren/runc-with-ulimits
 # The wrapper that containerd runs instead of crun.

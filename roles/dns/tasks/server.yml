@@ -4,7 +4,7 @@
   warren.core.warren_files:
     links:
       /etc/systemd/system/unbound.service: /dev/null
-  when: "'/usr/sbin/unbound' not in __dns_paths"
+  when: __dns_runtime.name == 'system' and __dns_runtime.unbound not in __dns_paths
 
 - name: Install unbound
   warren.core.warren_packages:
@@ -19,13 +19,14 @@
   ansible.builtin.file:
     path: "{{ __dns_directory }}"
     state: directory
-    owner: unbound
-    group: unbound
+    owner: "{{ __dns_user }}"
+    group: "{{ __dns_user }}"
     mode: "0755"
   when:
     - >-
       __dns_directory not in __dns_paths
-      or [__dns_paths[__dns_directory].owner, __dns_paths[__dns_directory].mode] != ['unbound:unbound', '0755']
+      or __dns_paths[__dns_directory].owner != __dns_user ~ ':' ~ __dns_user
+      or __dns_paths[__dns_directory].mode != '0755'
     - not (ansible_check_mode and __dns_installed is changed)
 
 - name: Install the DNS server's systemd unit

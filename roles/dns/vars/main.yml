@@ -2,7 +2,9 @@
 __dns_enabled: "{{ lookup('warren.core.answers', warren_dns=true).warren_dns }}"
 # The address is the same on every host, so it can be configured before the host joins.
 __dns_address: 169.254.86.53
-__dns_directory: /var/lib/unbound/warren
+__dns_runtime: "{{ ansible_facts.warren_host.runtime }}"
+__dns_directory: "{{ __dns_runtime.dns_dir }}"
+__dns_user: "{{ __dns_runtime.dns_user }}"
 __dns_unit: warren-dns.service
 __dns_paths: "{{ ansible_facts.warren_host.paths }}"
 __dns_has_resolved: "{{ '/run/systemd/resolve/stub-resolv.conf' in __dns_paths }}"

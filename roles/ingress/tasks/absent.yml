@@ -22,6 +22,7 @@
     removes: /etc/systemd/system/warren-edge.service
   register: __ingress_package
   changed_when: "'changed' in __ingress_package.stdout | default('')"
+  when: ansible_facts.warren_host.runtime.name | default('system') == 'system'
 
 - name: Remove the ingress files, including certificate keys
   warren.core.warren_files:

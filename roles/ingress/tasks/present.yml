@@ -3,8 +3,8 @@
 - name: Mask the distribution's HAProxy unit
   ansible.builtin.command:
     argv: [ln, --symbolic, --force, /dev/null, "{{ __ingress_package_unit }}"]
-    creates: /usr/sbin/haproxy
-  when: "'/usr/sbin/haproxy' not in ansible_facts.warren_host.paths"
+    creates: "{{ __ingress_runtime.haproxy }}"
+  when: __ingress_runtime.name == 'system' and __ingress_runtime.haproxy not in ansible_facts.warren_host.paths
 
 - name: Install HAProxy
   warren.core.warren_packages:

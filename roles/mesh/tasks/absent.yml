@@ -14,6 +14,7 @@
   ansible.builtin.command:
     argv: [ip, link, delete, "{{ warren_wireguard_interface }}"]
     removes: "/sys/class/net/{{ warren_wireguard_interface }}"
+  environment: "{{ ansible_facts.warren_host.runtime.environment }}"
 
 - name: Remove the mesh files, including the private key
   warren.core.warren_files:

@@ -33,6 +33,7 @@
         ip address delete {{ __reset_dns_address }}/32 dev lo
         echo removed
       fi
+  environment: "{{ __reset_environment }}"
   register: __reset_address
   changed_when: "'removed' in __reset_address.stdout"
 
@@ -49,6 +50,7 @@
       fi
   register: __reset_unit
   changed_when: "'changed' in __reset_unit.stdout"
+  when: __reset_runtime.name == 'system'
 
 - name: Remove the systemd-resolved configuration for service names
   warren.core.warren_files:

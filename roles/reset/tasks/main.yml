@@ -81,6 +81,7 @@
   ansible.builtin.command:
     argv: [ip, link, delete, "{{ warren_wireguard_interface }}"]
     removes: "/sys/class/net/{{ warren_wireguard_interface }}"
+  environment: "{{ __reset_environment }}"
 
 # The routes and addresses are identified by the protocol numbers and labels that drivers/netlink.py and
 # drivers/balancer/route.py set. One route rejects traffic to unused task addresses of this host, so deleting
@@ -106,11 +107,16 @@
           echo removed
         fi
       done
+  environment: "{{ __reset_environment }}"
   register: __reset_rules
   changed_when: "'removed' in __reset_rules.stdout"
 
 - name: Restore the containerd and kernel settings
   ansible.builtin.import_tasks: settings.yml
+
+- name: Remove the portable runtime's containerd, images and users
+  ansible.builtin.import_tasks: portable.yml
+  when: __reset_runtime.name == 'portable'
 
 - name: Remove Warren's files
   warren.core.warren_files:

@@ -25,6 +25,7 @@
         echo "$value" > /proc/sys/$setting && echo changed
       done < /etc/warren/kernel-before
     removes: /etc/warren/kernel-before
+  environment: "{{ __reset_environment }}"
   register: __reset_kernel
   changed_when: "'changed' in __reset_kernel.stdout"
 

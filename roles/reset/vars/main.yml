@@ -1,5 +1,7 @@
 ---
 __reset_dns_address: 169.254.86.53
+__reset_runtime: "{{ __reset_answer.ansible_facts.warren_host.runtime | default({'name': 'system'}) }}"
+__reset_environment: "{{ __reset_runtime.environment | default({}) }}"
 __reset_paths:
   - /etc/systemd/system/containerd.service.d/warren.conf
   - /etc/systemd/system/containerd.service.d/warren-apparmor.conf

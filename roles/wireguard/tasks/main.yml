@@ -25,6 +25,7 @@
       wg genkey > /var/lib/warren/.mesh.key.new
       mv /var/lib/warren/.mesh.key.new /var/lib/warren/mesh.key
     creates: /var/lib/warren/mesh.key
+  environment: "{{ ansible_facts.warren_host.runtime.environment }}"
   when: ansible_facts.warren_host.mesh_key | length == 0
 
 - name: Install the systemd unit for userspace WireGuard

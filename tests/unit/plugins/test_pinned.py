@@ -56,7 +56,7 @@ def test_a_host_installs_the_pinned_packages_by_their_hashes_first(
     monkeypatch.setattr(warren_venv.shutil, "rmtree", lambda *_, **__: None)
 
     warren_venv.create_environment(
-        environment, None, "warren-cluster[daemon]", "a==1 --hash=sha256:00"
+        environment, warren_venv.Recipe("warren-cluster[daemon]", pinned="a==1 --hash=sha256:00")
     )
 
     python = str(environment / "bin" / "python")

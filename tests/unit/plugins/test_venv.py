@@ -4,6 +4,7 @@ import os
 from pathlib import Path
 
 import pytest
+from ansible_collections.warren.core.plugins.module_utils import versioned_directories
 from ansible_collections.warren.core.plugins.modules import warren_venv
 
 
@@ -25,7 +26,7 @@ def test_the_current_environment_is_recognized_through_a_link(opt: Path) -> None
     link, current = opt / "venv", an_environment(opt, "venv-1")
     other = an_environment(opt, "venv-2")
 
-    warren_venv.activate(link, current)
+    versioned_directories.activate(link, current)
 
     assert warren_venv.is_current(link, current)
     assert not warren_venv.is_current(link, other)
@@ -35,7 +36,7 @@ def test_the_current_environment_is_recognized_through_a_link(opt: Path) -> None
 def test_the_previous_environment_is_kept_for_running_daemons(opt: Path) -> None:
     link = opt / "venv"
     for name in ("venv-1", "venv-2", "venv-3"):
-        warren_venv.activate(link, an_environment(opt, name))
+        versioned_directories.activate(link, an_environment(opt, name))
 
     assert sorted(path.name for path in opt.glob("venv-*")) == ["venv-2", "venv-3"]
 
@@ -48,7 +49,9 @@ def test_other_users_can_run_the_environment_whatever_the_umask_is(tmp_path: Pat
 
     try:
         with pytest.raises(warren_venv.InstallError):  # The wheel of pip is empty.
-            warren_venv.create_environment(environment, tmp_path, "warren-cluster", "")
+            warren_venv.create_environment(
+                environment, warren_venv.Recipe("warren-cluster", tmp_path)
+            )
     finally:
         os.umask(before)
 

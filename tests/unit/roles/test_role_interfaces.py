@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 import yaml
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
+from ansible_collections.warren.core.plugins.module_utils import runtimes
 from warren.config import Config
 
 ROLES = Path(__file__).resolve().parents[3] / "roles"
@@ -84,7 +85,16 @@ def test_the_worker_reads_the_registry_directory_that_containerd_reads() -> None
 
     paths = set(re.findall('config_path = "(.*)"', template))
 
-    assert paths == {told} == {str(Config().registry_config_dir)}
+    assert told == "{{ __agent_runtime.registry_dir }}"
+    assert paths == {"{{ __containerd_runtime.registry_dir }}"}
+
+
+def test_the_defaults_of_the_agent_are_those_of_the_system_runtime() -> None:
+    system, config = runtimes.TABLE["system"], Config()
+
+    assert str(config.registry_config_dir) == system["registry_dir"]
+    assert config.runtime_endpoint == f"unix://{system['containerd_socket']}"
+    assert (str(config.dns_dir), config.edge_user) == (system["dns_dir"], system["edge_user"])
 
 
 def tidy(value: Any) -> Any:

@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 from ansible.parsing.dataloader import DataLoader
 from ansible.template import Templar, trust_as_template
+from ansible_collections.warren.core.plugins.module_utils import runtimes
 
 ROLES = Path(__file__).resolve().parents[3] / "roles"
 ODD = "/srv/k\"ö'l\\n 𝄞 $HOME %i #1 {x}"
@@ -23,6 +24,7 @@ def test_the_agent_configuration_escapes_any_text() -> None:
     found = rendered(
         "agent/templates/warren.toml.j2",
         __agent_config={"log_level": "info", "bind_paths": [ODD], "dns": True},
+        __agent_is_portable=False,
         __agent_answers={"warren_agent_config": {"state_dir": f"{ODD}\x7f\n"}},
     )
 
@@ -45,6 +47,7 @@ def test_the_containerd_configuration_escapes_any_text(version: str, plugin: str
     found = rendered(
         "containerd/templates/config.toml.j2",
         __containerd_host={"cgroup": "v2", "cap_sys_resource": True, "containerd": {"root": ODD}},
+        __containerd_runtime=runtimes.TABLE["system"],
         __containerd_version=version,
         __containerd_crun=True,
         __containerd_sandbox_image=ODD,
