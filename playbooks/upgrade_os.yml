@@ -1,6 +1,6 @@
 ---
-# Upgrades Debian packages one host at a time, and reboots the hosts that need it. Each node is drained first,
-# under the same lease as in maintain.yml. Its availability is restored afterwards, even after a failure,
+# Upgrades packages with apt or dnf one host at a time, and reboots the hosts that need it. Each node is drained
+# first, under the same lease as in maintain.yml. Its availability is restored afterwards, even after a failure,
 # which stops the play. Hosts that are up to date are skipped. See docs/maintenance.md.
 #
 #   ansible-playbook -i inventory upgrade-os.yml --check     # show which hosts need an upgrade
@@ -17,6 +17,28 @@
 #   maintain_break_because   if set, take the lease from its current holder and record this reason
 #   warren_context           context to connect with (default: WARREN_ENDPOINTS or WARREN_CONTEXT, then the
 #                            inventory's warren_cluster_name, then the current context)
+- name: Check the package managers of all hosts before any node is drained
+  hosts: warren_managers:warren_workers
+  gather_facts: false
+  tags: [always]
+  tasks:
+    # The next play stops when it gets to a host that does not respond here.
+    - name: Detect the package manager
+      warren.core.warren_preflight:
+        foreign_firewalls: ignore
+      register: upgrade_os_host
+      ignore_unreachable: true
+      failed_when: false
+
+    - name: Require apt or dnf
+      ansible.builtin.assert:
+        that: upgrade_os_host.ansible_facts.warren_host.package_manager | default('apt') in ['apt', 'dnf']
+        fail_msg: >-
+          {{ inventory_hostname }} uses neither apt nor dnf, and no host was changed; exclude it with --limit
+          '!{{ inventory_hostname }}', and upgrade it with maintain.yml and your own maintain_tasks
+        quiet: true
+      any_errors_fatal: true
+
 - name: Upgrade the operating system
   hosts: warren_managers:warren_workers
   gather_facts: false
@@ -47,25 +69,20 @@
       failed_when: false
       tags: [always]
 
-    - name: Update the package lists  # noqa: command-instead-of-module - hosts may have no python3-apt
-      ansible.builtin.command: apt-get update -q -o DPkg::Lock::Timeout=600
-      become: true
-      check_mode: false
-      changed_when: false
-
     - name: Check for pending upgrades and reboots
-      ansible.builtin.script:
-        cmd: os_upgrades.sh
-        executable: /bin/sh
+      warren.core.warren_os_upgrade:
       become: true
-      check_mode: false
+      check_mode: true
       register: upgrade_os_found
-      changed_when: false
+      changed_when:
+        - ansible_check_mode
+        - upgrade_os_found.packages | default([]) | length > 0
+        - ansible_facts.warren_host.member | length > 0
 
     - name: Drain and upgrade the host
       ansible.builtin.include_tasks: tasks/maintain_nodes.yml
       when:
         - ansible_facts.warren_host.member | length > 0
         - >-
-          upgrade_os_answers.upgrade_os_reboot == 'always' or 'upgrade' in upgrade_os_found.stdout
-          or ('reboot' in upgrade_os_found.stdout and upgrade_os_answers.upgrade_os_reboot == 'needed')
+          upgrade_os_answers.upgrade_os_reboot == 'always' or upgrade_os_found.packages | length > 0
+          or (upgrade_os_found.reboot_required and upgrade_os_answers.upgrade_os_reboot == 'needed')

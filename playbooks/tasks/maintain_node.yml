@@ -42,6 +42,17 @@
           delegate_to: "{{ maintain_node | warren.core.host_of_node(groups, hostvars) }}"
       when: maintain_answers.maintain_tasks | length > 0 and not ansible_check_mode
 
+    # If this host is the only manager, SSH is available after a reboot before the API is.
+    - name: Wait until the cluster responds
+      warren.core.warren_node_info:
+        name: "{{ maintain_node }}"
+      vars: *control_node
+      register: maintain_after
+      until: maintain_after.error | default('') != 'Unavailable'
+      retries: "{{ (maintain_answers.maintain_ready_timeout | int) // 5 + 1 }}"
+      delay: 5
+      when: "'manager' in maintain_before.nodes[0].roles"
+
     # Checking the node state is not enough: after a quick reboot, the node is still listed as ready.
     - name: Wait until the agent has reconnected and its subsystems are healthy
       warren.core.warren_node:
