@@ -22,7 +22,7 @@
   gather_facts: false
   tags: [always]
   tasks:
-    # The next play stops when it gets to a host that does not respond here.
+    # The next play reports the hosts that do not respond here.
     - name: Detect the package manager
       warren.core.warren_preflight:
         foreign_firewalls: ignore
