@@ -1,6 +1,5 @@
 """Tests that files get their SELinux labels. A script stands in for restorecon."""
 
-import json
 from pathlib import Path
 
 import pytest
@@ -64,13 +63,12 @@ def test_only_what_warren_files_puts_in_place_is_labeled(tmp_path: Path, calls: 
     assert calls.read_text() == f"-i -- {tmp_path}/new {tmp_path}/new/file {tmp_path}/link\n"
 
 
-def test_a_failure_is_a_warning(
-    tmp_path: Path, calls: Path, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_a_failure_is_a_warning(tmp_path: Path, calls: Path, monkeypatch: pytest.MonkeyPatch):
     (tmp_path / "restorecon").write_text("#!/bin/sh\necho Permission denied >&2; exit 255\n")
+    warnings: list[str] = []
+    monkeypatch.setattr(warren_files.AnsibleModule, "warn", lambda _, text: warnings.append(text))
 
     run_warren_files(files={f"{tmp_path}/file": "text"})
 
-    result = json.loads(capsys.readouterr().out)
-    assert result["changed"]
-    assert f"SELinux labels of {tmp_path}/file: Permission denied" in str(result["warnings"])
+    assert (tmp_path / "file").read_text() == "text"
+    assert warnings == [f"cannot set the SELinux labels of {tmp_path}/file: Permission denied"]
