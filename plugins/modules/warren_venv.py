@@ -36,6 +36,14 @@ options:
     description: Interpreter of the environment. Defaults to the one that runs the module.
     type: path
     version_added: 0.2.0
+  imports:
+    description:
+      - Python modules that must be importable before the environment becomes the current one.
+      - Importing them also caches the bytecode of the standard library modules that they use.
+    type: list
+    elements: str
+    default: []
+    version_added: 0.2.0
   use_index:
     description: Whether packages that are not in O(wheels) may come from the host's package index.
     type: bool
@@ -103,6 +111,7 @@ class Recipe:
     pinned: str = ""
     python: str = ""
     use_index: bool = False
+    imports: tuple[str, ...] = ()
 
 
 def main() -> None:
@@ -112,6 +121,7 @@ def main() -> None:
             "wheels": {"type": "path"},
             "package": {"type": "str", "default": "warren-cluster[daemon]"},
             "python": {"type": "path"},
+            "imports": {"type": "list", "elements": "str", "default": []},
             "use_index": {"type": "bool", "default": False},
             "pinned": {"type": "str", "default": ""},
         },
@@ -125,6 +135,7 @@ def main() -> None:
         pinned="" if wheels else module.params["pinned"],
         python=module.params["python"] or "",
         use_index=module.params["use_index"],
+        imports=tuple(module.params["imports"]),
     )
     environment = link.with_name(f"{link.name}-{content_digest(recipe)}")
     current = is_current(link, environment)
@@ -192,6 +203,8 @@ def create_environment(environment: Path, recipe: Recipe) -> None:
             install = ["--no-deps", "--require-hashes", "-r", str(hashes)]
             _run([python, "-m", "pip", "install", *install])
         _run([python, "-m", "pip", "install", recipe.package])
+    if recipe.imports:
+        _run([python, "-c", f"import {', '.join(recipe.imports)}"])
     (environment / COMPLETE).touch()
 
 

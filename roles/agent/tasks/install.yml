@@ -31,6 +31,7 @@
     python: "{{ ansible_facts.warren_portable_runtime.directory ~ '/bin/python3' if __agent_is_portable else omit }}"
     wheels: >-
       {{ warren_bundle_host_dir ~ '/wheels/' ~ __agent_runtime.bundle_release if __agent_has_wheels else omit }}
+    imports: "{{ ['warren.manager.main', 'warren.worker.main'] if __agent_is_portable else [] }}"
     use_index: "{{ not warren_bundle and (warren_agent_package | length > 0 or __agent_extras != 'daemon') }}"
     package: >-
       {{ 'warren-cluster[daemon]' if warren_bundle else warren_agent_package
