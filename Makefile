@@ -25,7 +25,7 @@ SEEDS ?= 500
 START ?= 1
 
 .PHONY: help setup apt generate lock lint types contracts unit simulation modules sanity molecule applications \
-        vm test test-quick test-full test-repeat dashboard bench bench-quick bench-edge bench-scale simulate simulate-rollouts simulate-jobs \
+        vm test test-quick test-full test-repeat dashboard bench bench-quick bench-edge bench-install bench-scale simulate simulate-rollouts simulate-jobs \
         chaos demo demo-down fleet fleet-down drill traffic rollouts bundle release site test-release test-core format clean
 
 help: ## List the targets
@@ -81,6 +81,9 @@ dashboard: setup ## Test the dashboard in Chromium; PICTURES=1 takes the screens
 
 bench-edge: setup ## Benchmark an ingress node against HAProxy, nginx, Rust and Go proxies; records the results
 	@python -m tests.bench.proxies
+
+bench-install: setup ## Measure a host's CPU time for site.yml with the system and the portable runtime
+	@PYTHONPATH=collections python -m tests.bench.installation
 
 bench-scale: setup ## Benchmark 100, 300 and 1,000 simulated nodes; writes the results to docs/large-clusters.md
 	@python -m tests.scale --record

@@ -22,20 +22,22 @@ PLAYBOOK_SECONDS = 1200
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class FleetCluster:
-    """Three managers, which also run tasks, and any further workers."""
+    """The managers, which also run tasks, and any further workers."""
 
     name: str
     """The name of the fleet, the cluster and its context."""
     subnet: str
     """The first three octets of the fleet's addresses."""
+    managers: tuple[str, ...] = MANAGERS
     workers: tuple[str, ...] = ()
+    release: str = "trixie"
     checkout: Path = ROOT
     """The source tree whose playbooks, Python package and bundle are used."""
     ansible_playbook: Path = Path("ansible-playbook")
 
     @property
     def hosts(self) -> tuple[str, ...]:
-        return (*MANAGERS, *self.workers)
+        return (*self.managers, *self.workers)
 
     @property
     def registry(self) -> str:
@@ -54,7 +56,7 @@ class FleetCluster:
         self.boot(*self.hosts)
         run("python3", "-m", "tests.fleet", "registry", "up", "--name", self.name)
         inventory = self.directory / "inventory"
-        groups = ("--managers", ",".join(MANAGERS), "--workers", ",".join(self.hosts))
+        groups = ("--managers", ",".join(self.managers), "--workers", ",".join(self.hosts))
         self.fleet("inventory", "--out", str(inventory), *groups)
         (inventory / "group_vars").mkdir()
         self.set_variables(
@@ -76,8 +78,8 @@ class FleetCluster:
         path.write_text(yaml.safe_dump(before | variables))
 
     def boot(self, *hosts: str) -> None:
-        subnet = f"{self.subnet}.0/24"
-        self.fleet("up", "--names", ",".join(hosts), "--subnet", subnet, "--compile-once")
+        options = ("--subnet", f"{self.subnet}.0/24", "--release", self.release, "--compile-once")
+        self.fleet("up", "--names", ",".join(hosts), *options)
 
     def destroy_host(self, host: str) -> None:
         """Cuts the power and deletes the disk. `boot` then creates a bare host of that name."""

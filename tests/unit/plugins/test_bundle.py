@@ -104,6 +104,21 @@ def test_a_host_gets_the_files_of_its_release_only(bundle: Path) -> None:
     assert list(part["files"]) == [WHEEL]
 
 
+def test_a_host_gets_the_files_of_its_architecture_under_the_usual_names(bundle: Path) -> None:
+    manifest = bundle_files.load_manifest(bundle) | {"architectures": ["amd64", "arm64"]}
+    manifest["files"][f"arm64/{WHEEL}"] = {"sha256": "other", "size": 1}
+
+    part = bundle_files.part(manifest, "trixie", "arm64")
+
+    assert (part["prefix"], part["files"]) == ("arm64/", {WHEEL: {"sha256": "other", "size": 1}})
+    assert bundle_files.part(manifest, "trixie")["files"] == {WHEEL: manifest["files"][WHEEL]}
+
+
+def test_an_architecture_missing_from_the_bundle_is_reported(bundle: Path) -> None:
+    with pytest.raises(BundleError, match="add arm64 to warren_bundle_architectures"):
+        bundle_files.part(bundle_files.load_manifest(bundle), "trixie", "arm64")
+
+
 def test_an_image_is_reproducible_and_contains_its_name(tmp_path: Path) -> None:
     (tmp_path / "program").write_bytes(b"\x7fELF")
     archives = [tmp_path / "one.tar", tmp_path / "two.tar"]

@@ -1,0 +1,81 @@
+"""Tests that a host which is not Debian joins the Debian cluster, with the portable runtime.
+
+The host has Python 3.9, an old glibc and nft, and no package manager (tests/fleet/foreign.py).
+The tests run in order. molecule/portable covers upgrades, and installing without a bundle.
+"""
+
+import contextlib
+import subprocess
+from collections.abc import Callable, Iterator
+from datetime import timedelta
+from functools import partial
+from pathlib import Path
+
+import pytest
+from conftest import FLEET, REGISTRY, inventory_with, on_host, run, run_in_task, wait_until
+from support import portable
+from support.ingress import request_via
+from warren.client.client import Client, connect
+from warren.client.waits import wait_service_gone
+from warren.model.errors import NotFound
+from warren.model.routes import Route, RouteTls
+from warren.model.services import Placement, Port, ServiceSpec
+
+from tests.fleet import fleets
+
+HOST = "w5"
+SERVICE = ServiceSpec(
+    name="foreign",
+    image=f"{REGISTRY}/hello:1",
+    ports=(Port(name="http", target=8080),),
+    routes=(Route(host="foreign.example", tls=RouteTls.OFF),),
+    placement=Placement(constraints=(f"node.name == {HOST}",)),
+)
+Playbook = Callable[..., subprocess.CompletedProcess[str]]
+shell = partial(on_host, HOST)
+
+
+@pytest.fixture(scope="module")
+def host() -> Iterator[str]:
+    fleet = ("python3", "-m", "tests.fleet")
+    run(*fleet, "up", "--name", FLEET, "--compile-once", "--names", HOST, "--release", "foreign")
+    yield HOST
+    run(*fleet, "kill", HOST, "--name", FLEET)
+    with connect(context=FLEET) as client, contextlib.suppress(NotFound):
+        client.delete_node(HOST, force=True)
+
+
+@pytest.fixture
+def play(playbook: Playbook, host: str, tmp_path: Path) -> Callable[..., None]:
+    def call(*arguments: str) -> None:
+        done = playbook(*inventory_with(host, tmp_path), *arguments, "--limit", host)
+        assert done.returncode == 0, done.stdout[-3000:]
+
+    return call
+
+
+def test_the_host_joins_and_serves_a_route(
+    play: Callable[..., None], client: Client, addresses: dict[str, str]
+) -> None:
+    own = fleets.existing(FLEET).host(HOST).address
+
+    play("site.yml")
+    client.apply_service(SERVICE, ("name", "image", "ports", "routes", "placement"))
+
+    for ingress in (own, addresses["m1"]):
+        wait_until(partial(request_via, ingress, "http://foreign.example/"), seconds=60)
+    assert "hello from" in request_via(own, "http://hello.example:8080/")
+    assert "hello from" in run_in_task(client, "foreign", "busybox wget -qO- http://hello:8080/")
+    assert "table ip warren" in shell("nft list ruleset")
+    portable.assert_self_contained(shell)
+    runtimes = {each.node.name: each.node.description.host_runtime for each in client.list_nodes()}
+    assert (runtimes[HOST].is_portable, runtimes["m1"].is_portable) == (True, False)
+    assert runtimes[HOST].updated is not None
+
+
+def test_reset_leaves_nothing_behind(play: Callable[..., None], client: Client) -> None:
+    play("reset.yml", "-e", "warren_reset_confirm=yes")
+    client.delete_service(SERVICE.name)
+
+    assert portable.leftovers(shell) == []
+    wait_service_gone(client, SERVICE.name, timeout=timedelta(seconds=30))
