@@ -71,6 +71,7 @@ nav:
       - Dashboard: dashboard.md
       - Troubleshooting: troubleshooting.md
       - Debugging: debugging.md
+      - Operating systems: systems.md
       - Air-gapped installation: bundle.md
   - Reference:
       - Command line: cli.md
