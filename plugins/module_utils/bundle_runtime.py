@@ -43,7 +43,7 @@ PROGRAMS = {
         f"bin/{posixpath.basename(path)}": f"/usr/{path}"
         for path in (
             *("bin/containerd", "bin/containerd-shim-runc-v2", "bin/ctr", "bin/runc", "bin/crun"),
-            *("sbin/conntrack", "bin/ip", "sbin/unbound", "sbin/unbound-checkconf"),
+            *("sbin/conntrack", "bin/ip", "bin/ss", "sbin/unbound", "sbin/unbound-checkconf"),
             *("sbin/haproxy", "bin/wireguard-go", "bin/wg"),
         )
     },
@@ -94,7 +94,7 @@ def build(archive: Archive, architecture: str, target: Path) -> dict[str, Any]:
     tree["packages.json"] = (json.dumps(listing, indent=1, sort_keys=True) + "\n").encode()
     (target / "packages.json").write_bytes(tree["packages.json"])
     pack(tree, target / "runtime.tar.gz")
-    digest = bundle_files.digest_of([LAYOUT, listing])
+    digest = bundle_files.digest_of([LAYOUT, listing, sorted(tree)])
     return {
         "id": digest[:12],
         # The name is short because it must fit where the programs have the path of their loader.
