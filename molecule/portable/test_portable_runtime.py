@@ -204,6 +204,22 @@ def test_a_refresh_rebuilds_the_same_runtime_in_an_offline_bundle(
     assert changed_hosts(done)["w1"] == 0
 
 
+def test_check_mode_reports_that_a_new_wheel_restarts_the_agent(
+    cluster: FleetCluster, old_bundle: Path
+) -> None:
+    manifest = bundle_files.load_manifest(old_bundle)
+    name = next(each for each in manifest["files"] if "/warren_cluster-" in each)
+    with (old_bundle / name).open("ab") as wheel:
+        wheel.write(b"\0")
+    manifest["files"][name]["size"] += 1
+    manifest["files"][name]["sha256"] = bundle_files.sha256(old_bundle / name)
+    bundle_files.save_manifest(old_bundle, manifest)
+
+    preview = cluster.play("site.yml", "--check", "--limit", "w1", warren_bundle=old_bundle)
+
+    assert re.search(r"Install the agent package\] \*+\nchanged: \[w1\]", preview)
+
+
 def test_the_nodes_serve_again_after_a_power_cut(cluster: FleetCluster) -> None:
     for host in HOSTS:
         cluster.fleet("kill", host)

@@ -58,7 +58,8 @@ class ActionModule(ActionBase):
             response = self._send(bundle / part["prefix"], part, missing, arguments, task_vars)
             if response.get("failed"):
                 return {**result, **response}
-        return {**result, "changed": changed, "sent": len(missing), "digest": part["digest"]}
+        summary = {"sent": len(missing), "files": missing, "digest": part["digest"]}
+        return {**result, "changed": changed, **summary}
 
     def _send(
         self,

@@ -63,6 +63,12 @@ sent:
   description: Number of files that were transferred, or would be in check mode.
   returned: success
   type: int
+files:
+  description: Names of those files.
+  returned: success
+  type: list
+  elements: str
+  version_added: 0.2.0
 digest:
   description: Digest of the host's part of the bundle.
   returned: success

@@ -40,4 +40,9 @@
       {{ '' if __agent_has_wheels
          else lookup('ansible.builtin.file', warren_agent_sources ~ '/pinned.txt', errors='ignore') or '' }}
   environment: "{{ __agent_runtime.environment }}"
+  register: __agent_installed
+  # In check mode, the module sees the old wheels, because the new ones were not copied.
+  changed_when: >-
+    __agent_installed is changed
+    or ansible_check_mode and __bundle_part.files | default([]) | select('match', 'wheels/') | list | length > 0
   notify: "{{ __agent_restarts }}"

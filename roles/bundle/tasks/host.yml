@@ -17,4 +17,5 @@
     release: "{{ ansible_facts.warren_host.runtime.bundle_release }}"
     architecture: "{{ ansible_facts.warren_host.architecture }}"
     path: "{{ warren_bundle_host_dir }}"
+  register: __bundle_part
   when: warren_bundle | length > 0 or ansible_facts.warren_host.runtime.name == 'portable'
