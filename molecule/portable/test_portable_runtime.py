@@ -159,7 +159,7 @@ def test_an_upgrade_replaces_the_runtime_under_running_tasks(
     with requests(cluster) as responses:
         done = cluster.play("upgrade.yml", warren_bundle=old_bundle)
 
-    assert '+    "id": "000000000000"' in preview
+    assert "+    directory: /opt/warren/rt-000000" in preview
     assert all(changed_hosts(done).values())
     assert runtime_ids(cluster) == {"0" * 12}
     assert task_processes(cluster) == before
