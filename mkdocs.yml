@@ -44,6 +44,7 @@ nav:
       - Volumes: volumes.md
       - Images: images.md
       - Load balancing: traffic.md
+      - Host firewalls: firewalls.md
       - Service discovery: dns.md
       - HTTP ingress: ingress.md
       - HTTPS: https.md

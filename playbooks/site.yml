@@ -68,6 +68,15 @@
         tasks_from: node
       tags: [ingress]
 
+    # A host needs its old rules until the cluster has accepted its new roles and networks. A run with --tags
+    # may have skipped that.
+    - name: Remove the firewall rules that are no longer needed
+      ansible.builtin.import_role:
+        name: warren.core.firewall
+        tasks_from: prune
+      when: "'all' in ansible_run_tags"
+      tags: [firewall]
+
     - name: Wait for the node conditions
       ansible.builtin.import_role:
         name: warren.core.cluster

@@ -7,9 +7,6 @@ minor_changes:
   - >-
     IPv6 - ``allow_from``, a route's ``allow`` and ``trusted_proxies`` accept IPv6 networks, and ``rate_limit`` counts
     an IPv6 client by its /64. A service whose ``allow_from`` lists no IPv6 network admits no IPv6 client.
-  - >-
-    Preflight - on a host with an active ufw, preflight prints the rules that are missing. A host that has them all no
-    longer needs ``warren_preflight_foreign_firewalls=warn``.
 breaking_changes:
   - >-
     IPv6 - published ports become reachable over IPv6. Before you upgrade, check that external firewalls cover IPv6, or
@@ -25,5 +22,4 @@ bugfixes:
     Published ports - a host process that listens only on IPv6 no longer keeps the node from publishing that port over
     IPv4.
   - >-
-    DNS - queries for unknown names no longer loop between systemd-resolved and Warren's DNS server. The documented ufw
-    rules now let tasks resolve names and managers reach each other.
+    DNS - queries for unknown names no longer loop between systemd-resolved and Warren's DNS server.

@@ -1,21 +1,26 @@
-"""Runs a cluster of two Debian 13 hosts with the real systemd-resolved, ufw and crun.
+"""Runs a cluster of two Debian 13 hosts that have the programs which other systems come with.
 
-The tests share one fleet and run in order. The ufw rules come from docs/traffic.md.
+Both hosts run the real systemd-resolved, NetworkManager and Docker. At first m1 uses ufw and w1
+uses firewalld, and then they swap. m1 has the system runtime, and w1 the portable one. The tests
+share one fleet and run in order.
 WARREN_TRAITS_FLEET=NAME:A.B.C runs them in another fleet and /24 subnet.
 """
 
 import json
 import os
 import re
+import shutil
+import socket
 import subprocess
 import sys
-import urllib.request
 from collections.abc import Iterator
+from functools import partial
 from pathlib import Path
 
 import pytest
 import yaml
-from conftest import ROOT, run, wait_until
+from conftest import ROOT, changed_hosts, run, wait_until
+from support.ingress import request_via
 
 from tests import debs
 from tests.contract.support import images
@@ -23,6 +28,12 @@ from tests.fleet import fleets, ssh
 
 FLEET, SUBNET = os.environ.get("WARREN_TRAITS_FLEET", "traits:10.83.7").split(":")
 HOSTS = ("m1", "w1")
+PACKAGES = ("systemd-resolved", "ufw", "firewalld", "network-manager", "docker.io", "docker-cli")
+PORTS = {"m1": 8080, "w1": 8081}
+"""The published port of each host's service."""
+GATEWAY_PORT, FOREIGN_PORT = 7442, 5999
+EXTRA_NETWORK = "10.96.0.0/14"
+CTR = {"m1": "ctr", "w1": "/opt/warren/runtime/bin/ctr -a /run/warren-containerd/containerd.sock"}
 UNBOUND_CONF = "/var/lib/unbound/warren/unbound.conf"
 UPSTREAMS = (f"{SUBNET}.201", f"{SUBNET}.202")
 """Addresses of m1 at which the site's DNS server listens."""
@@ -37,6 +48,29 @@ server:
   local-zone: "." static
   local-zone: "site.example." redirect
   local-data: "site.example. A 192.0.2.7"
+"""
+PREPARE = f"""
+set -e
+ln -sf /run/systemd/resolve/stub-resolv.conf /etc/resolv.conf
+printf '[keyfile]\\nunmanaged-devices=interface-name:host0\\n' > /etc/NetworkManager/conf.d/own.conf
+ufw allow 22/tcp
+ufw allow 443/tcp
+ufw allow to {SUBNET}.200/30 port 53
+firewall-offline-cmd --zone=dmz --add-interface=host0
+firewall-offline-cmd --zone=dmz --add-service=dns
+firewall-offline-cmd --zone=dmz --add-port=443/tcp
+systemctl disable firewalld
+"""
+"""The administrator's settings. Warren needs port 443 too, and must leave that rule alone."""
+STORED_RULES = "ufw show added; firewall-offline-cmd --list-all-zones"
+HOST_FETCH = (
+    "python3 -c 'from urllib.request import urlopen;"
+    """print(urlopen("http://{}", timeout=5).read().decode())' 2>&1; true"""
+)
+OF_DOCKER = """
+systemctl show --property=MainPID,DropInPaths containerd docker
+find /etc/containerd /etc/docker -type f -exec sha256sum {} + | sort
+docker inspect --format '{{.State.Pid}} {{.State.StartedAt}}' own
 """
 
 
@@ -57,26 +91,70 @@ def in_task(host: str, command: str) -> str:
     return on("m1", f"warren exec -n {host}-web -- {command} 2>&1; true")
 
 
-def install(host: str, package: str) -> None:
-    archive = subprocess.check_output(["tar", "-C", debs.fetched(package), "-c", "."])
-    script = "cd $(mktemp -d) && tar -x && DEBIAN_FRONTEND=noninteractive dpkg -i *.deb"
-    on(host, script, archive)
+def install(host: str) -> None:
+    """Installs the packages without starting their services."""
+    root = fleets.existing(FLEET).host(host).root
+    for package in PACKAGES:
+        shutil.copytree(debs.fetched(package), root / "root/debs", dirs_exist_ok=True)
+    (root / "usr/sbin/policy-rc.d").write_text("#!/bin/sh\nexit 101\n")
+    (root / "usr/sbin/policy-rc.d").chmod(0o755)
+    on(host, "DEBIAN_FRONTEND=noninteractive dpkg -iE debs/*.deb && rm /usr/sbin/policy-rc.d")
+
+
+def reboot(host: str) -> None:
+    fleet("kill", host)
+    fleet("start", host)
+
+
+def address_of(host: str) -> str:
+    return fleets.existing(FLEET).host(host).address
+
+
+def fetch(host: str, url: str) -> str:
+    """Returns the page that the host's task gets, or the error."""
+    return in_task(host, f"busybox timeout 3 busybox wget -qO- {url}")
+
+
+def resolve(host: str, name: str) -> str:
+    return in_task(host, f"busybox nslookup -type=a {name}")
+
+
+def resolves_upstream(host: str) -> bool:
+    return "192.0.2.7" in resolve(host, "a.site.example")
+
+
+def is_open(host: str, port: int) -> bool:
+    with socket.socket() as client:
+        client.settimeout(2)
+        return client.connect_ex((address_of(host), port)) == 0
+
+
+def serves(host: str) -> bool:
+    """Returns True if the host's published ports and routes reach the tasks of both hosts."""
+    urls = [f"http://{each}.example:{port}" for each, own in PORTS.items() for port in (80, own)]
+    return [request_via(address_of(host), url).strip() for url in urls] == ["m1", "m1", "w1", "w1"]
+
+
+def start_container(host: str, directory: Path) -> None:
+    """Runs a web server in Docker that publishes only one of its two ports."""
+    on(host, "docker load", (directory / "busybox.tar").read_bytes())
+    serve = "echo docker > index.html; busybox httpd -p 81; exec busybox httpd -f -p 80"
+    options = "--detach --name own --restart always --stop-timeout 0 --publish 8090:80"
+    on(host, f"docker run {options} --entrypoint sh {images.BUSYBOX} -c '{serve}'")
 
 
 def use_upstreams(host: str, *addresses: str) -> None:
     """Sets the DNS servers of the host's link, as a DHCP client would."""
-    link = on(host, f"ip -o route show {SUBNET}.0/24").split()[2]
-    on(host, f"resolvectl dns {link} {' '.join(addresses) or repr('')}")
+    on(host, f"resolvectl dns host0 {' '.join(addresses) or repr('')}")
 
 
 def forwarders(host: str) -> list[str]:
     return re.findall(r"forward-addr: (\S+)", on(host, f"cat {UNBOUND_CONF}"))
 
 
-def documented_rules(host: str) -> list[str]:
-    section = (ROOT / "docs/traffic.md").read_text().partition("### ufw")[2]
-    rules = re.findall(r"^(ufw .*?) +# (.*)$", section, re.MULTILINE)
-    return [rule for rule, remark in rules if host == "m1" or "managers only" not in remark]
+def printed_commands(output: str) -> list[str]:
+    """Returns the commands that `--diff` shows."""
+    return sorted(re.findall(r"^(?:ufw|firewall-cmd|systemctl|nmcli|iptables) .*", output, re.M))
 
 
 def play(directory: Path, *words: str) -> subprocess.CompletedProcess[str]:
@@ -92,90 +170,187 @@ def play(directory: Path, *words: str) -> subprocess.CompletedProcess[str]:
     )
 
 
-def succeed(directory: Path, *words: str) -> None:
+def succeed(directory: Path, *words: str) -> str:
     done = play(directory, *words)
     assert done.returncode == 0, done.stdout[-5000:] + done.stderr
+    return done.stdout
 
 
 @pytest.fixture(scope="module")
 def hosts(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
-    """Two hosts whose ufw allows only ssh. Yields the directory of their inventory."""
+    """Two hosts without Warren. Yields the directory of their inventory."""
     directory = tmp_path_factory.mktemp("traits")
     inventory = directory / "inventory"
     fleet("down")
     try:
-        fleet("up", "--names", ",".join(HOSTS), "--subnet", f"{SUBNET}.0/24")
+        fleet("up", "--names", ",".join(HOSTS), "--subnet", f"{SUBNET}.0/24", "--compile-once")
+        run(sys.executable, "-m", "tests.fleet", "registry", "up", "--name", FLEET)
         fleet("inventory", "--out", str(inventory), "--managers", "m1", "--workers", "m1,w1")
         (inventory / "group_vars").mkdir(exist_ok=True)
-        variables = {"warren_cluster_name": FLEET, "warren_bundle": str(ROOT / "bundle")}
+        variables = {
+            "warren_cluster_name": FLEET,
+            "warren_bundle": str(ROOT / "bundle"),
+            "warren_cluster_extra_task_networks": [EXTRA_NETWORK],
+            "warren_cluster_node_down_after": "60s",
+            "warren_gateway_port": GATEWAY_PORT,
+            "warren_ingress": True,
+            "warren_sandbox_reserve": 0,
+        }
         (inventory / "group_vars/all.yml").write_text(yaml.safe_dump(variables))
+        (inventory / "host_vars").mkdir(exist_ok=True)
+        (inventory / "host_vars/w1.yml").write_text("warren_runtime: portable\n")
         succeed(directory, "bundle.yml")
+        images.write_busybox(directory / "busybox.tar")
         for host in HOSTS:
-            install(host, "systemd-resolved")
-            install(host, "ufw")
-            on(host, "ln -sf /run/systemd/resolve/stub-resolv.conf /etc/resolv.conf")
-            # D-Bus read the policy of resolved before the package had created its user.
-            on(host, "systemctl reload dbus && systemctl restart systemd-resolved")
-            on(host, "ufw allow 22/tcp && ufw --force enable")
+            install(host)
+            on(host, PREPARE)
+        on("m1", "ufw --force enable")
+        on("w1", "systemctl enable firewalld")
+        for host in HOSTS:
+            reboot(host)
+            start_container(host, directory)
+        on("w1", "firewall-cmd --zone=dmz --add-port=5998/tcp")
         yield directory
     finally:
         fleet("down")
 
 
 @pytest.fixture(scope="module")
-def cluster(hosts: Path) -> None:
-    """Follows the docs for ufw, and runs one web server on each host."""
-    for host in HOSTS:
-        on(host, " && ".join(documented_rules(host)))
-    succeed(hosts, "site.yml")
-    link = on("m1", f"ip -o route show {SUBNET}.0/24").split()[2]
+def before(hosts: Path) -> dict[str, str]:
+    """Returns the stored firewall rules of each host, and the state of Docker on w1."""
+    return {**{host: on(host, STORED_RULES) for host in HOSTS}, "docker": on("w1", OF_DOCKER)}
+
+
+@pytest.fixture(scope="module")
+def planned(hosts: Path, before: dict[str, str]) -> str:
+    """Returns the output of check mode before the installation."""
+    return succeed(hosts, "site.yml", "--check", "--diff", "--tags", "firewall")
+
+
+@pytest.fixture(scope="module")
+def cluster(hosts: Path, planned: str) -> str:
+    """Installs Warren, runs one web server on each host, and returns the output of site.yml."""
+    output = succeed(hosts, "site.yml", "--diff")
     for address in UPSTREAMS:
-        on("m1", f"ip address add {address}/32 dev {link} && ufw allow to {address} port 53")
+        on("m1", f"ip address add {address}/32 dev host0")
     on("m1", "cat > /var/lib/unbound/site.conf", SITE_DNS.encode())
     on("m1", "systemd-run -p Type=notify unbound -d -c /var/lib/unbound/site.conf")
-    images.write_busybox(hosts / "busybox.tar")
     for host in HOSTS:
         use_upstreams(host, UPSTREAMS[0])
-        on(host, "ctr -n k8s.io images import -", (hosts / "busybox.tar").read_bytes())
+        on(host, f"{CTR[host]} -n k8s.io images import -", (hosts / "busybox.tar").read_bytes())
     services = [
         {
             "name": f"{host}-web",
             "image": images.BUSYBOX,
             "command": ["sh", "-c", f"echo {host} > index.html; exec busybox httpd -f -p 80"],
-            "ports": [{"name": "http", "target": 80, "published": 8080 + number}],
+            "ports": [{"name": "http", "target": 80, "published": port}],
+            "routes": [{"host": f"{host}.example", "tls": "off"}],
             "health": {"tcp": {"port": 80}, "interval": "1s"},
             "resources": {"limits": {"memory": "32MiB"}},
             "oom_score_adj": 1000,
             "placement": {"constraints": [f"node.name == {host}"]},
         }
-        for number, host in enumerate(HOSTS)
+        for host, port in PORTS.items()
     ]
     succeed(hosts, "deploy-service.yml", "-e", json.dumps({"services": services}))
+    return output
 
 
-def test_preflight_prints_the_documented_rules_that_ufw_lacks(hosts: Path) -> None:
-    done = play(hosts, "site.yml")
+def assert_needed_traffic_passes() -> None:
+    for host in HOSTS:
+        wait_until(partial(serves, host), seconds=120)
+    for host, other in (HOSTS, reversed(HOSTS)):
+        wait_until(partial(resolves_upstream, host), seconds=60)
+        vip = on(host, f"getent hosts {other}-web.warren.internal").split()[0]
+        task = re.findall(r"10\.88\.\d+\.\d+", in_task(other, "busybox ip -4 -o address"))[0]
 
-    printed = {
-        tuple(commands.split(" && "))
-        for commands in re.findall(r"\[ERROR\].* Run: (.*)", done.stdout + done.stderr)
-    }
+        assert [fetch(host, f"http://{each}-web") for each in HOSTS] == list(HOSTS)
+        assert [fetch(host, f"http://{each}") for each in (vip, task)] == [other, other]
+        assert on(host, HOST_FETCH.format(vip)) == other
+        assert fetch(host, f"http://{SUBNET}.1:5000/v2/") == "{}"
+        assert "404" in fetch(host, f"http://{address_of(host)}")
+        assert "NXDOMAIN" in resolve(host, "unknown.example")
+    assert [is_open("m1", port) for port in (7443, 7444, GATEWAY_PORT)] == [True] * 3
+    assert re.findall(r"\bready\b", on("m1", "warren node ls")) == ["ready"] * 2
+
+
+def assert_other_traffic_is_blocked() -> None:
+    for host, other in (HOSTS, reversed(HOSTS)):
+        on(host, f"systemd-run --unit=foreign --collect python3 -m http.server {FOREIGN_PORT}")
+        mesh = re.findall(r"10\.86\.\d+\.\d+", on(host, "ip -4 -o address show warren0"))[0]
+        url = f"{mesh}:{FOREIGN_PORT}"
+        wait_until(lambda: "html" in on(other, HOST_FETCH.format(url)), seconds=30)  # noqa: B023
+        container = on(host, "docker inspect --format '{{.NetworkSettings.IPAddress}}' own")
+
+        assert "warren_" in on(other, HOST_FETCH.format(f"{mesh}:7446/metrics"))
+        assert not is_open(host, FOREIGN_PORT)
+        assert ["html" in fetch(each, f"http://{url}") for each in HOSTS] == [False, False]
+        assert on(host, HOST_FETCH.format(f"{container}:81")) == "docker"
+        assert "docker" not in fetch(host, f"http://{container}:81")
+        assert fetch(other, f"http://{address_of(host)}:8090") == "docker"
+        assert "-P FORWARD DROP" in on(host, "iptables -S FORWARD")
+        on(host, "systemctl stop foreign")
+
+
+def test_unmanaged_firewalls_are_refused_with_the_documented_commands(hosts: Path) -> None:
+    documented = re.findall(
+        r"^((?:ufw|firewall-cmd|iptables) .*?)(?: +#.*)?$",
+        (ROOT / "docs/firewalls.md").read_text().partition("## Add the rules yourself")[0],
+        re.MULTILINE,
+    )
+
+    done = play(hosts, "site.yml", "-e", "warren_manage_firewall=false")
+
+    output = done.stdout + done.stderr
     assert done.returncode != 0
-    assert printed == {tuple(documented_rules(host)) for host in HOSTS}
+    assert set(changed_hosts(done.stdout).values()) == {0}
+    assert len(documented) > 5
+    assert [command for command in documented if command not in output] == []
+
+
+def test_unmanaged_firewalls_are_not_changed(hosts: Path, before: dict[str, str]) -> None:
+    options = "warren_manage_firewall=false warren_preflight_foreign_firewalls=ignore"
+
+    output = succeed(hosts, "site.yml", "--tags", "firewall", "-e", options)
+
+    assert "ufw allow 7443/tcp" in output
+    assert "firewall-cmd --permanent --zone=dmz --add-port=51820/udp --add-port=80/tcp" in output
+    assert [on(host, STORED_RULES) for host in HOSTS] == [before[host] for host in HOSTS]
+    assert [host for host in HOSTS if "WARREN" in on(host, "iptables -S")] == []
+
+
+def test_check_mode_shows_the_commands_that_then_run(planned: str, cluster: str) -> None:
+    assert "ufw allow 7443/tcp comment 'Managed by Warren'" in printed_commands(planned)
+    assert printed_commands(planned) == printed_commands(cluster)
+
+
+@pytest.mark.usefixtures("cluster")
+def test_only_the_needed_traffic_passes() -> None:
+    assert_needed_traffic_passes()
+    assert_other_traffic_is_blocked()
+
+
+@pytest.mark.usefixtures("cluster")
+def test_docker_and_the_runtime_rules_of_firewalld_are_untouched(before: dict[str, str]) -> None:
+    assert on("w1", OF_DOCKER) == before["docker"]
+    assert "5998/tcp" in on("w1", "firewall-cmd --zone=dmz --list-ports")
 
 
 @pytest.mark.usefixtures("cluster")
 @pytest.mark.parametrize("host", HOSTS)
-def test_tasks_and_published_ports_are_reachable_with_the_documented_rules(host: str) -> None:
-    address = fleets.existing(FLEET).host(host).address
+def test_network_manager_leaves_only_the_listed_interfaces_alone(host: str) -> None:
+    task = re.findall(r"veth\w{8}\b", on(host, "ls /sys/class/net"))[0]
 
-    by_name = [in_task(host, f"busybox wget -qO- http://{each}-web") for each in HOSTS]
-    published = []
-    for port in (8080, 8081):
-        with urllib.request.urlopen(f"http://{address}:{port}", timeout=10) as page:
-            published.append(page.read().decode().strip())
+    listing = on(host, "nmcli --terse --fields DEVICE,STATE device")
 
-    assert by_name == published == list(HOSTS)
+    states = dict(line.split(":") for line in listing.splitlines())
+    assert [states[name] for name in ("warren0", task, "host0")] == ["unmanaged"] * 3
+    assert states["docker0"] != "unmanaged"
+
+
+@pytest.mark.usefixtures("cluster")
+def test_a_second_run_changes_nothing(hosts: Path) -> None:
+    assert set(changed_hosts(succeed(hosts, "site.yml")).values()) == {0}
 
 
 @pytest.mark.usefixtures("cluster")
@@ -224,3 +399,60 @@ def test_services_resolve_when_resolved_has_no_upstream() -> None:
 
     wait_until(lambda: in_task("w1", "busybox wget -qO- http://m1-web") == "m1", seconds=60)
     assert on("w1", "getent hosts m1-web.warren.internal").startswith("10.92.")
+
+
+@pytest.mark.usefixtures("cluster")
+def test_the_rules_survive_a_reboot_reloads_and_a_restart_of_docker() -> None:
+    reboot("w1")
+    on("w1", "docker info && firewall-cmd --reload")
+    on("m1", "ufw reload")
+    for host in HOSTS:
+        on(host, "systemctl restart docker NetworkManager")
+        use_upstreams(host, UPSTREAMS[0])
+
+    assert_needed_traffic_passes()
+    assert_other_traffic_is_blocked()
+
+
+@pytest.mark.usefixtures("cluster")
+def test_a_firewall_that_is_turned_on_later_is_configured_by_the_next_run(hosts: Path) -> None:
+    on("m1", "ufw disable && systemctl start firewalld && systemctl restart docker")
+    on("w1", "systemctl stop firewalld && ufw --force enable && systemctl restart docker")
+
+    succeed(hosts, "site.yml", "--tags", "firewall")
+    # Without the rules for Docker, only those in ufw let forwarded packets pass.
+    on("w1", "iptables -F WARREN-FORWARD")
+
+    assert_needed_traffic_passes()
+    assert_other_traffic_is_blocked()
+
+
+@pytest.mark.usefixtures("cluster")
+def test_rules_that_are_no_longer_needed_are_removed(hosts: Path) -> None:
+    fewer = {"warren_ingress": False, "warren_gateway_port": 0}
+    options = ("--diff", "-e", json.dumps({**fewer, "warren_cluster_extra_task_networks": []}))
+
+    planned = succeed(hosts, "site.yml", "--check", *options)
+    output = succeed(hosts, "site.yml", *options)
+
+    active = on("m1", "firewall-cmd --list-all-zones; iptables -S") + on("w1", "iptables -S")
+    assert printed_commands(planned) == printed_commands(output)
+    assert re.findall(rf"\b80/tcp|ufw.*dport 80\b|{GATEWAY_PORT}|{EXTRA_NETWORK}", active) == []
+    assert [fetch(host, "http://m1-web") for host in HOSTS] == ["m1", "m1"]
+
+
+@pytest.mark.usefixtures("cluster")
+def test_reset_removes_only_the_rules_of_warren(hosts: Path, before: dict[str, str]) -> None:
+    """One firewall of each host is turned off, and has rules of Warren too."""
+    docker = on("w1", OF_DOCKER)
+
+    succeed(hosts, "reset.yml", "-e", "warren_reset_confirm=yes")
+
+    running = on("m1", "firewall-cmd --list-all-zones")
+    assert [on(host, STORED_RULES) for host in HOSTS] == [before[host] for host in HOSTS]
+    assert re.findall(r"\d+/(?:tcp|udp)|10\.88\.|warren0", running) == ["443/tcp"]
+    assert on("w1", OF_DOCKER) == docker
+    for host in HOSTS:
+        assert re.findall(r"(?i)warren|10\.88\.", on(host, "iptables -S")) == []
+        assert on(host, "find /etc -iname '*warren*'") == ""
+        assert request_via(address_of(host), "http://docker:8090").strip() == "docker"

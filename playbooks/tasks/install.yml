@@ -6,6 +6,12 @@
     tasks_from: host
   tags: [bundle]
 
+- name: Open the firewall
+  ansible.builtin.import_role:
+    name: warren.core.firewall
+    tasks_from: open
+  tags: [firewall]
+
 - name: Set up containerd
   ansible.builtin.import_role:
     name: warren.core.containerd

@@ -52,8 +52,7 @@ options:
     default: {}
   extra_task_networks:
     description:
-      - Extra task networks of the cluster. They are checked like O(networks), and need the same ufw
-        rules as O(ufw.task_network).
+      - Extra task networks of the cluster. They are checked like O(networks).
     type: list
     elements: str
     default: []
@@ -106,28 +105,43 @@ options:
     type: str
     choices: [refuse, warn, ignore]
     default: refuse
-  ufw:
+  firewall:
     description:
-      - Traffic that an active ufw must allow, in addition to O(udp_ports) and the ports for
-        O(edge).
-      - Missing rules are handled according to O(foreign_firewalls). Without this option, ufw is
-        treated like any other firewall.
+      - Traffic that firewalld, ufw and Docker must allow, in addition to O(udp_ports) and the ports
+        for O(edge). The options are those of M(warren.core.warren_firewall).
+      - Without this option, they are treated like any other firewall.
     type: dict
     version_added: 0.2.0
     suboptions:
+      managed:
+        description:
+          - Whether Warren will add the missing rules. Otherwise, they are handled according to
+            O(foreign_firewalls).
+        type: bool
+        default: true
       tcp_ports:
-        description: TCP ports that other nodes connect to outside the mesh.
+        description: TCP ports that other hosts connect to outside the mesh.
         type: list
         elements: int
         default: []
-      task_network:
-        description: Network of the cluster's tasks.
-        type: str
-        required: true
       mesh_interface:
         description: Name of the mesh interface.
         type: str
         default: warren0
+      mesh_network:
+        description: Network of the mesh addresses.
+        type: str
+        default: ""
+      task_networks:
+        description: Networks of the cluster's tasks.
+        type: list
+        elements: str
+        default: []
+      zones:
+        description: The firewalld zones in which the ports must be open.
+        type: list
+        elements: str
+        default: []
 attributes:
   check_mode:
     description: The module changes nothing, so it behaves the same in check mode.
@@ -237,14 +251,7 @@ def main() -> None:
                 "choices": ["refuse", "warn", "ignore"],
                 "default": "refuse",
             },
-            "ufw": {
-                "type": "dict",
-                "options": {
-                    "tcp_ports": {"type": "list", "elements": "int", "default": []},
-                    "task_network": {"type": "str", "required": True},
-                    "mesh_interface": {"type": "str", "default": host_networks.MESH_INTERFACE},
-                },
-            },
+            "firewall": {"type": "dict", "options": firewalls.OPTIONS},
         },
         supports_check_mode=True,
     )
@@ -287,6 +294,7 @@ def gather_facts(options: dict[str, Any], packages: list[dpkg.InstalledPackage])
         "keepalive_peers": host_files.toml_strings(AGENT_CONFIG).get("mesh_keepalive_peers", "all"),
         "serves": manager_is_running(),
         "edge": EDGE_UNIT.exists(),
+        "firewalls": firewalls.detect(),
         "containerd": containerd_directories(Path("/etc/containerd/config.toml")),
     }
     name = runtimes.select(options["runtime"], host, options["releases"], runtimes.installed_name())

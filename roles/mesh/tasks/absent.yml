@@ -16,6 +16,11 @@
     removes: "/sys/class/net/{{ warren_wireguard_interface }}"
   environment: "{{ ansible_facts.warren_host.runtime.environment }}"
 
+- name: Close the mesh port in the host's firewall
+  ansible.builtin.include_role:
+    name: warren.core.firewall
+    tasks_from: absent
+
 - name: Remove the mesh files, including the private key
   warren.core.warren_files:
     absent:

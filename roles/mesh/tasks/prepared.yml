@@ -4,6 +4,17 @@
     name: warren.core.bundle
     tasks_from: host
 
+- name: Open the mesh port in the host's firewall
+  ansible.builtin.include_role:
+    name: warren.core.firewall
+  vars:
+    __mesh_firewall:
+      tcp_ports: []
+      udp_ports: ["{{ warren_mesh_port }}"]
+      edge: false
+      mesh_network: ""
+      task_networks: []
+
 - name: Install WireGuard and generate the host's key
   ansible.builtin.include_role:
     name: warren.core.wireguard

@@ -5,8 +5,7 @@ warren_preflight_max_clock_skew: 5
 warren_preflight_min_memory_mb: 512
 # The minimum free space in /var/lib on a host that is not a node yet, in MiB.
 warren_preflight_min_disk_mb: 2048
-# What to do if ufw lacks rules that Warren needs, or if another firewall (Docker, firewalld) drops forwarded
-# packets: `refuse` the host, `warn` or `ignore`.
+# What to do if a firewall that Warren does not manage blocks its traffic: `refuse` the host, `warn` or `ignore`.
 warren_preflight_foreign_firewalls: refuse
 # What to do if nodes of an existing cluster cannot reach each other through the mesh: `refuse` to continue,
 # `warn` or `ignore`.
@@ -21,6 +20,9 @@ warren_preflight_releases: [bookworm, trixie]
 # has, and a new host gets `system` if it runs one of warren_preflight_releases.
 warren_runtime: auto
 
+# Whether Warren adds its rules to the host's firewall, and in which firewalld zones. See the firewall role.
+warren_manage_firewall: true
+warren_firewall_zones: []
 # Whether this host serves the routes of services on ports 80 and 443.
 warren_ingress: "{{ 'warren_edges' in group_names }}"
 # The address at which other nodes reach this host: an IPv4 address, or a name that the host can resolve.

@@ -19,10 +19,20 @@ argument_specs:
         type: int
         default: 2048
       warren_preflight_foreign_firewalls:
-        description: What to do if another firewall on the host drops forwarded packets.
+        description: What to do if a firewall that Warren does not manage blocks its traffic.
         type: str
         choices: [refuse, warn, ignore]
         default: refuse
+      warren_manage_firewall:
+        description: >-
+          Whether to add Warren's rules to firewalld, ufw and Docker's forwarding rules. If V(false), the commands
+          are only printed.
+        type: raw
+        default: true
+      warren_firewall_zones:
+        description: The firewalld zones in which to open ports. If empty, they are detected from the host's addresses.
+        type: raw
+        default: []
       warren_preflight_mesh:
         description: What to do if nodes of an existing cluster cannot reach each other.
         type: str

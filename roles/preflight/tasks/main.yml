@@ -23,10 +23,13 @@
     max_clock_skew: "{{ warren_preflight_max_clock_skew }}"
     allow_fips: "{{ warren_preflight_allow_fips }}"
     foreign_firewalls: "{{ warren_preflight_foreign_firewalls }}"
-    ufw:
-      tcp_ports: "{{ [warren_cluster_api_port, warren_cluster_join_port] if 'warren_managers' in group_names else [] }}"
-      task_network: "{{ warren_cluster_task_network }}"
+    firewall:
+      managed: "{{ __preflight_options.warren_manage_firewall }}"
+      tcp_ports: "{{ __preflight_public_ports if 'warren_managers' in group_names else [] }}"
       mesh_interface: "{{ warren_wireguard_interface | default('warren0') }}"
+      mesh_network: "{{ warren_cluster_mesh_network }}"
+      task_networks: "{{ [warren_cluster_task_network] + __preflight_options.warren_cluster_extra_task_networks }}"
+      zones: "{{ __preflight_options.warren_firewall_zones }}"
   register: __preflight_answer
 
 # Failures are ignored here, because other tasks handle an unreachable cluster.

@@ -1,11 +1,12 @@
 ---
 __preflight_options: >-
   {{ lookup('warren.core.answers', warren_preflight_releases=['bookworm', 'trixie'],
-            warren_cluster_extra_task_networks=[],
+            warren_cluster_extra_task_networks=[], warren_manage_firewall=true, warren_firewall_zones=[],
             warren_ingress='warren_edges' in group_names) }}
-__preflight_manager_ports: >-
-  {{ [warren_cluster_api_port, warren_cluster_join_port, warren_cluster_raft_port]
+__preflight_public_ports: >-
+  {{ [warren_cluster_api_port, warren_cluster_join_port]
      + ([warren_gateway_port] if warren_gateway_port | int else []) }}
+__preflight_manager_ports: "{{ __preflight_public_ports + [warren_cluster_raft_port] }}"
 __preflight_networks:
   warren_cluster_mesh_network: "{{ warren_cluster_mesh_network }}"
   warren_cluster_task_network: "{{ warren_cluster_task_network }}"

@@ -111,6 +111,11 @@
   register: __reset_rules
   changed_when: "'removed' in __reset_rules.stdout"
 
+- name: Restore the host's firewall
+  ansible.builtin.import_role:
+    name: warren.core.firewall
+    tasks_from: absent
+
 - name: Restore the containerd and kernel settings
   ansible.builtin.import_tasks: settings.yml
 

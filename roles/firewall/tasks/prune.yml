@@ -1,0 +1,14 @@
+---
+- name: Remove the firewall rules that Warren no longer needs
+  warren.core.warren_firewall:
+    state: pruned
+    managed: "{{ __firewall_answers.warren_manage_firewall }}"
+    address: "{{ ansible_facts.warren_host.address }}"
+    tcp_ports: "{{ __firewall_needs.tcp_ports }}"
+    udp_ports: "{{ __firewall_needs.udp_ports }}"
+    edge: "{{ __firewall_needs.edge }}"
+    mesh_interface: "{{ warren_wireguard_interface }}"
+    mesh_network: "{{ __firewall_needs.mesh_network }}"
+    task_networks: "{{ __firewall_needs.task_networks }}"
+    zones: "{{ __firewall_answers.warren_firewall_zones }}"
+  when: __firewall_opened.prunable | default(false)

@@ -1,0 +1,15 @@
+---
+__firewall_answers: >-
+  {{ lookup('warren.core.answers', warren_manage_firewall=true, warren_firewall_zones=[],
+            warren_cluster_extra_task_networks=[], warren_ingress='warren_edges' in group_names) }}
+__firewall_manager_ports: >-
+  {{ [warren_cluster_api_port, warren_cluster_join_port]
+     + ([warren_gateway_port] if warren_gateway_port | int else []) }}
+__firewall_node:
+  tcp_ports: "{{ __firewall_manager_ports if 'warren_managers' in group_names else [] }}"
+  udp_ports: ["{{ warren_cluster_mesh_port }}"]
+  edge: "{{ __firewall_answers.warren_ingress }}"
+  mesh_network: "{{ warren_cluster_mesh_network }}"
+  task_networks: "{{ [warren_cluster_task_network] + __firewall_answers.warren_cluster_extra_task_networks }}"
+# The mesh role passes __mesh_firewall, because a host in a standalone mesh needs less than a node.
+__firewall_needs: "{{ __mesh_firewall if __mesh_firewall is defined else __firewall_node }}"
