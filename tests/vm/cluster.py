@@ -49,7 +49,7 @@ class Cluster:
     def write_inventory(self, *, managers, workers, **variables):
         groups = ("--managers", managers, "--workers", workers)
         self.fleet_command("inventory", "--out", str(self.directory / "inventory"), *groups)
-        variables |= {
+        defaults = {
             "warren_cluster_name": self.name,
             "warren_bundle": str(ROOT / "bundle"),
             "warren_containerd_registries": [{"host": self.registry, "insecure": True}],
@@ -59,8 +59,9 @@ class Cluster:
             "warren_preflight_max_clock_skew": 120,
             "warren_cluster_wait_timeout": TIMEOUT_S,
         }
+        text = yaml.safe_dump(defaults | variables)
         (self.directory / "inventory/group_vars").mkdir(exist_ok=True)
-        (self.directory / "inventory/group_vars/all.yml").write_text(yaml.safe_dump(variables))
+        (self.directory / "inventory/group_vars/all.yml").write_text(text)
 
     @contextmanager
     def booted_as_container(self, name):
