@@ -26,7 +26,7 @@ START ?= 1
 
 .PHONY: help setup apt generate lock lint types contracts unit simulation modules sanity molecule applications \
         vm test test-quick test-full test-repeat dashboard bench bench-quick bench-edge bench-install bench-scale simulate simulate-rollouts simulate-jobs \
-        chaos demo demo-down fleet fleet-down drill traffic rollouts bundle release site test-release test-core format clean
+        chaos demo demo-down fleet fleet-down drill traffic rollouts bundle release release-bundles site test-release test-core format clean
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -145,8 +145,11 @@ fleet: apt ## Start bare hosts for experiments: make fleet HOSTS=5 RELEASE=bookw
 fleet-down: ## Remove the hosts that `make fleet` started
 	@python3 -m tests.fleet down --name $(FLEET)
 
-release: setup ## Build collection, Python package and .deb files into dist/release; TAG=v1.2.3 checks it
-	@tools/release.py $(if $(TAG),--tag $(TAG))
+release: setup ## Build collection, Python package and .deb files into dist/release; TAG=v1.2.3 checks it, BUNDLES=1 adds the bundles
+	@tools/release.py $(if $(TAG),--tag $(TAG)) $(if $(BUNDLES),--bundles)
+
+release-bundles: setup ## Build only the portable bundles and their sources; PUBLISHED=DIR skips them if no package changed
+	@tools/release.py --only bundles $(if $(PUBLISHED),--published $(PUBLISHED))
 
 site: setup $(VENV)/release/.ready ## Build the docs site into dist/site
 	@PATH=$(BIN)/../release/bin:$$PATH mkdocs build --quiet --clean

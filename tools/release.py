@@ -2,11 +2,11 @@
 """Builds the release artifacts into dist/ for `make release`.
 
 They are the collection, the Python package, a CLI package for each Debian release, the release
-notes and checksums. The release workflow signs and publishes them.
+notes, checksums and, on request, the portable bundles. The release workflow signs and publishes
+them.
 """
 
 import argparse
-import hashlib
 import shutil
 import subprocess
 import sys
@@ -19,38 +19,67 @@ import yaml
 ROOT = Path(__file__).resolve().parent.parent
 sys.path[:0] = [str(ROOT), str(ROOT / "collections")]
 
-from ansible_collections.warren.core.plugins.module_utils import bundle_wheels  # noqa: E402
+from ansible_collections.warren.core.plugins.module_utils import (  # noqa: E402
+    bundle_files,
+    bundle_wheels,
+)
 
-from tools import command_deb, links  # noqa: E402
+from tools import command_deb, links, release_bundles  # noqa: E402
 
 DIST = ROOT / "dist"
+DEBIAN_RELEASES = [each for each in bundle_wheels.RELEASES if each != bundle_files.PORTABLE]
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description="Build a release into dist/.")
     parser.add_argument("--tag", default="", help="fail unless this tag matches the version")
-    parser.add_argument("--only", choices=("collection",), help="build only this artifact")
+    parser.add_argument("--only", choices=("collection", "bundles"), help="build only this part")
+    parser.add_argument("--bundles", action="store_true", help="also build the portable bundles")
+    parser.add_argument(
+        "--published",
+        type=Path,
+        metavar="DIRECTORY",
+        help="with --only bundles: write nothing if the package lists in it are current",
+    )
     arguments = parser.parse_args()
+    if arguments.published and arguments.only != "bundles":
+        parser.error("--published requires --only bundles")
+    place = DIST / "release"
+    if arguments.published and arguments.published.resolve().is_relative_to(place):
+        parser.error(f"--published: the build deletes {place}, so copy the lists elsewhere")
     try:
         version = version_of(ROOT, arguments.tag)
-    except ValueError as error:
+        shutil.rmtree(place, ignore_errors=True)
+        place.mkdir(parents=True)
+        _build(arguments, version, place)
+    except (bundle_files.BundleError, ValueError) as error:
         print(f"release: {error}", file=sys.stderr)
         return 1
-    shutil.rmtree(DIST / "release", ignore_errors=True)
-    place = DIST / "release"
-    place.mkdir(parents=True)
-    with tempfile.TemporaryDirectory() as work:
-        collection(version, Path(work), place)
-        if not arguments.only:
-            bundle_wheels.build_agent(ROOT / "agent", Path(work), place)
-            (wheel,) = place.glob("*.whl")
-            for release in bundle_wheels.RELEASES:
-                command_deb.build(wheel, version, release, Path(work) / release, place)
     files = sorted(path for path in place.iterdir() if path.name != "notes.md")
-    sums = [f"{hashlib.sha256(path.read_bytes()).hexdigest()}  {path.name}\n" for path in files]
+    if not files:
+        print("release: the published bundles have Debian's current packages")
+        return 0
+    sums = [f"{bundle_files.sha256(path)}  {path.name}\n" for path in files]
     (place / "SHA256SUMS").write_text("".join(sums))
     print(*(str(path.relative_to(ROOT)) for path in sorted(place.iterdir())), sep="\n")
     return 0
+
+
+def _build(arguments: argparse.Namespace, version: str, place: Path) -> None:
+    with tempfile.TemporaryDirectory() as temporary:
+        work = Path(temporary)
+        if arguments.only != "bundles":
+            collection(version, work, place)
+        if not arguments.only:
+            bundle_wheels.build_agent(ROOT / "agent", work, place)
+            (wheel,) = place.glob("*.whl")
+            for release in DEBIAN_RELEASES:
+                command_deb.build(wheel, version, release, work / release, place)
+        if arguments.bundles or arguments.only == "bundles":
+            changes = release_bundles.build(version, work / "bundles", place, arguments.published)
+            if changes:
+                heading = f"The portable bundles of Warren {version}, with updated packages:\n\n"
+                (place / "notes.md").write_text(heading + "".join(f"- {x}\n" for x in changes))
 
 
 def version_of(root: Path, tag: str = "") -> str:

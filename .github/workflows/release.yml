@@ -36,7 +36,7 @@ jobs:
         run: apt-get update -q && apt-get install -yq --no-install-recommends ca-certificates git make
       - uses: actions/checkout@v4
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: make release TAG="$GITHUB_REF_NAME"
+      - run: make release BUNDLES=1 TAG="$GITHUB_REF_NAME"
       - name: Sign
         uses: actions/attest-build-provenance@v2
         with:
@@ -44,8 +44,10 @@ jobs:
             dist/release/*.tar.gz
             dist/release/*.whl
             dist/release/*.deb
+            dist/release/*.tar
+            dist/release/*.json
       - uses: actions/upload-artifact@v4
-        with: {name: release, path: dist/release, if-no-files-found: error}
+        with: {name: release, path: dist/release, if-no-files-found: error, compression-level: 0}
 
   execution-environment:
     needs: build
@@ -88,7 +90,7 @@ jobs:
         run: |
           cd release
           gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file notes.md \
-            SHA256SUMS ./*.tar.gz ./*.whl ./*.deb
+            SHA256SUMS ./*.tar.gz ./*.whl ./*.deb ./*.tar ./*.json
         env:
           GH_TOKEN: ${{ github.token }}
           GH_REPO: ${{ github.repository }}

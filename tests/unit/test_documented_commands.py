@@ -162,14 +162,18 @@ def test_documented_make_targets_exist() -> None:
     assert [(where, name) for where, name in named if name not in targets] == []
 
 
-def test_make_targets_of_the_release_workflow_exist() -> None:
+@pytest.mark.parametrize(
+    ("name", "expected"),
+    [("release", ["test-core", "test-release", "release"]), ("bundles", ["release-bundles"])],
+)
+def test_make_targets_of_the_workflows_exist(name: str, expected: list[str]) -> None:
     targets = set(re.findall(r"^([a-z-]+):", (ROOT / "Makefile").read_text(), re.MULTILINE))
-    workflow = yaml.safe_load((ROOT / ".github/workflows/release.yml").read_text())
+    workflow = yaml.safe_load((ROOT / f".github/workflows/{name}.yml").read_text())
     steps = [step.get("run", "") for job in workflow["jobs"].values() for step in job["steps"]]
 
     called = re.findall(r"^make ([a-z-]+)", "\n".join(steps), re.MULTILINE)
 
-    assert called == ["test-core", "test-release", "release"]
+    assert called == expected
     assert set(called) <= targets
 
 
