@@ -148,8 +148,8 @@ class Builder:
         apt.prepare()
         (package,) = (each for each in apt.closure(["catatonit"]) if each.startswith("catatonit="))
         work = program.parents[2]
-        (archive,) = apt.download([package], work)
-        bundle_debs.run(["dpkg-deb", "--extract", str(work / archive), str(work)])
+        for archive in apt.download([package], work):
+            bundle_debs.run(["dpkg-deb", "--extract", str(work / archive), str(work)])
         return package.partition("=")[2]
 
     def _catatonit_from_archive(self, program: Path) -> str:

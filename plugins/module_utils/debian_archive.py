@@ -231,6 +231,7 @@ def files(deb: Path, wanted: re.Pattern[str]) -> Iterator[tuple[str, bytes | str
 
 def get(url: str) -> bytes:
     """Downloads a file, through the proxy in the environment if there is one."""
+    reason = ""
     for attempt in range(1, ATTEMPTS + 1):
         try:
             with open_url(url, timeout=60) as response:
