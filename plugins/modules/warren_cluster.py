@@ -336,6 +336,7 @@ path:
   type: str
 """
 
+import contextlib
 import time
 from typing import Any
 
@@ -553,8 +554,10 @@ def _wait_for_manager(module: WarrenModule) -> Any:
     """
     deadline = time.monotonic() + (module.params["wait_timeout"] if module.params["wait"] else 0)
     retryable: tuple[type[Exception], ...] = (Unavailable, DeadlineExceeded, FailedPrecondition)
-    if membership.read_membership(module.params["config"]):
-        retryable = (*retryable, InvalidInput)
+    # On a node, a user other than root can neither read the membership nor use the socket.
+    with contextlib.suppress(PermissionError):
+        if membership.read_membership(module.params["config"]):
+            retryable = (*retryable, InvalidInput)
     while True:
         try:
             client = module.client()

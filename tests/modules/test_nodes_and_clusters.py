@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 from warren.api import certificates
+from warren.bootstrap import node_files
 from warren.model.nodes import NodeRole
 from warren.testing.builders import a_spec
 
@@ -260,3 +261,16 @@ def test_a_full_network_causes_a_warning(call, manager):
     (result,) = call(task("warren_cluster", {})).results
 
     assert result["warnings"][0].startswith("mesh_network is full: ")
+
+
+def test_a_control_node_that_is_also_a_node_needs_no_root(
+    call: Call, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def deny(_config: object) -> None:
+        raise PermissionError(13, "Permission denied", "/var/lib/warren/node.json")
+
+    monkeypatch.setattr(node_files, "read_membership", deny)
+
+    result = call(task("warren_cluster", {"task_history": 7})).result
+
+    assert result["cluster"]["task_history"] == 7
