@@ -79,8 +79,8 @@ def build(version: str, work: Path, place: Path, published: Path | None = None) 
     for each in ARCHITECTURES:
         stem = f"warren-bundle-{version}-{each}"
         notice = NOTICE.format(version=version, architecture=each, stem=stem).encode()
-        files = {**files_of(work / each), **licenses[each], "NOTICE": notice}
-        archives.write(place / f"{stem}.tar", stem, files)
+        files: dict[str, Path | bytes] = {**files_of(work / each), **licenses[each]}
+        archives.write(place / f"{stem}.tar", stem, files | {"NOTICE": notice})
         content = {"architecture": each, "packages": packages[each]}
         listing = json.dumps(content, indent=1, sort_keys=True)
         (place / f"{stem}.packages.json").write_text(listing + "\n")

@@ -12,6 +12,7 @@ from pathlib import Path
 
 import pytest
 import yaml
+from ansible_collections.warren.core.plugins.module_utils import bundle_debs
 
 from tests.fleet import base
 from tests.in_memory.fixtures import endpoint, manager, start_manager
@@ -100,3 +101,21 @@ def test_an_inventory_is_read_from_the_cluster(inside: Run, tmp_path: Path) -> N
 
 def test_hosts_can_be_reached_by_ssh(inside: Run) -> None:
     assert inside("ssh", "-V").startswith("OpenSSH")
+
+
+def test_a_job_builds_the_portable_runtime_in_its_own_cache(inside: Run, tmp_path: Path) -> None:
+    """site.yml runs the same build if no bundle is set."""
+    mirrors = bundle_debs.mirrors()
+    variables = {
+        "warren_bundle_dir": "/runner/bundle",
+        "warren_bundle_releases": ["portable"],
+        "warren_bundle_mirror": mirrors["Debian"],
+        "warren_bundle_security_mirror": mirrors["Debian-Security"],
+    }
+    (tmp_path / "bundle.json").write_text(json.dumps(variables))
+    job = ("ansible-runner", "run", "/runner", "--playbook", "warren.core.bundle")
+
+    inside(*job, "--cmdline", "-e @/runner/bundle.json")
+
+    assert (tmp_path / "bundle/runtime/portable/runtime.tar.gz").is_file()
+    assert list((tmp_path / "bundle/wheels/portable").glob("warren_cluster-*.whl")) != []
