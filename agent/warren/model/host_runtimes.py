@@ -28,7 +28,7 @@ class HostRuntime:
     id: str = ""
     """The ID of a portable runtime."""
     updated: datetime | None = None
-    """The time at which a portable runtime's packages were last compared with Debian's archive."""
+    """The date of Debian's security archive when the portable runtime was built from it."""
     message: str = ""
     """The reason why the ID and the age of a portable runtime are unknown."""
 

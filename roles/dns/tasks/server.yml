@@ -19,9 +19,12 @@
   ansible.builtin.file:
     path: "{{ __dns_directory }}"
     state: directory
-    owner: "{{ __dns_user }}"
-    group: "{{ __dns_user }}"
+    owner: "{{ __dns_user if __dns_has_user else omit }}"
+    group: "{{ __dns_user if __dns_has_user else omit }}"
     mode: "0755"
+  vars:
+    # In check mode, the portable runtime has not created the user on a new host.
+    __dns_has_user: "{{ not ansible_check_mode or __dns_runtime.name == 'system' or __dns_directory in __dns_paths }}"
   when:
     - >-
       __dns_directory not in __dns_paths
