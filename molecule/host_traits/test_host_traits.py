@@ -28,13 +28,17 @@ from tests.fleet import fleets, ssh
 
 FLEET, SUBNET = os.environ.get("WARREN_TRAITS_FLEET", "traits:10.83.7").split(":")
 HOSTS = ("m1", "w1")
-PACKAGES = ("systemd-resolved", "ufw", "firewalld", "network-manager", "docker.io", "docker-cli")
+PACKAGES = (
+    *("systemd-resolved", "network-manager", "docker.io", "docker-cli"),
+    *("ufw", "firewalld", "nftables"),
+)
 PORTS = {"m1": 8080, "w1": 8081}
 """The published port of each host's service."""
 GATEWAY_PORT, FOREIGN_PORT = 7442, 5999
 EXTRA_NETWORK = "10.96.0.0/14"
 CTR = {"m1": "ctr", "w1": "/opt/warren/runtime/bin/ctr -a /run/warren-containerd/containerd.sock"}
-UNBOUND_CONF = "/var/lib/unbound/warren/unbound.conf"
+UNBOUND_CONF = "/var/lib/warren-dns/unbound.conf"
+"""The configuration of the DNS server on w1."""
 UPSTREAMS = (f"{SUBNET}.201", f"{SUBNET}.202")
 """Addresses of m1 at which the site's DNS server listens."""
 SITE_DNS = f"""
@@ -62,7 +66,8 @@ firewall-offline-cmd --zone=dmz --add-port=443/tcp
 systemctl disable firewalld
 """
 """The administrator's settings. Warren needs port 443 too, and must leave that rule alone."""
-STORED_RULES = "ufw show added; firewall-offline-cmd --list-all-zones"
+STORED_RULES = "ufw show added; firewall-offline-cmd --list-all-zones | sed '/^docker/,/^$/d'"
+"""Docker adds a zone of its own when it first starts with firewalld running."""
 HOST_FETCH = (
     "python3 -c 'from urllib.request import urlopen;"
     """print(urlopen("http://{}", timeout=5).read().decode())' 2>&1; true"""

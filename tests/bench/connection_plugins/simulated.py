@@ -30,6 +30,7 @@ FACTS = {
     "mesh_key": "",
     "serves": False,
     "edge": False,
+    "firewalls": [],
     "containerd": {},
     "packages": {},
     "enabled": [],
