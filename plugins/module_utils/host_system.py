@@ -174,6 +174,16 @@ def program_warnings(root: Path = Path("/")) -> list[str]:
     return [f"{name} is missing: install it for {use}" for name, use in missing.items()]
 
 
+def nft_warnings(host: Mapping[str, Any]) -> list[str]:
+    """Warns that a host with the portable runtime will need its package repositories."""
+    if host["runtime"]["name"] != "portable" or host["nft"] or not host["package_manager"]:
+        return []
+    return [
+        f"the host has no nft, so {host['package_manager']} will install nftables from the host's "
+        "repositories: if it cannot reach them, install that package first"
+    ]
+
+
 def system_warnings(host: Mapping[str, Any], releases: Collection[str]) -> list[str]:
     """Warns of a system that is not documented."""
     versions = KNOWN_VERSIONS.get(host["distribution"])

@@ -318,6 +318,7 @@ def check_system(
         report.refuse("the installed packages", package_problems, options["packages"], packages)
     report.warn("the name of the system", host_system.system_warnings, host, releases)
     report.warn("the optional programs", host_system.program_warnings)
+    report.warn("nft", host_system.nft_warnings, host)
     report.warn("AppArmor", apparmor.warnings, host["apparmor"])
     report.warn("SELinux", host_hardening.selinux_warnings, host["selinux"])
 

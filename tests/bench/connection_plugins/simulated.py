@@ -8,6 +8,7 @@ import time
 from typing import Any
 
 from ansible.plugins.connection import ConnectionBase
+from ansible_collections.warren.core.plugins.module_utils import runtimes
 
 DOCUMENTATION = """
 name: simulated
@@ -31,6 +32,7 @@ FACTS = {
     "serves": False,
     "edge": False,
     "firewalls": [],
+    "runtime": runtimes.describe("system", "trixie"),
     "containerd": {},
     "packages": {},
     "enabled": [],

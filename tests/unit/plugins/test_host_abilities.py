@@ -312,3 +312,13 @@ def test_facts_that_cannot_be_gathered_are_refused(
     result = json.loads(capsys.readouterr().out)
     assert "ValueError" in documented(result["problems"])
     assert "ansible_facts" not in result
+
+
+def test_a_portable_host_without_nft_is_warned_that_it_needs_its_repositories():
+    host = {"runtime": {"name": "portable"}, "nft": False, "package_manager": "dnf"}
+
+    (warning,) = host_system.nft_warnings(host)
+
+    assert "dnf will install nftables from the host's repositories" in warning
+    assert host_system.nft_warnings(host | {"nft": True}) == []
+    assert host_system.nft_warnings(host | {"runtime": {"name": "system"}}) == []
