@@ -33,9 +33,8 @@ options:
     default: ctr
     version_added: 0.2.0
   address:
-    description: Path of containerd's socket.
+    description: Path of containerd's socket. If omitted, the client uses its default.
     type: path
-    default: /run/containerd/containerd.sock
     version_added: 0.2.0
 attributes:
   check_mode:
@@ -79,18 +78,25 @@ def main() -> None:
             "directory": {"type": "path", "required": True},
             "namespace": {"type": "str", "default": "k8s.io"},
             "ctr": {"type": "str", "default": "ctr"},
-            "address": {"type": "path", "default": "/run/containerd/containerd.sock"},
+            "address": {"type": "path"},
         },
         supports_check_mode=True,
     )
     program, address = module.params["ctr"], module.params["address"]
-    ctr = [program, "--address", address, "--namespace", module.params["namespace"], "images"]
+    ctr = [
+        program,
+        *(["--address", address] if address else []),
+        "--namespace",
+        module.params["namespace"],
+        "images",
+    ]
     desired = {
         full_name(archive_name): (archive, archive_name, digest)
         for archive in sorted(Path(module.params["directory"]).glob("*.tar"))
         for archive_name, digest in archive_images(archive).items()
     }
-    if module.check_mode and not (shutil.which(program) and Path(address).exists()):
+    is_running = shutil.which(program) and (not address or Path(address).exists())
+    if module.check_mode and not is_running:
         module.exit_json(changed=True, imported=sorted(desired))
     listing = module.run_command([*ctr, "ls"], check_rc=True)[1]
     existing = {row[0]: row[2] for line in listing.splitlines()[1:] if len(row := line.split()) > 2}
