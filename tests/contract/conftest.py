@@ -99,6 +99,8 @@ def balanced_network(private_network: None) -> Iterator[Network]:
     with namespaces.own_network(), ExitStack() as stack:
         built = Network(stack)
         built.build()
+        # The tests share this network, and would otherwise get six ICMP errors in total.
+        Path("/proc/sys/net/ipv4/icmp_ratemask").write_text("0")
         yield built
 
 

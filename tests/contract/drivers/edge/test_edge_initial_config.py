@@ -6,6 +6,7 @@ from collections.abc import AsyncIterator
 import pytest
 from ansible.parsing.dataloader import DataLoader
 from ansible.template import Templar, trust_as_template
+from ansible_collections.warren.core.plugins.module_utils import runtimes
 from warren.drivers.edge.master import HAProxyProcesses
 from warren.worker.network import edge_secrets
 from warren.worker.session.assignment_store import AssignmentStore
@@ -28,7 +29,8 @@ def begin(process: Process) -> None:
     text = trust_as_template(TEMPLATE.read_text().replace("/run/warren-edge", str(process.run_dir)))
     first = process.directory / "set-0"
     first.mkdir(parents=True)
-    configuration = Templar(DataLoader(), variables={"ansible_managed": "Ansible"}).template(text)
+    variables = {"ansible_managed": "Ansible", "__ingress_runtime": runtimes.TABLE["system"]}
+    configuration = Templar(DataLoader(), variables=variables).template(text)
     (first / "haproxy.cfg").write_text(configuration)
     (process.directory / "current").symlink_to("set-0")
 

@@ -118,8 +118,6 @@ async def test_open_ports_can_be_closed_again(balanced: Balanced) -> None:
 async def test_datagrams_are_refused_without_endpoints(balanced: Balanced) -> None:
     await apply(balanced.balancer, a_service(protocol=UDP))
 
-    # The count is low because the kernel rate-limits ICMP errors to a burst of six, then one per
-    # second.
     assert balanced.answering(8080, VIP, UDP, count=3) == set()
     assert balanced.answering(80, protocol=UDP, count=3) == set()
 
