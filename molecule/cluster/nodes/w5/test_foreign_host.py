@@ -68,7 +68,8 @@ def test_the_host_joins_and_serves_a_route(
     assert "hello from" in run_in_task(client, "foreign", "busybox wget -qO- http://hello:8080/")
     assert "table ip warren" in shell("nft list ruleset")
     portable.assert_self_contained(shell)
-    runtimes = {each.node.name: each.node.description.host_runtime for each in client.list_nodes()}
+    nodes = [each.node for each in client.list_nodes()]
+    runtimes = {each.spec.name: each.description.host_runtime for each in nodes}
     assert (runtimes[HOST].is_portable, runtimes["m1"].is_portable) == (True, False)
     assert runtimes[HOST].updated is not None
 
