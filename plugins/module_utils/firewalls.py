@@ -22,11 +22,11 @@ from ansible_collections.warren.core.plugins.module_utils.firewall_plans import 
     Needs,
     is_active,
 )
+from ansible_collections.warren.core.plugins.module_utils.host_networks import EDGE_PORTS
 from ansible_collections.warren.core.plugins.module_utils.programs import output
 
 IPTABLES_FORWARD = "ip filter FORWARD"
 OTHER_IPTABLES_FORWARD = "FORWARD of iptables-legacy"
-EDGE_PORTS = (80, 443)
 OPTIONS: dict[str, dict[str, Any]] = {
     "managed": {"type": "bool", "default": True},
     "tcp_ports": {"type": "list", "elements": "int", "default": []},
