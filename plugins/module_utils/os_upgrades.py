@@ -9,6 +9,7 @@ held, phased and uninstallable packages, and the node would be drained for them 
 
 from __future__ import annotations
 
+import abc
 import os
 import re
 import subprocess
@@ -26,21 +27,23 @@ class UpgradeError(Exception):
     """A package manager failed."""
 
 
-class PackageManager:
+class PackageManager(abc.ABC):
     """Runs the commands of a package manager, and waits while another process holds its lock."""
 
     def __init__(self, lock_timeout: int) -> None:
         self._lock_timeout = lock_timeout
 
+    @abc.abstractmethod
     def pending(self, *, refresh: bool) -> list[str]:
         """Returns the names of the packages that `upgrade` would upgrade or install."""
-        raise NotImplementedError
 
+    @abc.abstractmethod
     def upgrade(self) -> None:
-        raise NotImplementedError
+        """Installs the pending packages."""
 
+    @abc.abstractmethod
     def requests_reboot(self) -> bool:
-        raise NotImplementedError
+        """Returns True if an installed package has asked for a reboot."""
 
     def _run(self, *argv: str, expected: str = "") -> str:
         """Returns a command's output. It fails unless it exits with 0 or prints `expected`."""
