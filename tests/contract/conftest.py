@@ -17,9 +17,16 @@ from xdist.remote import Producer
 from xdist.scheduler import LoadFileScheduling
 
 from tests import debs
-from tests.contract.support import images, namespaces, private_containerd, start_requests
+from tests.contract.support import (
+    etcd_programs,
+    images,
+    namespaces,
+    private_containerd,
+    start_requests,
+)
 from tests.contract.support.balancer_network import Network
 from tests.contract.support.edge_network import Edge, Process
+from tests.contract.support.etcd_servers import EtcdCluster
 from tests.contract.support.manager_processes import Host
 from tests.contract.support.private_containerd import PrivateContainerd
 
@@ -61,7 +68,7 @@ class FileScheduler(LoadFileScheduling):  # type: ignore[misc]  # xdist has no t
 
 @pytest.fixture(scope="package", autouse=True)
 def private_network(
-    crun: Path, haproxies: Mapping[str, Path], apparmor_parser: Path
+    crun: Path, haproxies: Mapping[str, Path], apparmor_parser: Path, unpacked_etcd: None
 ) -> Iterator[None]:
     """Runs all tests of this process in a private network namespace.
 
@@ -139,6 +146,19 @@ def crun(tmp_path_factory: pytest.TempPathFactory) -> Path:
 def apparmor_parser(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Returns Debian's parser. The rest of its package is unpacked into the same directory."""
     return debs.program("apparmor", tmp_path_factory.mktemp("apparmor"), "usr/sbin/apparmor_parser")
+
+
+@pytest.fixture(scope="session")
+def unpacked_etcd() -> None:
+    """Downloads and unpacks etcd while a mirror is reachable."""
+    etcd_programs.selected()
+
+
+@pytest.fixture(scope="module")
+def etcd(private_network: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[EtcdCluster]:
+    """Provides a three-member etcd. A test that injects faults must call `heal` afterwards."""
+    with EtcdCluster(tmp_path_factory.mktemp("etcd")) as cluster:
+        yield cluster
 
 
 @pytest.fixture(params=["runc", "crun"])

@@ -21,6 +21,7 @@ from warren.drivers import mesh_key
 from warren.model.clusters import ClusterSpec
 from warren.model.errors import WarrenError
 from warren.model.nodes import NodeRole, NodeSpec
+from warren.model.stores import StoreEngine
 from warren.model.views import ClusterView
 
 from tests.contract.support.forked_managers import ForkedManager
@@ -67,6 +68,7 @@ class Host:
             state_dir=self.directory / "state",
             run_dir=self.directory / "run",
             audit_dir=self.directory / "audit",
+            etcd_settings=self.directory / "etcd.toml",
             advertise_address=self.address,
             listen_address=self.address,
         )
@@ -79,6 +81,7 @@ class Host:
                     "state_dir",
                     "run_dir",
                     "audit_dir",
+                    "etcd_settings",
                     "advertise_address",
                     "listen_address",
                 )
@@ -90,11 +93,11 @@ class Host:
         """Returns the manager's stderr from all of its runs."""
         return (self.directory / "log").read_text()
 
-    def create(self) -> None:
-        """Creates a cluster on this host."""
-        create.create_cluster(
-            self.config, self.spec, self.node, mesh_key.public_key(self.config.mesh_key_path)
-        )
+    def create(self, store: StoreEngine = StoreEngine.RAFT) -> None:
+        """Creates a cluster on this host. For etcd, the file `config.etcd_settings` must exist."""
+        public_key = mesh_key.public_key(self.config.mesh_key_path)
+        options = {} if store is StoreEngine.RAFT else {"store": store}
+        create.create_cluster(self.config, self.spec, self.node, public_key, **options)
 
     def join(self, token: str, *others: "Host") -> None:
         """Joins the cluster through any of `others`."""
@@ -187,10 +190,10 @@ def hosts(directory: Path, count: int, *, spec: ClusterSpec = SPEC) -> Iterator[
             host.kill()
 
 
-def form_cluster(made: list[Host]) -> Host:
+def form_cluster(made: list[Host], store: StoreEngine = StoreEngine.RAFT) -> Host:
     """Forms a cluster from the hosts, and returns the first one, which created it."""
     first, *others = made
-    first.create()
+    first.create(store)
     first.start()
     wait_until(first.cluster, "m1 serves")
     token = manager_token(first)
@@ -201,5 +204,5 @@ def form_cluster(made: list[Host]) -> Host:
 
 
 def members(view: ClusterView | None) -> list[str]:
-    """Returns the names of the managers that the responding manager can reach through Raft."""
+    """Returns the names of the managers that the responding manager is in contact with."""
     return [] if view is None else [m.node.spec.name for m in view.managers if m.reachable]
