@@ -6,6 +6,7 @@ membership change takes effect as soon as its entry is in the log, committed or 
 configuration follows every append and truncation.
 """
 
+from bisect import bisect_right
 from collections.abc import Sequence
 from enum import IntEnum
 from itertools import pairwise
@@ -111,10 +112,7 @@ class MemoryLog:
         if start >= stop:
             return ()
         before = self._ends[start - 1] if start else 0
-        if self._ends[stop - 1] - before > size_bytes:
-            stop = start + 1
-            while self._ends[stop] - before <= size_bytes:
-                stop += 1
+        stop = bisect_right(self._ends, before + size_bytes, start + 1, stop)
         return tuple(self._entries[start:stop])
 
     def size_between(self, after: int, last: int) -> int:

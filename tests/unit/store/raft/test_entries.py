@@ -50,6 +50,7 @@ def test_a_slice_is_bounded_by_count_and_bytes_except_for_its_first_entry() -> N
     assert indexes(log.slice(3, count=4, size_bytes=10_000)) == [3, 4, 5, 6]
     assert indexes(log.slice(3, count=9, size_bytes=250)) == [3, 4]
     assert indexes(log.slice(3, count=9, size_bytes=1)) == [3]
+    assert indexes(log.slice(10, count=9, size_bytes=1)) == [10]
     assert indexes(log.slice(11, count=9, size_bytes=1)) == []
     assert log.size_between(3, 6) == 300
 
