@@ -43,7 +43,9 @@ class Config:
     """The agent's settings. The TOML file has the same keys at its top level."""
 
     state_dir: Path = Path("/var/lib/warren")
-    """The directory for node.json, pki/, mesh.key, raft/ (manager) and worker/."""
+    """The directory for node.json, pki/, mesh.key, worker/ and a manager's log."""
+    etcd_settings: Path = Path("/etc/warren/etcd.toml")
+    """The file with a manager's etcd endpoints and credentials. It is reread when it changes."""
     run_dir: Path = Path("/run/warren")
     """The directory for warren.sock, a manager's root-only API socket."""
     log_dir: Path = Path("/var/log/warren/tasks")

@@ -8,6 +8,7 @@ from warren.api import convert, warren_pb2
 from warren.bootstrap.node_files import NodeCredentials
 from warren.manager.api.autolock import AutolockApi
 from warren.manager.api.members import MembersApi
+from warren.manager.api.stores import StoresApi
 from warren.manager.authorization import ROOT
 from warren.manager.context import ManagerContext
 from warren.manager.rpc.forwarding import Forwarder
@@ -50,6 +51,10 @@ class LocalForwarder(Forwarder):
         self, manager: ManagerAddress, request: warren_pb2.UnlockRequest
     ) -> None:
         await AutolockApi(self._context_of(manager)).unlock_member(request, ROOT)
+
+    async def call_manager(self, manager, method, request, timeout):
+        api = StoresApi(self._context_of(manager), self.call_manager)
+        return await getattr(api, convert.snake_case(method))(request, ROOT)
 
     def _context_of(self, manager: ManagerAddress) -> ManagerContext:
         return replace(self._context, keyring=self._keyrings[manager.node_id])

@@ -15,6 +15,7 @@ from typing import Any
 from unittest import mock
 
 import grpc
+import pytest
 from warren.api import certificates, channels, convert
 from warren.bootstrap import node_files
 from warren.config import Config
@@ -36,12 +37,14 @@ from warren.state.cluster import ClusterState
 from warren.store.audit_file import AuditFile
 from warren.store.locking import Keyring
 from warren.store.log import LogMember
+from warren.store.movable import MovableLog
 from warren.store.store import Store
 from warren.testing.builders import a_condition, a_node, a_state, counting_ids
 from warren.worker.session.command_streams import ExecStreamServer
 from warren.worker.tasks.volumes import VolumeManager
 
-from tests.in_memory.followers import LeaderLog, LocalForwarder
+from tests.in_memory.engines import MemoryEngine, MemoryEngines
+from tests.in_memory.followers import LocalForwarder
 from tests.in_memory.interceptor import Faults, Interceptor
 from tests.in_memory.loop import BackgroundLoop
 from tests.in_memory.workers import Hosts, SimulatedWorker
@@ -197,6 +200,10 @@ class InMemoryManager:
         keys = self.state.secret_keys
         return [name for name, ring in self._keyrings.items() if ring.is_locked(keys)]
 
+    @property
+    def _log(self) -> MemoryEngine:
+        return self.engines.current
+
     def _run(self, action: Callable[[], Any]) -> Any:
         """Runs a function or coroutine function in the loop while the cluster is idle."""
 
@@ -218,14 +225,16 @@ class InMemoryManager:
         membership = replace(membership, api_port=0, join_port=0)
         node_files.install(self.config, membership, self._credentials(m1))
         snapshot = convert.to_message(state).SerializeToString()
-        self._log = LeaderLog(membership.raft_address, snapshot=snapshot)
+        self.engines = MemoryEngines(MemoryEngine(membership.raft_address, snapshot=snapshot))
+        log = MovableLog(self.engines, on_failure=pytest.fail)
         self._log.set_members(
             *(LogMember(node_id=each.node_id, address=each.raft) for each in addresses)
         )
         self._context = ManagerContext(
             config=self.config,
             membership=membership,
-            store=Store(self._log, AuditFile(self.config.audit_dir)),
+            store=Store(log, AuditFile(self.config.audit_dir)),
+            log=log,
             new_id=counting_ids(),
             keyring=self._keyrings["m1"],
         )

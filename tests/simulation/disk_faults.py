@@ -21,8 +21,8 @@ from typing import Any
 
 import pytest
 from warren.bootstrap import create, node_files
+from warren.bootstrap.engines import raft_config
 from warren.config import Config
-from warren.manager import main
 from warren.manager.context import ManagerContext
 from warren.manager.manager import Manager
 from warren.model.backoff import Backoff
@@ -116,7 +116,7 @@ class Daemon:
             self.failure = reason
             loop.call_soon_threadsafe(self._stop.set)
 
-        raft = replace(main._engine_config(config, membership), limits=limits)
+        raft = replace(raft_config(config, membership), limits=limits)
         self.store = Store(engine.RaftLog(raft, on_failure=fail))
         context = ManagerContext(config=config, membership=membership, store=self.store)
         self.task = asyncio.create_task(Manager(context).run(self._stop))

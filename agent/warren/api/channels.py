@@ -1,4 +1,4 @@
-"""Opens all gRPC channels to managers, for clients, joining hosts, managers and workers.
+"""Opens all gRPC channels to managers, for clients, hosts, managers and workers, and to etcd.
 
 A hung manager is indistinguishable from an idle one, so callers send keepalive pings and close the
 connection if none is acknowledged. Managers ping their peers in the same way. Proxy settings from
@@ -86,6 +86,24 @@ def for_worker(address: str, credentials: grpc.ChannelCredentials) -> grpc.aio.C
         ("grpc.use_local_subchannel_pool", 1),
     )
     return grpc.aio.secure_channel(address, credentials, options)
+
+
+def for_etcd(address: str, credentials: grpc.ChannelCredentials | None) -> grpc.Channel:
+    """Opens a manager's channel to an etcd member, which penalizes pings less than 5 s apart."""
+    options = (
+        *Keepalive(after=timedelta(seconds=10), timeout=timedelta(seconds=3)).options,
+        *_FIXED_WINDOW,
+        ("grpc.enable_http_proxy", 0),
+        ("grpc.enable_retries", 0),
+        ("grpc.max_receive_message_length", -1),
+        ("grpc.use_local_subchannel_pool", 1),
+        ("grpc.initial_reconnect_backoff_ms", 200),
+        ("grpc.max_reconnect_backoff_ms", 1_000),
+        ("grpc.min_reconnect_backoff_ms", 2_000),
+    )
+    if credentials is None:
+        return grpc.insecure_channel(address, options)
+    return grpc.secure_channel(address, credentials, options)
 
 
 def server_options() -> Options:

@@ -109,6 +109,8 @@ METHODS: tuple[Method, ...] = (
     Method("Control", "MeasureMesh", READERS),
     Method("Control", "RotateKeys", USERS, changes=True),
     Method("Control", "RotateCa", USERS, changes=True),
+    Method("Control", "GetStore", READERS, leader=False),
+    Method("Control", "MoveStore", USERS, changes=True),
     Method("Control", "GetCluster", READERS | {BACKUP}),
     Method("Control", "ApplyCluster", USERS, changes=True),
     Method("Control", "ApplyDeclaration", USERS, changes=True),
@@ -148,6 +150,10 @@ METHODS: tuple[Method, ...] = (
     Method("Managers", "GetLeader", NODES | READERS | {BACKUP}, leader=False),
     Method("Managers", "GetMember", NODES | READERS | {BACKUP}, leader=False),
     Method("Managers", "UnlockMember", frozenset({MANAGER}), changes=True, leader=False),
+    # The response contains the key that encrypts the log in etcd.
+    Method("Managers", "GetLogLocation", frozenset({MANAGER}), leader=False),
+    Method("Managers", "CheckMove", frozenset({MANAGER}), leader=False),
+    Method("Managers", "StageMove", frozenset({MANAGER}), changes=True, leader=False),
     # A follower redirects the worker to the leader, where the worker opens its session.
     Method("Dispatcher", "Session", NODES, changes=True, leader=False, repeatable=False),
     Method("Dispatcher", "ExecStream", NODES, changes=True, leader=False, repeatable=False),

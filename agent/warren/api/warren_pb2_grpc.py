@@ -289,6 +289,16 @@ class ControlStub:
                 request_serializer=warren_dot_api_dot_warren__pb2.RotateCaRequest.SerializeToString,
                 response_deserializer=warren_dot_api_dot_warren__pb2.RotateCaResponse.FromString,
                 _registered_method=True)
+        self.GetStore = channel.unary_unary(
+                '/warren.v1.Control/GetStore',
+                request_serializer=warren_dot_api_dot_warren__pb2.GetStoreRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.StoreView.FromString,
+                _registered_method=True)
+        self.MoveStore = channel.unary_unary(
+                '/warren.v1.Control/MoveStore',
+                request_serializer=warren_dot_api_dot_warren__pb2.MoveStoreRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.StoreMoved.FromString,
+                _registered_method=True)
         self.GetCluster = channel.unary_unary(
                 '/warren.v1.Control/GetCluster',
                 request_serializer=warren_dot_api_dot_warren__pb2.GetClusterRequest.SerializeToString,
@@ -752,6 +762,20 @@ class ControlServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def GetStore(self, request, context):
+        """Any manager serves this, even if its engine is unavailable.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def MoveStore(self, request, context):
+        """Moves the replicated log to another storage engine while tasks keep running.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def GetCluster(self, request, context):
         """Missing associated documentation comment in .proto file."""
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
@@ -1189,6 +1213,16 @@ def add_ControlServicer_to_server(servicer, server):
                     servicer.RotateCa,
                     request_deserializer=warren_dot_api_dot_warren__pb2.RotateCaRequest.FromString,
                     response_serializer=warren_dot_api_dot_warren__pb2.RotateCaResponse.SerializeToString,
+            ),
+            'GetStore': grpc.unary_unary_rpc_method_handler(
+                    servicer.GetStore,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.GetStoreRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.StoreView.SerializeToString,
+            ),
+            'MoveStore': grpc.unary_unary_rpc_method_handler(
+                    servicer.MoveStore,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.MoveStoreRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.StoreMoved.SerializeToString,
             ),
             'GetCluster': grpc.unary_unary_rpc_method_handler(
                     servicer.GetCluster,
@@ -2724,6 +2758,60 @@ class Control:
             _registered_method=True)
 
     @staticmethod
+    def GetStore(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/GetStore',
+            warren_dot_api_dot_warren__pb2.GetStoreRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.StoreView.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def MoveStore(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/MoveStore',
+            warren_dot_api_dot_warren__pb2.MoveStoreRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.StoreMoved.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
     def GetCluster(request,
             target,
             options=(),
@@ -3666,6 +3754,21 @@ class ManagersStub:
                 request_serializer=warren_dot_api_dot_warren__pb2.UnlockRequest.SerializeToString,
                 response_deserializer=warren_dot_api_dot_warren__pb2.UnlockResponse.FromString,
                 _registered_method=True)
+        self.GetLogLocation = channel.unary_unary(
+                '/warren.v1.Managers/GetLogLocation',
+                request_serializer=warren_dot_api_dot_warren__pb2.GetLogLocationRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.GetLogLocationResponse.FromString,
+                _registered_method=True)
+        self.CheckMove = channel.unary_unary(
+                '/warren.v1.Managers/CheckMove',
+                request_serializer=warren_dot_api_dot_warren__pb2.CheckMoveRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.CheckMoveResponse.FromString,
+                _registered_method=True)
+        self.StageMove = channel.unary_unary(
+                '/warren.v1.Managers/StageMove',
+                request_serializer=warren_dot_api_dot_warren__pb2.StageMoveRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.StageMoveResponse.FromString,
+                _registered_method=True)
 
 
 class ManagersServicer:
@@ -3717,6 +3820,26 @@ class ManagersServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def GetLogLocation(self, request, context):
+        """Tells a new manager, or one that has missed a move, where the log is.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def CheckMove(self, request, context):
+        """The leader calls these two methods on every manager during MoveStore.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def StageMove(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
 
 def add_ManagersServicer_to_server(servicer, server):
     rpc_method_handlers = {
@@ -3754,6 +3877,21 @@ def add_ManagersServicer_to_server(servicer, server):
                     servicer.UnlockMember,
                     request_deserializer=warren_dot_api_dot_warren__pb2.UnlockRequest.FromString,
                     response_serializer=warren_dot_api_dot_warren__pb2.UnlockResponse.SerializeToString,
+            ),
+            'GetLogLocation': grpc.unary_unary_rpc_method_handler(
+                    servicer.GetLogLocation,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.GetLogLocationRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.GetLogLocationResponse.SerializeToString,
+            ),
+            'CheckMove': grpc.unary_unary_rpc_method_handler(
+                    servicer.CheckMove,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.CheckMoveRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.CheckMoveResponse.SerializeToString,
+            ),
+            'StageMove': grpc.unary_unary_rpc_method_handler(
+                    servicer.StageMove,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.StageMoveRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.StageMoveResponse.SerializeToString,
             ),
     }
     generic_handler = grpc.method_handlers_generic_handler(
@@ -3945,6 +4083,87 @@ class Managers:
             '/warren.v1.Managers/UnlockMember',
             warren_dot_api_dot_warren__pb2.UnlockRequest.SerializeToString,
             warren_dot_api_dot_warren__pb2.UnlockResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def GetLogLocation(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Managers/GetLogLocation',
+            warren_dot_api_dot_warren__pb2.GetLogLocationRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.GetLogLocationResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def CheckMove(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Managers/CheckMove',
+            warren_dot_api_dot_warren__pb2.CheckMoveRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.CheckMoveResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def StageMove(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Managers/StageMove',
+            warren_dot_api_dot_warren__pb2.StageMoveRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.StageMoveResponse.FromString,
             options,
             channel_credentials,
             insecure,

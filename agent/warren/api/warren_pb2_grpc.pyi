@@ -93,6 +93,10 @@ class ControlStub:
     RotateKeys: _grpc.UnaryUnaryMultiCallable[_warren_pb2.RotateKeysRequest, _warren_pb2.RotateKeysResponse]
     """Returns the nodes whose rotation is starting or in progress."""
     RotateCa: _grpc.UnaryUnaryMultiCallable[_warren_pb2.RotateCaRequest, _warren_pb2.RotateCaResponse]
+    GetStore: _grpc.UnaryUnaryMultiCallable[_warren_pb2.GetStoreRequest, _warren_pb2.StoreView]
+    """Any manager serves this, even if its engine is unavailable."""
+    MoveStore: _grpc.UnaryUnaryMultiCallable[_warren_pb2.MoveStoreRequest, _warren_pb2.StoreMoved]
+    """Moves the replicated log to another storage engine while tasks keep running."""
     GetCluster: _grpc.UnaryUnaryMultiCallable[_warren_pb2.GetClusterRequest, _warren_pb2.ClusterView]
     ApplyCluster: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ApplyClusterRequest, _warren_pb2.ApplyClusterResponse]
     ApplyDeclaration: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ApplyDeclarationRequest, _warren_pb2.DeclarationApplied]
@@ -193,6 +197,10 @@ class ControlAsyncStub(ControlStub):
     RotateKeys: _aio.UnaryUnaryMultiCallable[_warren_pb2.RotateKeysRequest, _warren_pb2.RotateKeysResponse]  # type: ignore[assignment]
     """Returns the nodes whose rotation is starting or in progress."""
     RotateCa: _aio.UnaryUnaryMultiCallable[_warren_pb2.RotateCaRequest, _warren_pb2.RotateCaResponse]  # type: ignore[assignment]
+    GetStore: _aio.UnaryUnaryMultiCallable[_warren_pb2.GetStoreRequest, _warren_pb2.StoreView]  # type: ignore[assignment]
+    """Any manager serves this, even if its engine is unavailable."""
+    MoveStore: _aio.UnaryUnaryMultiCallable[_warren_pb2.MoveStoreRequest, _warren_pb2.StoreMoved]  # type: ignore[assignment]
+    """Moves the replicated log to another storage engine while tasks keep running."""
     GetCluster: _aio.UnaryUnaryMultiCallable[_warren_pb2.GetClusterRequest, _warren_pb2.ClusterView]  # type: ignore[assignment]
     ApplyCluster: _aio.UnaryUnaryMultiCallable[_warren_pb2.ApplyClusterRequest, _warren_pb2.ApplyClusterResponse]  # type: ignore[assignment]
     ApplyDeclaration: _aio.UnaryUnaryMultiCallable[_warren_pb2.ApplyDeclarationRequest, _warren_pb2.DeclarationApplied]  # type: ignore[assignment]
@@ -598,6 +606,22 @@ class ControlServicer(metaclass=_abc_1.ABCMeta):
     ) -> _typing.Union[_warren_pb2.RotateCaResponse, _abc.Awaitable[_warren_pb2.RotateCaResponse]]: ...
 
     @_abc_1.abstractmethod
+    def GetStore(
+        self,
+        request: _warren_pb2.GetStoreRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.StoreView, _abc.Awaitable[_warren_pb2.StoreView]]:
+        """Any manager serves this, even if its engine is unavailable."""
+
+    @_abc_1.abstractmethod
+    def MoveStore(
+        self,
+        request: _warren_pb2.MoveStoreRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.StoreMoved, _abc.Awaitable[_warren_pb2.StoreMoved]]:
+        """Moves the replicated log to another storage engine while tasks keep running."""
+
+    @_abc_1.abstractmethod
     def GetCluster(
         self,
         request: _warren_pb2.GetClusterRequest,
@@ -857,6 +881,11 @@ class ManagersStub:
     """Returns the status of the called manager."""
     UnlockMember: _grpc.UnaryUnaryMultiCallable[_warren_pb2.UnlockRequest, _warren_pb2.UnlockResponse]
     """Unlocks the called manager. The leader calls this after it has received the key."""
+    GetLogLocation: _grpc.UnaryUnaryMultiCallable[_warren_pb2.GetLogLocationRequest, _warren_pb2.GetLogLocationResponse]
+    """Tells a new manager, or one that has missed a move, where the log is."""
+    CheckMove: _grpc.UnaryUnaryMultiCallable[_warren_pb2.CheckMoveRequest, _warren_pb2.CheckMoveResponse]
+    """The leader calls these two methods on every manager during MoveStore."""
+    StageMove: _grpc.UnaryUnaryMultiCallable[_warren_pb2.StageMoveRequest, _warren_pb2.StageMoveResponse]
 
 @_typing.type_check_only
 class ManagersAsyncStub(ManagersStub):
@@ -872,6 +901,11 @@ class ManagersAsyncStub(ManagersStub):
     """Returns the status of the called manager."""
     UnlockMember: _aio.UnaryUnaryMultiCallable[_warren_pb2.UnlockRequest, _warren_pb2.UnlockResponse]  # type: ignore[assignment]
     """Unlocks the called manager. The leader calls this after it has received the key."""
+    GetLogLocation: _aio.UnaryUnaryMultiCallable[_warren_pb2.GetLogLocationRequest, _warren_pb2.GetLogLocationResponse]  # type: ignore[assignment]
+    """Tells a new manager, or one that has missed a move, where the log is."""
+    CheckMove: _aio.UnaryUnaryMultiCallable[_warren_pb2.CheckMoveRequest, _warren_pb2.CheckMoveResponse]  # type: ignore[assignment]
+    """The leader calls these two methods on every manager during MoveStore."""
+    StageMove: _aio.UnaryUnaryMultiCallable[_warren_pb2.StageMoveRequest, _warren_pb2.StageMoveResponse]  # type: ignore[assignment]
 
 class ManagersServicer(metaclass=_abc_1.ABCMeta):
     @_abc_1.abstractmethod
@@ -926,6 +960,29 @@ class ManagersServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_warren_pb2.UnlockResponse, _abc.Awaitable[_warren_pb2.UnlockResponse]]:
         """Unlocks the called manager. The leader calls this after it has received the key."""
+
+    @_abc_1.abstractmethod
+    def GetLogLocation(
+        self,
+        request: _warren_pb2.GetLogLocationRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.GetLogLocationResponse, _abc.Awaitable[_warren_pb2.GetLogLocationResponse]]:
+        """Tells a new manager, or one that has missed a move, where the log is."""
+
+    @_abc_1.abstractmethod
+    def CheckMove(
+        self,
+        request: _warren_pb2.CheckMoveRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.CheckMoveResponse, _abc.Awaitable[_warren_pb2.CheckMoveResponse]]:
+        """The leader calls these two methods on every manager during MoveStore."""
+
+    @_abc_1.abstractmethod
+    def StageMove(
+        self,
+        request: _warren_pb2.StageMoveRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.StageMoveResponse, _abc.Awaitable[_warren_pb2.StageMoveResponse]]: ...
 
 def add_ManagersServicer_to_server(servicer: ManagersServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...
 

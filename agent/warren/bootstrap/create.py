@@ -1,7 +1,7 @@
 """Creates a cluster with this host as its first manager.
 
-This module only writes files. When the manager daemon starts, it turns `raft/bootstrap.pb` into the
-first log entry and deletes the file.
+This module writes files, and an empty log if the engine is etcd. When the manager daemon starts, it
+turns `raft/bootstrap.pb` into the first log entry and deletes the file.
 """
 
 import base64
@@ -10,7 +10,7 @@ from datetime import UTC, datetime
 from ipaddress import IPv4Address
 
 from warren.api import certificates, convert
-from warren.bootstrap import host_routes, node_files
+from warren.bootstrap import founding, host_routes, node_files
 from warren.bootstrap.node_files import Membership, NodeCredentials
 from warren.config import Config
 from warren.core import assignment
@@ -19,6 +19,7 @@ from warren.model.clusters import Cluster, ClusterSpec
 from warren.model.constraints import DNS_LABEL
 from warren.model.errors import InvalidInput
 from warren.model.nodes import Node, NodeDescription, NodeMesh, NodeRole, NodeSpec, NodeStatus
+from warren.model.stores import StoreEngine
 from warren.state import commands
 from warren.state.mesh_index import MeshIndex
 
@@ -27,12 +28,17 @@ NODE_ID_DIGITS = 10
 
 
 def create_cluster(
-    config: Config, spec: ClusterSpec, node: NodeSpec, public_key: str
+    config: Config,
+    spec: ClusterSpec,
+    node: NodeSpec,
+    public_key: str,
+    *,
+    store: StoreEngine = StoreEngine.RAFT,
 ) -> Membership:
     """Creates a cluster with a single manager. `public_key` is the host's WireGuard key.
 
-    Raises AlreadyExists if the host is already in a cluster, and InvalidInput for an invalid
-    setting.
+    Raises AlreadyExists if the host is already in a cluster, InvalidInput for an invalid setting,
+    and FailedPrecondition if etcd cannot take the log.
     """
     node_files.require_not_member(config)
     _check(config, spec, node)
@@ -61,11 +67,14 @@ def create_cluster(
     )
     addresses = (assignment.manager_address(spec, member),)
     membership = node_files.membership_of(member, cluster_id, spec, addresses)
+    is_etcd = store is StoreEngine.ETCD
+    store_file = founding.create_in_etcd(config, membership).to_bytes() if is_etcd else b""
     node_files.install(
         config,
         membership,
         NodeCredentials(ca_certificate=ca.certificate, certificate=certificate, key=key),
         {BOOTSTRAP_FILE: convert.command_to_bytes(command)},
+        store_file,
     )
     return membership
 

@@ -12,7 +12,7 @@ import errno
 import shutil
 import sys
 from collections.abc import Iterator
-from contextlib import closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
 
 from warren import config as configuration
@@ -34,12 +34,12 @@ def remove_log(config: Config, membership: Membership) -> None:
     """
     finish_removal(config)
     directory = node_files.raft_path(config)
-    if not directory.is_dir():
-        return
-    with _disk_errors(directory), closing(RealDisk(directory)) as disk:
-        _require_other_voters(disk, membership, directory)
-        _move_aside(directory)
+    if directory.is_dir():
+        with _disk_errors(directory), closing(RealDisk(directory)) as disk:
+            _require_other_voters(disk, membership, directory)
+            _move_aside(directory)
     finish_removal(config)
+    _remove_store_files(config, membership)
 
 
 def finish_removal(config: Config) -> None:
@@ -54,6 +54,20 @@ def finish_removal(config: Config) -> None:
                 path.rename(inside / path.name)
             files.sync_directory(directory)
             shutil.rmtree(inside)
+
+
+def _remove_store_files(config: Config, membership: Membership) -> None:
+    """Deletes the key for the log in etcd, unless no other manager is known to have it."""
+    directory = node_files.etcd_path(config)
+    with _disk_errors(directory), ExitStack() as lock:
+        if directory.is_dir():
+            lock.enter_context(closing(RealDisk(directory)))
+            managers = (node_files.read_membership(config) or membership).managers
+            if all(each.node_id == membership.node_id for each in managers):
+                raise FailedPrecondition(
+                    f"keeping the key for etcd, because {membership.name} is the only manager"
+                )
+        node_files.remove_store_files(config)
 
 
 def _require_other_voters(disk: RealDisk, membership: Membership, directory: Path) -> None:

@@ -18,6 +18,7 @@ def leave(config: Config) -> bool:
     was_member = path.exists()
     path.unlink(missing_ok=True)
     (config.state_dir / RESTORED_MARK).unlink(missing_ok=True)
+    node_files.remove_store_files(config)
     for name in (".joining", "pki", "raft", DEMOTED_LOG, "worker"):
         shutil.rmtree(config.state_dir / name, ignore_errors=True)
     for name in ("files", "tasks"):

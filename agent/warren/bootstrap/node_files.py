@@ -13,12 +13,13 @@ from pathlib import Path
 from typing import Any
 
 from warren.config import Config
-from warren.files import write_atomic
+from warren.files import sync_directory, write_atomic
 from warren.model.assignments import ManagerAddress
 from warren.model.clusters import ClusterSpec
 from warren.model.errors import AlreadyExists, FailedPrecondition
 from warren.model.nodes import Node, NodeRole
 from warren.model.services import Secret
+from warren.store import locations
 
 RESTORED_MARK = "restored"
 """The file in the state directory that records which backup was restored on this host."""
@@ -136,10 +137,11 @@ def install(
     membership: Membership,
     credentials: NodeCredentials,
     raft_files: dict[str, bytes] | None = None,
+    store_file: bytes = b"",
 ) -> None:
     """Makes this host a member by writing all files, node.json last.
 
-    An existing log is kept under another name.
+    `store_file` is the content of store.json. An existing log is kept under another name.
     """
     staging = config.state_dir / ".joining"
     config.state_dir.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -156,6 +158,8 @@ def install(
         shutil.rmtree(config.state_dir / name, ignore_errors=True)
         (staging / name).rename(config.state_dir / name)
     staging.rmdir()
+    if store_file:
+        write_atomic(store_path(config), store_file)
     write_membership(config, membership)
 
 
@@ -182,6 +186,38 @@ def raft_path(config: Config) -> Path:
     return config.state_dir / "raft"
 
 
+def etcd_path(config: Config) -> Path:
+    """Returns the directory of a manager's local copy of the log in etcd."""
+    return config.state_dir / "etcd"
+
+
+def store_path(config: Config) -> Path:
+    """Returns the path of store.json."""
+    return config.state_dir / locations.FILE
+
+
+def moved_path(directory: Path, log_id: str) -> Path:
+    """Returns the path at which an engine's data is kept after the log has moved elsewhere."""
+    return directory.with_name(f"{directory.name}.moved-{log_id}")
+
+
+def keep_store_files(config: Config, now: datetime) -> None:
+    """Moves store.json and the local copy of the log in etcd aside."""
+    for path in filter(Path.exists, (etcd_path(config), store_path(config))):
+        path.rename(archive_path(path, now))
+        sync_directory(config.state_dir)
+
+
+def remove_store_files(config: Config) -> None:
+    """Deletes store.json, the local copy of the log in etcd, and the logs from before a move."""
+    for directory in (etcd_path(config), raft_path(config)):
+        for path in config.state_dir.glob(moved_path(directory, "*").name):
+            shutil.rmtree(path)
+    if etcd_path(config).exists():
+        shutil.rmtree(etcd_path(config))
+    store_path(config).unlink(missing_ok=True)
+
+
 def archive_path(directory: Path, now: datetime) -> Path:
     """Returns the path at which a replaced directory is kept for the operator."""
     return directory.with_name(f"{directory.name}.before-{now:%Y%m%dT%H%M%S.%fZ}")
@@ -193,9 +229,10 @@ def _keep_earlier_log(config: Config) -> None:
     A missing node.json does not prove that the log is obsolete: it may be the only copy.
     """
     raft, now = raft_path(config), datetime.now(UTC)
-    if any(raft.glob("journal-*")) or any(raft.glob("snapshot-*")):
+    if any(raft.glob("journal-*")) or any(raft.glob("snapshot-*")) or store_path(config).exists():
         for directory in filter(Path.exists, (pki_path(config), raft)):
             directory.rename(archive_path(directory, now))
+    keep_store_files(config, now)
 
 
 def _membership_from(values: dict[str, Any]) -> Membership:

@@ -3,7 +3,7 @@
 It can inspect a manager's log, make that manager the only member, or set the log aside. Everything
 works offline, on the files of a stopped manager. Nothing is deleted: a replaced log is kept as
 `raft.before-<time>`. Only the log changes; the node's identity, certificates and containers are
-untouched.
+untouched. For a manager that uses etcd, the functions delegate to `etcd_recovery.py`.
 """
 
 import shutil
@@ -14,15 +14,19 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from warren import files
-from warren.bootstrap import node_files
+from warren.bootstrap import etcd_recovery, node_files
 from warren.bootstrap.node_files import Membership
 from warren.config import Config
 from warren.model.errors import FailedPrecondition, WarrenError
 from warren.model.nodes import NodeRole
+from warren.model.stores import StoreEngine
+from warren.store import locations
+from warren.store.etcd.salvage import Salvage
 from warren.store.raft import inspection, rebuild
 from warren.store.raft.disks import RealDisk
 from warren.store.raft.inspection import LogFiles
 from warren.store.raft.journal import JournalIdentity
+from warren.store.raft.snapshot_files import SnapshotMetadata
 
 _NEW, _UNFINISHED = "raft.new", "raft.unfinished"
 
@@ -40,10 +44,14 @@ class LogInspection:
     """The time of the last write to the journal."""
     kept: tuple[str, ...] = ()
     """The directories of earlier logs that were replaced."""
+    etcd: Salvage | None = None
+    """The state from which `log` is derived, if the engine is etcd."""
 
     @property
     def is_alone(self) -> bool:
-        """True if this manager is the only member in its log's configuration."""
+        """True if this manager is the only member of its Raft log."""
+        if self.etcd is not None:
+            return False
         return self.log is not None and self.log.configuration.ids == {self.membership.node_id}
 
 
@@ -56,6 +64,9 @@ def inspect(config: Config) -> LogInspection:
     membership = _manager(config)
     directory = node_files.raft_path(config)
     kept = tuple(sorted(p.name for p in config.state_dir.glob(f"{directory.name}.before-*")))
+    if _uses_etcd(config):
+        found = etcd_recovery.inspect(config)
+        return LogInspection(membership=membership, log=_as_log(found), kept=kept, etcd=found)
     if not directory.is_dir():
         return LogInspection(membership=membership, log=None, kept=kept)
     disk = RealDisk(directory)
@@ -88,7 +99,10 @@ def report(found: LogInspection) -> dict[str, object]:
         "written_at": found.written_at.isoformat() if found.written_at else "",
         "kept": list(found.kept),
         "names": {manager.node_id: manager.name for manager in membership.managers},
+        "engine": (StoreEngine.RAFT if found.etcd is None else StoreEngine.ETCD).value,
     }
+    if found.etcd is not None:
+        known |= {"store_error": found.etcd.error, "applied_index": found.etcd.applied_index}
     if log is None:
         return known
     return {
@@ -110,6 +124,9 @@ def force_single_member(config: Config, removed: Sequence[str], now: datetime) -
     finish.
     """
     membership, directory = _manager(config), node_files.raft_path(config)
+    if _uses_etcd(config):
+        etcd_recovery.continue_on_raft(config, membership, removed)
+        return True
     new = config.state_dir / _NEW
     if new.exists() and not directory.exists():
         _rename(new, directory)
@@ -135,7 +152,10 @@ def force_single_member(config: Config, removed: Sequence[str], now: datetime) -
 
 def set_aside(config: Config, now: datetime) -> bool:
     """Renames this manager's log, so that the manager replicates a new copy when it starts."""
-    _manager(config)
+    membership = _manager(config)
+    if _uses_etcd(config):
+        etcd_recovery.set_aside(config, membership, now)
+        return True
     directory = node_files.raft_path(config)
     if not directory.is_dir():
         return False
@@ -147,6 +167,28 @@ def set_aside(config: Config, now: datetime) -> bool:
     finally:
         disk.close()
     return True
+
+
+def _uses_etcd(config: Config) -> bool:
+    return locations.read(config.state_dir).engine is StoreEngine.ETCD
+
+
+def _as_log(found: Salvage) -> LogFiles | None:
+    """Describes a state as a log that consists of one snapshot."""
+    index, term = found.seed.index, found.seed.term
+    if not index:
+        return None
+    return LogFiles(
+        term=term,
+        last_index=index,
+        last_term=term,
+        committed_index=index,
+        base_index=index,
+        base_term=term,
+        entries=(),
+        configuration=found.seed.configuration,
+        snapshot=SnapshotMetadata(index=index, term=term),
+    )
 
 
 def _write(

@@ -21,7 +21,7 @@ from pathlib import Path
 
 from warren.api import certificates
 from warren.api.certificates import ClusterCa
-from warren.bootstrap import backups, join, node_files
+from warren.bootstrap import backups, founding, join, node_files
 from warren.bootstrap.create import NODE_ID_DIGITS, check_host, new_id
 from warren.bootstrap.node_files import Membership, NodeCredentials
 from warren.config import Config
@@ -32,15 +32,18 @@ from warren.model.clusters import Cluster
 from warren.model.errors import FailedPrecondition, InvalidInput, WarrenError
 from warren.model.nodes import Node, NodeDescription, NodeMesh, NodeRole, NodeSpec, NodeStatus
 from warren.model.services import Secret
+from warren.model.stores import StoreEngine
 from warren.model.tasks import Task, TaskState
 from warren.model.views import BackupHead
 from warren.model.volumes import Volume
 from warren.state import mesh_index, versions
 from warren.state.cluster import ClusterState
-from warren.store import idempotency, store
+from warren.store import idempotency
 from warren.store.raft import rebuild
 from warren.store.raft.disks import RealDisk
 from warren.store.raft.journal import JournalIdentity
+from warren.store.seeds import LogSeed
+from warren.store.store import snapshot_chunks
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -56,7 +59,13 @@ class Host:
 
 
 def restore_cluster(
-    config: Config, archive: Path, passphrase: Secret, founder: str, hosts: Sequence[Host]
+    config: Config,
+    archive: Path,
+    passphrase: Secret,
+    founder: str,
+    hosts: Sequence[Host],
+    *,
+    store: StoreEngine = StoreEngine.RAFT,
 ) -> Membership:
     """Restores a cluster with this host, named `founder` in `hosts`, as its first manager.
 
@@ -80,10 +89,14 @@ def restore_cluster(
     managers = (assignment.manager_address(cluster.spec, node),)
     membership = node_files.membership_of(node, cluster.id, cluster.spec, managers)
     credentials = _credentials(cluster, node, now)
-    files = _log_files(config, membership, state, gone=sorted(backed_up.nodes))
+    gone, files, store_file = sorted(backed_up.nodes), {}, b""
+    if store is StoreEngine.ETCD:
+        store_file = founding.create_in_etcd(config, membership, _snapshot(state), gone).to_bytes()
+    else:
+        files = _log_files(config, membership, state, gone=gone)
     mark = config.state_dir / node_files.RESTORED_MARK
     write_atomic(mark, f"{identity_of(head)}\n".encode())
-    node_files.install(config, membership, credentials, files)
+    node_files.install(config, membership, credentials, files, store_file)
     return membership
 
 
@@ -219,6 +232,10 @@ def _credentials(cluster: Cluster, node: Node, now: datetime) -> NodeCredentials
     return NodeCredentials(ca_certificate=cluster.ca_certificate, certificate=certificate, key=key)
 
 
+def _snapshot(state: ClusterState) -> Iterable[bytes]:
+    return idempotency.first_snapshot(snapshot_chunks(state), versions.version_of(state))
+
+
 def _log_files(
     config: Config, membership: Membership, state: ClusterState, *, gone: Sequence[str]
 ) -> dict[str, bytes]:
@@ -227,12 +244,10 @@ def _log_files(
     shutil.rmtree(directory, ignore_errors=True)
     disk = RealDisk(directory)
     try:
-        rebuild.create_from_state(
+        rebuild.create_from_seed(
             disk,
             JournalIdentity(cluster_id=membership.cluster_id, node_id=membership.node_id),
-            membership.raft_address,
-            idempotency.first_snapshot(store.snapshot_chunks(state), versions.version_of(state)),
-            removed=gone,
+            LogSeed.single(membership.node_id, membership.raft_address, _snapshot(state), gone),
             new_disk_id=uuid.uuid4().hex,
         )
         return {name: disk.read(name) for name in disk.names()}

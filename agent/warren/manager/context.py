@@ -24,6 +24,7 @@ from warren.state.cluster import ClusterState
 from warren.state.commands import SetSecretKeys
 from warren.store import encryption
 from warren.store.locking import Keyring
+from warren.store.movable import MovableLog
 from warren.store.store import Store
 from warren.store.watch import Watch
 
@@ -45,6 +46,8 @@ class ManagerContext:
     membership: Membership
     """The contents of node.json when this manager started."""
     store: Store
+    log: MovableLog | None = None
+    """The store's log, if it can change its engine."""
     now: Callable[[], datetime] = lambda: datetime.now(UTC)
     new_id: Callable[[], str] = lambda: new_id(TASK_ID_DIGITS)
     new_call: Callable[[], str] = lambda: secrets.token_hex(16)
@@ -82,7 +85,7 @@ class ManagerContext:
         return leader.node_id if leader is not None else ""
 
     def reachable(self) -> frozenset[str]:
-        """Returns the node IDs of the managers that this one can reach over Raft."""
+        """Returns the node IDs of the managers that this one is in contact with."""
         status = self.store.status
         return frozenset(m.node_id for m in status.roster if m.address in status.reachable)
 
@@ -92,6 +95,7 @@ class ManagerContext:
         return ManagerSet(
             voters=frozenset(member.node_id for member in roster if member.voter),
             reachable=self.reachable(),
+            needs_majority=self.store.status.needs_majority,
         )
 
     async def read(self, *, stale: bool) -> ClusterState:
@@ -134,7 +138,8 @@ class ManagerContext:
     def has_quorum(self) -> bool:
         """Returns whether the reachable managers, including this one, could elect a leader."""
         manager_set = self.manager_set()
-        return 2 * len(manager_set.voters & manager_set.reachable) > len(manager_set.voters)
+        reachable = manager_set.voters & manager_set.reachable
+        return len(reachable) >= manager_set.quorum_of(len(manager_set.voters))
 
     async def wait_other_leader(self, previous: ManagerAddress) -> None:
         """Waits for a leader other than the given one. The caller sets a timeout."""
@@ -153,6 +158,8 @@ class ManagerContext:
         """Returns the message that explains to a client why no leader can handle its call."""
         if error := self.store.status.trouble:
             return f"manager {self.membership.name} is unavailable: {error}"
+        if not self.store.status.needs_majority:
+            return "no leader: no manager has been elected in etcd yet"
         return "no leader: a quorum (majority) of the managers must be reachable"
 
     def require_leadership(self) -> None:
@@ -161,7 +168,7 @@ class ManagerContext:
             raise LeaderMoved("the leader has changed; try again")
 
     def require_term(self, term: int) -> None:
-        """Raises LeaderMoved unless this manager is the leader of this Raft term."""
+        """Raises LeaderMoved unless this manager is the leader of this term."""
         self.require_leadership()
         if self.store.status.term != term:
             raise LeaderMoved("the leader has changed; try again")

@@ -37,6 +37,7 @@ from warren.manager.api.routes import RoutesApi
 from warren.manager.api.secret_keys import SecretKeysApi
 from warren.manager.api.secrets import SecretsApi
 from warren.manager.api.services import ServicesApi
+from warren.manager.api.stores import CallManager, StoresApi, call_unavailable
 from warren.manager.api.tasks import TasksApi
 from warren.manager.api.tokens import TokensApi
 from warren.manager.api.usages import UsagesApi
@@ -66,6 +67,7 @@ def api_handlers(
     prepuller: ImagePrepuller | None = None,
     gateway: Gateway | None = None,
     silence: Callable[[], Silence] = Silence,
+    call_manager: CallManager = call_unavailable,
 ) -> dict[str, RpcHandler]:
     """Returns the handlers of all services except `Dispatcher`, keyed by full method name."""
     streams = streams or StreamRelays(context, sessions)
@@ -104,6 +106,7 @@ def api_handlers(
         RolloutsApi(context, prepuller),
         RouteCertificatesApi(context),
         SecretKeysApi(context),
+        StoresApi(context, call_manager),
         TasksApi(context, sessions),
         TokensApi(context),
         UsagesApi(context, sessions),

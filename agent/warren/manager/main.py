@@ -17,7 +17,7 @@ from warren import config as configuration
 from warren import crashes, daemon_log
 from warren.api import certificates, debugging
 from warren.bootstrap import demotion, node_files, recover
-from warren.bootstrap.create import BOOTSTRAP_FILE
+from warren.bootstrap.engines import HostEngines
 from warren.bootstrap.node_files import Membership
 from warren.config import Config
 from warren.crashes import EX_CONFIG as EX_CONFIG
@@ -26,11 +26,8 @@ from warren.manager.context import ManagerContext
 from warren.manager.manager import Manager
 from warren.model.errors import FailedPrecondition, Unavailable, WarrenError
 from warren.model.nodes import NodeRole
-from warren.state.versions import COMMANDS_VERSION
 from warren.store.audit_file import AuditFile
-from warren.store.raft.engine import RaftConfig, RaftLog
-from warren.store.raft.tls import TlsFiles
-from warren.store.raft.transport import Contact
+from warren.store.movable import MovableLog
 from warren.store.store import Store
 
 logger = logging.getLogger("warren.manager")
@@ -45,7 +42,7 @@ def main() -> None:
     parser.add_argument(
         "--inspect",
         action="store_true",
-        help="print a JSON summary of the Raft log on this host; the daemon must be stopped",
+        help="print a JSON summary of the log on this host; the daemon must be stopped",
     )
     options = parser.parse_args()
     if options.inspect:
@@ -87,7 +84,7 @@ def run(config_path: Path) -> int:
 
 
 def _exit_as_worker(config: Config, membership: Membership) -> int:
-    """Deletes the Raft log of a demoted node, and returns the exit status.
+    """Deletes the log of a demoted node, and returns the exit status.
 
     This is safe because the worker writes its roles only after the leader has signed a certificate
     for them.
@@ -121,7 +118,7 @@ async def _serve(config: Config, membership: Membership) -> int:
         stop.set()
 
     def fail(reason: str) -> None:
-        logger.critical("the Raft log has failed: %s", reason)
+        logger.critical("the replicated log has failed: %s", reason)
         failures.append(reason)
         loop.call_soon_threadsafe(stop.set)
 
@@ -131,33 +128,15 @@ async def _serve(config: Config, membership: Membership) -> int:
 
     for number in (signal.SIGTERM, signal.SIGINT):
         loop.add_signal_handler(number, begin_stop)
-    engine = RaftLog(_engine_config(config, membership), on_failure=fail)
-    context = ManagerContext(
-        config=config, membership=membership, store=Store(engine, AuditFile(config.audit_dir))
-    )
+    log = MovableLog(HostEngines(config, membership, fail), on_failure=fail)
+    store = Store(log, AuditFile(config.audit_dir))
+    context = ManagerContext(config=config, membership=membership, store=store, log=log)
     async with debugging.serve(config.debug_socket_path("manager")):
         await Manager(context).run(stop, ready)
     logger.info("manager stopped")
     if not failures:
         return 0
-    return EX_CONFIG if engine.needs_operator else 1
-
-
-def _engine_config(config: Config, membership: Membership) -> RaftConfig:
-    pki, raft = node_files.pki_path(config), node_files.raft_path(config)
-    return RaftConfig(
-        directory=raft,
-        cluster_id=membership.cluster_id,
-        node_id=membership.node_id,
-        address=membership.raft_address,
-        tls=TlsFiles(ca=pki / "ca.crt", certificate=pki / "node.crt", key=pki / "node.key"),
-        contacts=tuple(
-            Contact(node_id=manager.node_id, address=manager.raft)
-            for manager in membership.managers
-        ),
-        bootstrap=(raft / BOOTSTRAP_FILE).exists(),
-        commands_version=COMMANDS_VERSION,
-    )
+    return EX_CONFIG if log.needs_operator else 1
 
 
 def _config_error(message: str) -> int:

@@ -31,8 +31,9 @@ from warren.manager.leader.reconciler import Reconciler
 from warren.manager.leader.reencryptor import SecretReencryptor
 from warren.manager.leader.volume_remover import VolumeRemover
 from warren.manager.lock_monitor import LockMonitor
+from warren.manager.log_discovery import follow_moves
+from warren.manager.log_membership import join_log, refresh_managers, wait_demoted
 from warren.manager.loop_monitor import EventLoopMonitor
-from warren.manager.raft_membership import join_raft, refresh_managers, wait_demoted
 from warren.manager.rpc.forwarding import Forwarder
 from warren.manager.rpc.router import Router
 from warren.manager.rpc.server import RpcServer
@@ -76,6 +77,7 @@ class Manager:
             prepuller,
             self.gateway,
             lambda: liveness.silence,
+            self._forwarder.call_manager,
         )
         self.dispatcher = Dispatcher(context, sessions, liveness, reports)
         handlers.update(session_handlers(self.dispatcher, streams))
@@ -132,6 +134,7 @@ class Manager:
                 group.create_task(self._loop_monitor.run()),
                 group.create_task(self._leadership.run()),
                 group.create_task(self._join(stop)),
+                group.create_task(follow_moves(self._context, self._forwarder.call_manager)),
                 group.create_task(refresh_managers(self._context)),
                 group.create_task(self._stop_when_demoted(stop)),
                 group.create_task(self._event_log.run()),
@@ -145,7 +148,7 @@ class Manager:
                 loop.cancel()
 
     async def _join(self, stop: asyncio.Event) -> None:
-        if not await join_raft(self._context, self._credentials.newest):
+        if not await join_log(self._context, self._credentials.newest):
             self._leave(stop)
 
     async def _stop_when_demoted(self, stop: asyncio.Event) -> None:
@@ -153,7 +156,7 @@ class Manager:
         self._leave(stop)
 
     def _leave(self, stop: asyncio.Event) -> None:
-        logger.warning("this node is no longer a manager; stopping and removing its Raft log")
+        logger.warning("this node is no longer a manager; stopping and removing its log")
         self._is_demoted = True
         stop.set()
 

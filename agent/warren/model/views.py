@@ -12,6 +12,7 @@ from warren.model.nodes import Node, NodeMesh, NodeRole, NodeState
 from warren.model.rollouts import Pin, Rollout, Strategy
 from warren.model.secrets import ConfigSpec, KeyLock, SecretSpec
 from warren.model.services import Bytes, Revision, Run, Service, ServiceMode, ServiceSpec
+from warren.model.stores import StoreView
 from warren.model.tasks import Task
 from warren.model.volumes import Volume, VolumeSpec, VolumeUsage
 
@@ -222,7 +223,7 @@ class RunActed:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class MemberView:
-    """The Raft status of a manager."""
+    """The status of a manager as a member of the replicated log."""
 
     node_id: str
     voter: bool = False
@@ -364,6 +365,8 @@ class ClusterView:
     """The usage of the networks. Managers of older releases report none."""
     network_warnings: tuple[str, ...] = ()
     """The problems of the networks that need an operator, such as a nearly full task network."""
+    store: StoreView | None = None
+    """The storage engine. Managers of older releases report none, and always use Raft."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -95,6 +95,8 @@ def _change(
     key = provenances.target_of(command)
     if key is not None:
         return _declared_object_change(before, after, command, key)
+    if isinstance(command, c.BeginStoreMove):
+        return {"object": "cluster", "did": f"requested a move to {command.engine.value}"}
     if type(command) in _CLUSTER_ACTIONS:
         return {"object": "cluster", "did": _CLUSTER_ACTIONS[type(command)]}
     if type(command) not in _ACTIONS:

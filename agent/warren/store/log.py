@@ -1,8 +1,8 @@
 """Defines `ReplicatedLog`, the only interface between the rest of Warren and a log engine.
 
 An engine orders byte strings among the managers and passes each committed one to the state machine,
-in the same order everywhere. The implementations are `raft/engine.py` and the single-node fake
-`testing/fake_log.py`; `tests/contract/store/test_log.py` verifies both against this contract.
+in the same order everywhere. The implementations are `raft/engine.py`, `etcd/engine.py` and the
+single-node fake `testing/fake_log.py`; `tests/contract/store/test_log.py` verifies them all.
 Addresses are mesh `address:port` strings. An engine may use threads, but these methods are called
 from the event loop, and callbacks and futures complete there.
 """
@@ -11,6 +11,9 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from datetime import timedelta
 from typing import Protocol, runtime_checkable
+
+from warren.model.stores import EtcdView, StoreEngine
+from warren.store.seeds import LogSeed
 
 COMMAND_BYTES_MAX = 4 << 20
 """The size of the largest command that an engine accepts."""
@@ -48,7 +51,7 @@ class LogMember:
     node_id: str
     address: str
     voter: bool = True
-    """True if the member counts toward a quorum; False while it catches up or once demoted."""
+    """True if the member may vote and lead; False while it catches up or once demoted."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -56,12 +59,12 @@ class LogStatus:
     """An engine's view of itself and its cluster, which may be stale."""
 
     leader: str | None = None
-    """The Raft address of the leader, if known."""
+    """The address of the leader, if known."""
     is_leader: bool = False
     """True if this engine is the leader and has applied all entries from earlier terms."""
     term: int = 0
     members: tuple[str, ...] = ()
-    """The sorted Raft addresses of all members, including this one."""
+    """The sorted addresses of all members, including this one."""
     reachable: frozenset[str] = frozenset()
     """The voters that are in contact with this member, including itself."""
     learning: frozenset[str] = frozenset()
@@ -69,9 +72,13 @@ class LogStatus:
     roster: tuple[LogMember, ...] = ()
     """The members, sorted by node ID."""
     trouble: str = ""
-    """A one-line reason why this engine is not participating: a full disk, or rejection by
-    peers.
-    """
+    """A one-line reason why this engine cannot write, such as a full disk."""
+    engine: StoreEngine = StoreEngine.RAFT
+
+    @property
+    def needs_majority(self) -> bool:
+        """True if writes need a majority of the voters. Otherwise, one voter is enough."""
+        return self.engine is StoreEngine.RAFT
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -100,12 +107,16 @@ class LogMetrics:
     snapshot_index: int
     snapshot_bytes: int
     journal_bytes: int
+    """The size of the journal. For etcd, it is the size of the entries after the snapshot."""
     sync_p50: timedelta
-    """The median duration of the last 1,000 journal syncs."""
+    """The median duration of the last 1,000 journal syncs, or appends to etcd."""
     sync_p99: timedelta
     elections_won: int
     snapshots_written: int
     members: tuple[MemberMetrics, ...] = ()
+    etcd: EtcdView | None = None
+    warnings: tuple[str, ...] = ()
+    """The problems on this manager that do not prevent writes."""
 
 
 class ReplicatedLog(Protocol):
@@ -182,3 +193,16 @@ class ReplicatedLog(Protocol):
 
     async def remove_member(self, node_id: str, timeout: timedelta) -> None:
         """Removes a member permanently. Does nothing for a non-member. Leader only."""
+
+
+class LogEngine(ReplicatedLog, Protocol):
+    """A log that `movable.py` can move to another engine."""
+
+    needs_operator: bool
+    """True if the engine stopped for a reason that a restart cannot fix."""
+
+    async def capture(self) -> LogSeed:
+        """Returns the locally applied state with its members. It works on any member."""
+
+    async def retire(self) -> None:
+        """Stops an engine whose log has been superseded, and will never be started again."""

@@ -1,8 +1,8 @@
 """Provides `Store`, the event loop's view of the replicated `ClusterState`.
 
 The store turns commands into log entries and log entries into states. The engine applies entries in
-its own thread, where `_Replica` holds the state and notifies the event loop at most once per loop
-iteration. This module makes no decisions; `state/apply/` does.
+its own thread, where `ClusterStateMachine` holds the state and notifies the event loop at most once
+per loop iteration. This module makes no decisions; `state/apply/` does.
 """
 
 import asyncio
@@ -53,7 +53,7 @@ class Store:
 
     def __init__(self, log: ReplicatedLog, audit: AuditFile | None = None) -> None:
         self._log = log
-        self._replica = _Replica(audit)
+        self._replica = ClusterStateMachine(audit)
         self._state = self._replica.state
         self._status = log.status()
         self._changes = Watch(0)
@@ -185,7 +185,7 @@ class Store:
             self._changes.set(self._state.index)
 
 
-class _Replica:
+class ClusterStateMachine:
     """The state machine. It runs in the engine's thread, except for reads of `state`.
 
     A state is immutable and replaced by a single assignment, so reading it needs no lock.
@@ -198,6 +198,11 @@ class _Replica:
         self.notified = False
         self.recent = RecentStates()
         self.history = StateHistory()
+
+    @property
+    def index(self) -> int:
+        """The number of commands that the state includes."""
+        return self.state.index
 
     def observe_key(self, key: str) -> None:
         self.recent.add(key, self.state)
@@ -232,6 +237,8 @@ class _Replica:
 
     def restore(self, snapshot: bytes) -> None:
         message = warren_pb2.ClusterState.FromString(snapshot)
+        if message.index and message.index == self.state.index:
+            return  # After a move, the new log starts with the state that is already in memory.
         state = convert.from_message(message, ClusterState)
         # Convert the maps now, so that the first write is not delayed.
         large: dict[str, Any] = {

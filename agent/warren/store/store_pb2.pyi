@@ -95,3 +95,44 @@ class SnapshotHead(_message.Message):
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___SnapshotHead: _TypeAlias = SnapshotHead  # noqa: Y015
+
+@_typing.final
+class Move(_message.Message):
+    """One attempt to move the log to another engine. Committing it closes the old log."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    TARGET_FIELD_NUMBER: _builtins.int
+    STATE_INDEX_FIELD_NUMBER: _builtins.int
+    INDEX_FIELD_NUMBER: _builtins.int
+    TERM_FIELD_NUMBER: _builtins.int
+    CONFIGURATION_FIELD_NUMBER: _builtins.int
+    PAUSED_SECONDS_FIELD_NUMBER: _builtins.int
+    target: _builtins.bytes
+    """The new log's location, in the format of store.json."""
+    state_index: _builtins.int
+    """The index of the copied state. The move has no effect on any other state."""
+    index: _builtins.int
+    """The new log continues after this log index and term."""
+    term: _builtins.int
+    configuration: _builtins.bytes
+    """The members, as in a Raft configuration entry."""
+    paused_seconds: _builtins.float
+    """The time for which the leader had paused writes when it proposed this."""
+    def __init__(
+        self,
+        *,
+        target: _builtins.bytes = ...,
+        state_index: _builtins.int = ...,
+        index: _builtins.int = ...,
+        term: _builtins.int = ...,
+        configuration: _builtins.bytes = ...,
+        paused_seconds: _builtins.float = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["configuration", b"configuration", "index", b"index", "paused_seconds", b"paused_seconds", "state_index", b"state_index", "target", b"target", "term", b"term"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___Move: _TypeAlias = Move  # noqa: Y015

@@ -13,7 +13,8 @@ from pathlib import Path
 
 import pytest
 from warren.bootstrap import node_files
-from warren.manager.main import EX_CONFIG, _engine_config
+from warren.bootstrap.engines import raft_config
+from warren.manager.main import EX_CONFIG
 from warren.model.services import ServiceSpec
 from warren.state.commands import RemoveJoinToken
 from warren.store.raft.compaction import SnapshotLimits
@@ -187,7 +188,7 @@ def write_snapshot(host: Host) -> None:
         membership = node_files.read_membership(host.config)
         assert membership is not None
         config = replace(
-            _engine_config(host.config, membership),
+            raft_config(host.config, membership),
             limits=SnapshotLimits(snapshot_entries=2, tail_entries=0),
         )
         store = Store(RaftLog(config, on_failure=pytest.fail))

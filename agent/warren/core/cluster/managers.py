@@ -1,8 +1,9 @@
 """Checks whether a node may be promoted, demoted or removed. The API calls this before it acts.
 
 The invariant is that managers change one at a time, and that a quorum of voters is reachable after
-each change. An even number of managers is allowed because it is an intermediate step. Raft enforces
-the same rules, but these checks run before anything changes and give clearer errors.
+each change. An even number of managers is allowed because it is an intermediate step. With etcd,
+one voter is a quorum. The engines enforce the same rules, but these checks run before anything
+changes and give clearer errors.
 """
 
 from dataclasses import dataclass
@@ -19,6 +20,12 @@ class ManagerSet:
     voters: frozenset[str]
     reachable: frozenset[str]
     """The voters that are in contact with the leader, including the leader itself."""
+    needs_majority: bool = True
+    """False if one voter can commit entries alone."""
+
+    def quorum_of(self, voters: int) -> int:
+        """Returns how many out of a number of voters must be reachable."""
+        return voters // 2 + 1 if self.needs_majority else 1
 
 
 def check_roles(state: ClusterState, node: Node, after: NodeSpec, manager_set: ManagerSet) -> None:
@@ -60,7 +67,7 @@ def check_quorum_without(
     _check_no_pending_promotion(state, node, manager_set)
     remaining = manager_set.voters - {node.id}
     reachable = remaining & manager_set.reachable
-    needed = len(remaining) // 2 + 1
+    needed = manager_set.quorum_of(len(remaining))
     if len(reachable) < needed:
         raise FailedPrecondition(
             f"{action} {name} would leave {len(reachable)} of {len(remaining)} managers "

@@ -12,6 +12,7 @@ from warren.core.cluster.failure_detector import Silence
 from warren.core.specs import merging, route_specs
 from warren.core.specs.merging import SpecEdit
 from warren.manager.api.members import QueryMember, members_of, query_unavailable
+from warren.manager.api.stores import store_view
 from warren.manager.api.writes import (
     Decide,
     WriteIntent,
@@ -85,6 +86,7 @@ class ClusterApi:
             network_warnings=(*capacity.warnings(networks), *task_networks.warnings(state)),
             ca_rotation=ca_rotation.view(state, self._ca_followed()),
             commands_version=self._context.store.commands_version,
+            store=await store_view(self._context),
         )
         if self._context.is_leader() and (silence := self._silence()).count:
             view = replace(view, nodes_silent=silence.count, silence=silence.summary)

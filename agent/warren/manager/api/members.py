@@ -1,4 +1,4 @@
-"""Handles GetMember, which reports this manager's Raft metrics, and queries the other managers.
+"""Handles GetMember, which reports this manager's log metrics, and queries the other managers.
 
 When a client requests the cluster with its members, the leader queries all managers concurrently,
 with a short timeout. A manager that does not respond is shown with what the leader knows about it.

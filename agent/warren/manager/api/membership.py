@@ -1,7 +1,7 @@
 """Handles Join, GetJoinKey, AddMember and GetLeader.
 
 Join admits a host as a node: it checks the token, signs the host's certificate, and allocates its
-mesh address. AddMember adds a manager that has joined and is listening to the Raft group.
+mesh address. AddMember adds a manager that has joined and is listening to the replicated log.
 """
 
 import asyncio
@@ -190,7 +190,7 @@ class MembershipApi:
     async def add_member(
         self, request: warren_pb2.AddMemberRequest, caller: ApiCaller
     ) -> warren_pb2.AddMemberResponse:
-        """Adds the calling manager to the Raft group. Managers call this at every start."""
+        """Adds the calling manager to the replicated log. Managers call this at every start."""
         if request.node_id != caller.name:
             raise InvalidInput(f"must be the caller's own ID, {caller.name}", path="node_id")
         state = await self._context.store.barrier()
@@ -204,12 +204,13 @@ class MembershipApi:
         async with self._membership_lock:
             roster = self._context.store.status.roster
             if not any(member.node_id == node.id and member.voter for member in roster):
-                await _require_listening(address)
+                if self._context.store.status.needs_majority:
+                    await _require_listening(address)
                 await self._context.store.barrier()
                 await self._context.store.add_member(
                     LogMember(node_id=node.id, address=address.raft)
                 )
-                logger.info("added manager %s to the Raft group", node.spec.name)
+                logger.info("added manager %s to the replicated log", node.spec.name)
         return warren_pb2.AddMemberResponse(
             managers=[convert.to_message(manager) for manager in self._context.managers()]
         )

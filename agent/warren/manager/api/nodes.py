@@ -1,6 +1,6 @@
 """Applies, gets, lists and deletes nodes.
 
-A manager is demoted or removed in the Raft group before its node changes, so that only intended
+A manager is demoted or removed in the replicated log before its node changes, so that only intended
 managers count toward the quorum. The leader transfers leadership before it is demoted or removed,
 and the router then forwards the call to the new leader.
 """
@@ -119,7 +119,7 @@ class NodesApi:
             await self._context.wait_managers_reachable(node.id)
 
     async def _demote(self, node: Node, after: NodeSpec) -> None:
-        """Demotes the node in the Raft group if it is losing the manager role."""
+        """Demotes the node in the replicated log if it is losing the manager role."""
         if _is_manager(node.spec) and not _is_manager(after):
             await self._transfer_leadership_from(node)
             await self._context.store.demote_member(node.id)
@@ -159,13 +159,13 @@ class NodesApi:
                 version=state.index,
                 respond=lambda changed, _: warren_pb2.DeleteNodeResponse(changed=changed),
                 summary=f"node {request.name} removed",
-                prepare=lambda: self._remove_raft_member(node),
+                prepare=lambda: self._remove_log_member(node),
             )
 
         await self._wait_other_managers(request.name)
         return await execute_write(self._context, options, decide)
 
-    async def _remove_raft_member(self, node: Node | None) -> None:
+    async def _remove_log_member(self, node: Node | None) -> None:
         if node is not None and _is_manager(node.spec):
             await self._transfer_leadership_from(node)
             await self._context.store.remove_member(node.id)

@@ -1,4 +1,4 @@
-"""The leader loop that removes demoted managers from the Raft group.
+"""The leader loop that removes demoted managers from the replicated log.
 
 A demoted manager first becomes a learner, so that it receives its own demotion, stops, and deletes
 its log. It is then removed from the group, and its messages are ignored.
@@ -22,7 +22,7 @@ STOP_TIMEOUT = timedelta(seconds=10)
 
 
 def demoted(state: ClusterState, roster: Iterable[LogMember]) -> tuple[LogMember, ...]:
-    """Returns the Raft members that are no longer managers."""
+    """Returns the log members that are no longer managers."""
     managers = {node.id for node in state.managers()}
     return tuple(m for m in roster if not m.voter and m.node_id not in managers)
 
@@ -41,11 +41,13 @@ async def remove_demoted(context: ManagerContext) -> None:
             try:
                 await store.dismiss_member(member.node_id)
             except WarrenError as error:
-                logger.warning("could not remove %s from the Raft group: %s", member.node_id, error)
+                logger.warning(
+                    "could not remove %s from the replicated log: %s", member.node_id, error
+                )
                 await retrying.wait()
             else:
                 retrying.succeeded()
-                logger.info("removed %s from the Raft group", member.node_id)
+                logger.info("removed %s from the replicated log", member.node_id)
 
 
 async def _wait_disconnected(context: ManagerContext, members: tuple[LogMember, ...]) -> None:

@@ -1,6 +1,6 @@
 """Starts the leader loops when this manager becomes the leader, and stops them when it steps down.
 
-The loops restart in every Raft term, so that their assumptions (such as which workers are alive)
+The loops restart in every term, so that their assumptions (such as which workers are alive)
 never carry over from an earlier term.
 """
 

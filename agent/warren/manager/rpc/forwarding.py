@@ -102,16 +102,15 @@ class Forwarder:
 
     async def member(self, manager: ManagerAddress) -> MemberView:
         """Returns the status that a manager reports for itself."""
-        async with self._manager_stub(manager) as stub:
-            response = await stub.GetMember(warren_pb2.GetMemberRequest(), timeout=_QUERY_TIMEOUT)
+        request = warren_pb2.GetMemberRequest()
+        response = await self.call_manager(manager, "GetMember", request, _QUERY_TIMEOUT)
         return convert.from_message(response, MemberView)
 
     async def unlock_member(
         self, manager: ManagerAddress, request: warren_pb2.UnlockRequest
     ) -> None:
         """Sends the unlock key to a manager."""
-        async with self._manager_stub(manager) as stub:
-            await stub.UnlockMember(request, timeout=2 * _QUERY_TIMEOUT)
+        await self.call_manager(manager, "UnlockMember", request, 2 * _QUERY_TIMEOUT)
 
     async def close(self) -> None:
         """Closes the connection to the leader."""
@@ -119,12 +118,14 @@ class Forwarder:
         if link is not None:
             await link.close()
 
-    @asynccontextmanager
-    async def _manager_stub(self, manager: ManagerAddress) -> AsyncIterator[Any]:
-        """Opens a channel to a manager for a single request."""
+    async def call_manager(
+        self, manager: ManagerAddress, method: str, request: Any, timeout: float
+    ) -> Any:
+        """Calls a method of the service `Managers` on any manager, over a new channel."""
         async with open_channel(manager.api, self._credentials()) as channel:
             try:
-                yield warren_pb2_grpc.ManagersStub(channel)
+                stub = warren_pb2_grpc.ManagersStub(channel)
+                return await getattr(stub, method)(request, timeout=timeout)
             except grpc.aio.AioRpcError as error:
                 raise status.error_from_rpc(error) from error
 

@@ -74,7 +74,7 @@ class Session:
         self.resume_token = b""
         """The token of the state that this assignment is current for."""
         self.term = 0
-        """The Raft term in which the session started, and with which it ends.
+        """The term in which the session started, and with which it ends.
 
         Reports from an earlier term may not have reached the log, and a new session resends them.
         """

@@ -153,6 +153,8 @@ def _apply(state: ClusterState, command: c.Command) -> ClusterState:  # noqa: C9
             return certificates.put(state, command)
         case c.ForgetCertificate():
             return certificates.delete(state, command)
+        case c.BeginStoreMove():
+            return state
         case c.SetCa():
             return cluster.set_ca(state, command)
         case c.SetSecretKeys():

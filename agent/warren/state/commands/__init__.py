@@ -12,6 +12,7 @@ from warren.model.provenance import ManifestKeys, ObjectKey
 from warren.state.commands.certificates import ForgetCertificate as ForgetCertificate
 from warren.state.commands.certificates import PutCertificate as PutCertificate
 from warren.state.commands.cluster import AddJoinToken as AddJoinToken
+from warren.state.commands.cluster import BeginStoreMove as BeginStoreMove
 from warren.state.commands.cluster import CreateCluster as CreateCluster
 from warren.state.commands.cluster import PutAccess as PutAccess
 from warren.state.commands.cluster import PutClusterSpec as PutClusterSpec
@@ -171,6 +172,7 @@ Command = (
     | PutAccess
     | RemoveAccess
     | SetCa
+    | BeginStoreMove
     | SetPreemption
     | StartRun
     | SetCalendar

@@ -8,6 +8,7 @@ from warren.model.nodes import (
     Node,
 )
 from warren.model.services import Secret
+from warren.model.stores import StoreEngine
 from warren.state.commands.versioning import since
 
 
@@ -70,3 +71,14 @@ class SetCa:
     ca_step: int
     expected: CaRotation | None
     """The rotation state that this step was computed from."""
+
+
+@since(6)
+@dataclass(frozen=True, slots=True, kw_only=True)
+class BeginStoreMove:
+    """Records an attempt to move the log to another engine. Proposed by the API.
+
+    It only advances the state's index, which invalidates every earlier attempt.
+    """
+
+    engine: StoreEngine

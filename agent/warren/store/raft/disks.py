@@ -89,6 +89,13 @@ def require_free_space(disk: Disk) -> None:
         disk.remove(_PROBE)
 
 
+def percentiles(seconds: deque[float]) -> tuple[timedelta, timedelta]:
+    """Returns the median and the 99th percentile of some durations."""
+    times = sorted(seconds) or [0.0]
+    half, most = times[len(times) // 2], times[len(times) * 99 // 100]
+    return timedelta(seconds=half), timedelta(seconds=most)
+
+
 class RealDisk:
     """A host directory that this process keeps locked while it is open."""
 
@@ -116,9 +123,7 @@ class RealDisk:
 
     def sync_times(self) -> tuple[timedelta, timedelta]:
         """Returns the median and 99th percentile of recent sync durations."""
-        times = sorted(self._syncs) or [0.0]
-        half, most = times[len(times) // 2], times[len(times) * 99 // 100]
-        return timedelta(seconds=half), timedelta(seconds=most)
+        return percentiles(self._syncs)
 
     def names(self) -> tuple[str, ...]:
         return tuple(sorted(path.name for path in self._directory.iterdir() if path.name != _LOCK))

@@ -13,7 +13,7 @@ import random
 import threading
 import time
 import uuid
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import timedelta
@@ -22,9 +22,9 @@ from pathlib import Path
 
 from warren.model.backoff import Backoff
 from warren.model.errors import DeadlineExceeded, FailedPrecondition, Unavailable, WarrenError
-from warren.store.idempotency import IdempotentStateMachine, UnsupportedVersion, proposal
+from warren.store.base_engine import RETRY_INTERVAL, BaseEngine, deadline
+from warren.store.idempotency import IdempotentStateMachine, UnsupportedVersion
 from warren.store.log import (
-    COMMAND_BYTES_MAX,
     LogMember,
     LogMetrics,
     LogStatus,
@@ -35,7 +35,7 @@ from warren.store.raft import gc_tuning
 from warren.store.raft.compaction import SnapshotLimits, ThreadJob, throttled
 from warren.store.raft.disks import DiskUnwritable, RealDisk, require_free_space
 from warren.store.raft.journal import JournalIdentity
-from warren.store.raft.members import ChangeType, MemberChange
+from warren.store.raft.members import MemberChange
 from warren.store.raft.network_transport import NetworkTransport
 from warren.store.raft.node import NodeSetup, RaftNode
 from warren.store.raft.pending import Done, Reply, RequestRejected, RequestResult, Unknown
@@ -44,13 +44,13 @@ from warren.store.raft.reactor import Reactor
 from warren.store.raft.scheduling_delay import TOLERATED_DELAY
 from warren.store.raft.tls import TlsFiles
 from warren.store.raft.transport import Contact
+from warren.store.seeds import LogSeed
 
 logger = logging.getLogger(__name__)
 
 _Response = tuple[asyncio.Future[RequestResult], RequestResult]
 
 _RETRY_DISK = Backoff(longest=timedelta(seconds=10))
-_RETRY_INTERVAL = 0.05
 DELAY_WARNING = 0.3
 """The scheduling delay in seconds that is logged, as failover may then take over a second."""
 _TRANSFER_TIMEOUT = timedelta(seconds=0.5)
@@ -75,15 +75,15 @@ class RaftConfig:
     limits: SnapshotLimits = field(default_factory=SnapshotLimits)
 
 
-class RaftLog:
+class RaftLog(BaseEngine):
     """The Raft engine. Its methods are called from the event loop."""
 
     def __init__(self, config: RaftConfig, *, on_failure: Callable[[str], None]) -> None:
         """`on_failure` is called from the engine's thread after a fatal error."""
+        super().__init__()
         self._config = config
         self._on_failure = on_failure
         self._status = LogStatus(members=(config.address,))
-        self._callbacks: list[Callable[[], None]] = []
         self._disk: RealDisk | None = None
         self._reactor: Reactor | None = None
         self._lock = threading.Lock()
@@ -94,8 +94,6 @@ class RaftLog:
         """The responses of the current tick. Only the Raft thread uses this list."""
         self._known: tuple[object, ...] = ()
         self._delay, self._is_busy = 0.0, False
-        self.needs_operator = False
-        """True if the engine stopped for a reason that a restart cannot fix."""
 
     async def start(self, machine: StateMachine) -> None:
         self._loop = asyncio.get_running_loop()
@@ -128,21 +126,14 @@ class RaftLog:
         self._thread = None
         gc_tuning.restore_defaults()
 
-    async def propose(
-        self, command: bytes, timeout: timedelta, *, key: str = "", version: int = 1
-    ) -> bytes:
-        if len(command) > COMMAND_BYTES_MAX:
-            raise FailedPrecondition(f"the change is larger than {COMMAND_BYTES_MAX >> 20} MiB")
-        if version > self.known_version:
-            await self.read_barrier(timeout)  # This brings in whatever other leaders committed.
-            if version > self.known_version:
-                raise FailedPrecondition("not all managers have been upgraded yet")
-        data = proposal(command, key, version)
-        until = _deadline(timeout)
+    async def retire(self) -> None:
+        await self.stop()
+
+    async def _append(self, data: bytes, until: float) -> bytes:
         return await self._request(lambda node, _now, reply: node.propose(data, until, reply))
 
     async def read_barrier(self, timeout: timedelta) -> None:
-        until = _deadline(timeout)
+        until = deadline(timeout)
         await self._request(lambda node, _now, reply: node.read(until, reply))
 
     @property
@@ -157,9 +148,6 @@ class RaftLog:
     def status(self) -> LogStatus:
         return self._status
 
-    def on_change(self, callback: Callable[[], None]) -> None:
-        self._callbacks.append(callback)
-
     async def metrics(self) -> LogMetrics:
         found: list[LogMetrics] = []
 
@@ -170,16 +158,21 @@ class RaftLog:
         await self._request(measure)
         return found[0]
 
-    async def snapshot(self, timeout: timedelta) -> bytes:
-        await self.read_barrier(timeout)
-        found: list[Iterator[bytes]] = []
+    async def capture(self) -> LogSeed:
+        found: list[LogSeed] = []
 
-        def capture(_node: RaftNode, _now: float, reply: Reply) -> None:
-            found.append(self._machine.snapshot())
+        def capture(node: RaftNode, _now: float, reply: Reply) -> None:
+            seed = LogSeed(
+                index=node.applied,
+                term=node.raft.term,
+                configuration=node.log.configuration_at(node.applied),
+                snapshot=self._machine.snapshot(),
+            )
+            found.append(seed)
             reply(Done())
 
         await self._request(capture)
-        return await asyncio.to_thread(b"".join, throttled(found[0]))
+        return found[0]
 
     async def transfer_leadership(self, timeout: timedelta, to: str = "") -> None:
         def transfer(node: RaftNode, now: float, reply: Reply) -> None:
@@ -187,40 +180,9 @@ class RaftLog:
 
         try:
             async with asyncio.timeout(timeout.total_seconds()):
-                await self._request(transfer, retry_until=_deadline(timeout))
+                await self._request(transfer, retry_until=deadline(timeout))
         except TimeoutError as error:
             raise DeadlineExceeded("the leadership transfer timed out") from error
-
-    async def add_member(self, member: LogMember, timeout: timedelta) -> None:
-        until = _deadline(timeout)
-        add = MemberChange(type=ChangeType.ADD, node_id=member.node_id, address=member.address)
-        await self._change(add, until)
-        if not member.voter:
-            return
-        promote = MemberChange(type=ChangeType.PROMOTE, node_id=member.node_id)
-        while True:
-            try:
-                await self._change(promote, until)
-                return
-            except FailedPrecondition as refused:
-                if time.monotonic() + _RETRY_INTERVAL > until:
-                    raise DeadlineExceeded(refused.message) from refused
-            await asyncio.sleep(_RETRY_INTERVAL)
-
-    async def demote_member(self, node_id: str, timeout: timedelta) -> None:
-        await self._change(
-            MemberChange(type=ChangeType.DEMOTE, node_id=node_id), _deadline(timeout)
-        )
-
-    async def dismiss_member(self, node_id: str, timeout: timedelta) -> None:
-        await self._change(
-            MemberChange(type=ChangeType.DISMISS, node_id=node_id), _deadline(timeout)
-        )
-
-    async def remove_member(self, node_id: str, timeout: timedelta) -> None:
-        await self._change(
-            MemberChange(type=ChangeType.REMOVE, node_id=node_id), _deadline(timeout)
-        )
 
     async def _change(self, request: MemberChange, until: float) -> None:
         if not self._status.is_leader:
@@ -244,9 +206,9 @@ class RaftLog:
                 case Done(outcome=outcome):
                     return outcome
                 case RequestRejected(transient=True) if (
-                    time.monotonic() + _RETRY_INTERVAL < retry_until
+                    time.monotonic() + RETRY_INTERVAL < retry_until
                 ):
-                    await asyncio.sleep(_RETRY_INTERVAL)
+                    await asyncio.sleep(RETRY_INTERVAL)
                 case RequestRejected(reason=reason):
                     raise refusal(reason)
                 case Unknown(reason=reason):
@@ -404,18 +366,6 @@ class RaftLog:
             self._status = status
             self._call_soon(self._notify_callbacks)
 
-    def _notify_callbacks(self) -> None:
-        for callback in self._callbacks:
-            callback()
-
-    def _call_soon(self, callback: Callable[[], object]) -> None:
-        with suppress(RuntimeError):  # The loop is closed, so nothing is waiting.
-            self._loop.call_soon_threadsafe(callback)
-
-    def _leader_hint(self) -> str:
-        leader = self._status.leader
-        return f"the leader is {leader}" if leader else "no leader is known"
-
     def _collect_metrics(self, node: RaftNode, now: float) -> LogMetrics:
         assert self._disk is not None
         p50, p99 = self._disk.sync_times()
@@ -440,10 +390,6 @@ def _resolve_futures(responses: list[_Response]) -> None:
     for future, answer in responses:
         if not future.done():
             future.set_result(answer)
-
-
-def _deadline(timeout: timedelta) -> float:
-    return time.monotonic() + timeout.total_seconds()
 
 
 def _status(node: RaftNode) -> LogStatus:

@@ -108,6 +108,8 @@ class Readiness:
     """The members whose log is within `CAUGHT_UP` entries of the leader's."""
     connected: frozenset[str] = frozenset()
     """The members with an open connection. A newly connected member is not `present` yet."""
+    needs_majority: bool = True
+    """False if one voter can commit entries alone."""
 
 
 CAUGHT_UP = 100
@@ -211,9 +213,11 @@ def _others(before: Configuration, node_id: str) -> tuple[Member, ...]:
 def _checked(after: Configuration, ready: Readiness) -> Configuration | ChangeRejected:
     if not after.voters:
         return ChangeRejected(reason="it is the last voting manager")
+    here = len(after.voters & ready.present)
+    if not ready.needs_majority:
+        return after if here else ChangeRejected(reason="no other manager is running")
     if after.has_quorum(ready.present):
         return after
-    here = len(after.voters & ready.present)
     return ChangeRejected(
         reason=f"quorum would be lost: {here} of the {len(after.voters)} remaining managers are "
         f"reachable, and {after.quorum} are needed",

@@ -47,7 +47,7 @@ class NetworkTransport(Transport[PeerConnection]):
         self._open: dict[int, PeerConnection] = {}
         """The open connections by file descriptor."""
         self._accept_at = 0.0
-        self._listener = _listen(address)
+        self._listener = listen(address)
         self._watch_listener()
         super().__init__(node, contacts, shell.clock, random.random)
 
@@ -135,7 +135,8 @@ def _begin(sock: socket.socket, host: str, port: int) -> None:
         raise ConnectionClosed(errno.errorcode.get(error, str(error)))
 
 
-def _listen(address: str) -> socket.socket:
+def listen(address: str) -> socket.socket:
+    """Returns a non-blocking socket that listens on a mesh address."""
     host, _, port = address.rpartition(":")
     sock = socket.socket(socket.AF_INET, socket.SOCK_STREAM)
     sock.setblocking(False)

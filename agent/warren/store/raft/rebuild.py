@@ -1,42 +1,32 @@
-"""Creates a new single-member log, from a saved state or from a survivor's log.
+"""Creates a new Raft log, from a seed or from a survivor's log.
 
-Both functions write into an empty directory, which is put in place only when it is complete, so the
-previous data is never modified. The new log's only member is its only voter, so it becomes the
-leader at its first start, and other members are added as usual. Former members that are no longer
-needed are recorded as removed, so they can never return with their old data.
+Both functions write into an empty directory, which is used only when it is complete, so the
+previous data is never modified. Former members that are no longer needed are recorded as removed,
+so they can never return with their old data.
 """
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 
 from warren.store.raft import members
 from warren.store.raft.disks import Disk
 from warren.store.raft.entries import EntryKind, LogEntry
 from warren.store.raft.inspection import LogFiles
 from warren.store.raft.journal import JournalIdentity, open_journal
-from warren.store.raft.members import REMOVED_RETAINED, Configuration, Member
 from warren.store.raft.snapshot_files import SnapshotFiles, SnapshotMetadata
+from warren.store.seeds import LogSeed
 
 BATCH = 1000
-FIRST_TERM = 1
 
 
-def create_from_state(
-    disk: Disk,
-    identity: JournalIdentity,
-    address: str,
-    snapshot: Iterable[bytes],
-    *,
-    removed: Sequence[str] = (),
-    new_disk_id: str,
+def create_from_seed(
+    disk: Disk, identity: JournalIdentity, seed: LogSeed, *, new_disk_id: str
 ) -> None:
-    """Creates a log that starts with `snapshot`, given as a state machine's chunks."""
-    meta = SnapshotMetadata(
-        index=1, term=FIRST_TERM, configuration=_single_member(identity, address, removed)
-    )
+    """Creates a member's log. All members of the seed must get the same one."""
+    meta = SnapshotMetadata(index=seed.index, term=seed.term, configuration=seed.configuration)
     files = SnapshotFiles(disk, identity.cluster_id)
-    files.publish(files.write(meta, snapshot))
+    files.publish(files.write(meta, seed.snapshot))
     journal, _ = open_journal(disk, identity, new_disk_id)
-    journal.save_state(FIRST_TERM, None)
+    journal.save_state(seed.term, None)
     journal.restart(meta.index, meta.term)
     journal.sync()
     journal.close()
@@ -67,18 +57,10 @@ def force_single_member(
         journal.append(files.entries[start : start + BATCH])
         journal.sync()
     known = (*files.configuration.removed, *removed)
-    alone = members.to_bytes(_single_member(identity, address, known))
+    alone = members.to_bytes(LogSeed.single(identity.node_id, address, removed=known).configuration)
     journal.append((LogEntry(files.last_index + 1, term, EntryKind.MEMBERS, alone),))
     journal.sync()
     journal.close()
-
-
-def _single_member(
-    identity: JournalIdentity, address: str, removed: Sequence[str]
-) -> Configuration:
-    me = Member(node_id=identity.node_id, address=address, voter=True)
-    others = tuple(dict.fromkeys(each for each in removed if each != me.node_id))
-    return Configuration(members=(me,), removed=others[-REMOVED_RETAINED:])
 
 
 def _copy_snapshot(source: Disk, disk: Disk) -> None:

@@ -12,6 +12,7 @@ from warren.store.raft.journal import JournalIdentity, open_journal
 from warren.store.raft.members import Configuration, Member
 from warren.store.raft.snapshot_files import SnapshotFiles, SnapshotMetadata
 from warren.store.raft.trust import AckRecord
+from warren.store.seeds import LogSeed
 
 from tests.simulation.raft.disk import SimulatedDisk
 
@@ -146,10 +147,9 @@ def test_a_power_loss_after_the_rebuild_loses_nothing() -> None:
 
 def test_a_state_becomes_the_log_of_one_member() -> None:
     disk = SimulatedDisk()
+    seed = LogSeed.single(ME.node_id, "10.86.0.1:1", [b"a", b"b"], removed=("n0", "n1", "n3"))
 
-    rebuild.create_from_state(
-        disk, ME, "10.86.0.1:1", [b"a", b"b"], removed=("n0", "n1", "n3"), new_disk_id="new"
-    )
+    rebuild.create_from_seed(disk, ME, seed, new_disk_id="new")
 
     found = read(disk)
     assert (found.term, found.last_index, found.last_term, found.snapshot.index) == (1, 1, 1, 1)

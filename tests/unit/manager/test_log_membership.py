@@ -8,7 +8,7 @@ import pytest
 from warren.bootstrap import node_files
 from warren.bootstrap.node_files import NodeCredentials
 from warren.config import Config
-from warren.manager import raft_membership
+from warren.manager import log_membership
 from warren.model.errors import PermissionDenied, Unavailable, WarrenError
 from warren.model.nodes import NodeRole
 from warren.model.services import Secret
@@ -38,10 +38,10 @@ async def test_a_removed_manager_backs_off_and_others_retry_soon(
         asked.append(asyncio.get_running_loop().time())
         return refusal if len(asked) < 6 else None
 
-    monkeypatch.setattr(raft_membership, "_request_membership", ask)
+    monkeypatch.setattr(log_membership, "_request_membership", ask)
     async with a_kit() as kit:
         kit.log.follow(None)
-        assert await raft_membership.join_raft(kit.context, lambda: NOBODY)
+        assert await log_membership.join_log(kit.context, lambda: NOBODY)
 
     assert asked == times
 
@@ -52,7 +52,7 @@ async def test_a_manager_demoted_while_offline_stops_asking(
     async def ask(*_: object) -> WarrenError | None:
         return PermissionDenied("m1 is a worker")
 
-    monkeypatch.setattr(raft_membership, "_request_membership", ask)
+    monkeypatch.setattr(log_membership, "_request_membership", ask)
     async with a_kit() as kit:
         kit.log.follow(None)
         context = replace(kit.context, config=Config(state_dir=tmp_path))
@@ -60,7 +60,7 @@ async def test_a_manager_demoted_while_offline_stops_asking(
             context.config, replace(context.membership, roles=(NodeRole.WORKER,))
         )
 
-        assert not await raft_membership.join_raft(context, lambda: NOBODY)
+        assert not await log_membership.join_log(context, lambda: NOBODY)
 
 
 @in_virtual_time
@@ -70,9 +70,9 @@ async def test_a_manager_that_is_missing_from_the_state_is_not_demoted(
     async def ask(*_: object) -> WarrenError | None:
         return PermissionDenied("m1 is not a node of this cluster")
 
-    monkeypatch.setattr(raft_membership, "_request_membership", ask)
+    monkeypatch.setattr(log_membership, "_request_membership", ask)
     async with a_kit(a_cluster_state(nodes=[M1, a_node("m2", roles=BOTH)])) as kit:
-        waiting = asyncio.create_task(raft_membership.wait_demoted(kit.context, lambda: NOBODY))
+        waiting = asyncio.create_task(log_membership.wait_demoted(kit.context, lambda: NOBODY))
         await asyncio.sleep(1)
 
         await kit.context.store.commit(RemoveNode(node_id="m1", now=NOON))
@@ -91,10 +91,10 @@ async def test_a_manager_that_learns_that_it_was_demoted_once_stays(
     async def ask(*_: object) -> WarrenError | None:
         return refusal
 
-    monkeypatch.setattr(raft_membership, "_request_membership", ask)
+    monkeypatch.setattr(log_membership, "_request_membership", ask)
     async with a_kit() as kit:
         context = kit.context
-        waiting = asyncio.create_task(raft_membership.wait_demoted(context, lambda: NOBODY))
+        waiting = asyncio.create_task(log_membership.wait_demoted(context, lambda: NOBODY))
 
         for roles in ((NodeRole.WORKER,), BOTH, (NodeRole.WORKER,)):
             node = kit.state.nodes["m1"]

@@ -1,7 +1,7 @@
-"""Adds this manager to the Raft group, detects its demotion, and updates node.json's managers.
+"""Adds this manager to the log, detects its demotion, and updates node.json's managers.
 
 At every start the manager asks the others to add it, because it cannot know whether they already
-have: its own log may be empty, or end before that entry. Its Raft engine is already listening, so
+have: its own log may be empty, or end before that entry. Its engine is already listening, so
 the leader can count on it immediately.
 """
 
@@ -35,8 +35,8 @@ POLL_INTERVAL = timedelta(seconds=0.5)
 """The interval between checks of whether this manager was demoted."""
 
 
-async def join_raft(context: ManagerContext, credentials: Callable[[], NodeCredentials]) -> bool:
-    """Requests Raft membership until a manager confirms it. A sole manager returns immediately.
+async def join_log(context: ManagerContext, credentials: Callable[[], NodeCredentials]) -> bool:
+    """Requests log membership until a manager confirms it. A sole manager returns immediately.
 
     Returns False if this node was demoted while its manager was stopped.
     """
@@ -49,12 +49,12 @@ async def join_raft(context: ManagerContext, credentials: Callable[[], NodeCrede
         for manager in others:
             error = await _request_membership(context, manager, credentials())
             if error is None:
-                logger.info("Raft membership confirmed by %s", manager.name)
+                logger.info("log membership confirmed by %s", manager.name)
                 return True
             errors.append(error)
             if error.message not in logged:
                 logged.add(error.message)
-                logger.warning("not yet a Raft member: %s: %s", manager.name, error)
+                logger.warning("not yet a member of the log: %s: %s", manager.name, error)
         is_removed = any(isinstance(error, PermissionDenied) for error in errors)
         if is_removed and _is_worker(context):
             return False
