@@ -58,6 +58,7 @@ build_ignore:
   - CONTRIBUTING.md
   - deploy-service.yml
   - drift.yml
+  - etcd.yml
   - dist
   - docs/decisions
   - docs/design
@@ -69,6 +70,7 @@ build_ignore:
   - mesh.yml
   - mkdocs.yml
   - molecule
+  - move-store.yml
   - promote.yml
   - pyproject.toml
   - rebalance.yml

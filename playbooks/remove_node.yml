@@ -70,6 +70,21 @@
     - name: Drain and remove the node
       ansible.builtin.include_tasks: tasks/leave.yml
 
+    - name: Revoke the etcd access of an unreachable manager
+      ansible.builtin.include_role:
+        name: warren.core.store
+        tasks_from: revoke
+      when:
+        - remove_host.unreachable | default(false)
+        - groups['warren_etcd'] is defined and 'warren_managers' in group_names
+
+    - name: Report that the host stays an etcd member
+      ansible.builtin.debug:
+        msg: >-
+          {{ inventory_hostname }} stays an etcd member; to remove it there as well, run etcd.yml with
+          -e etcd_remove={{ inventory_hostname }}
+      when: "'warren_etcd' in group_names"
+
     - name: Uninstall Warren from the host
       ansible.builtin.include_role:
         name: warren.core.reset

@@ -106,6 +106,9 @@
     - name: Install the node components
       ansible.builtin.import_tasks: tasks/install.yml
 
+- name: Set up etcd if the inventory has one
+  ansible.builtin.import_playbook: etcd.yml
+
 - name: Replace the nodes one at a time
   hosts: warren_managers:warren_workers
   gather_facts: false
@@ -128,6 +131,12 @@
     - name: Drain and remove the old node
       ansible.builtin.include_tasks: tasks/leave.yml
       when: not replace_is_member
+
+    - name: Revoke the etcd access of the old node
+      ansible.builtin.include_role:
+        name: warren.core.store
+        tasks_from: prune
+      when: groups['warren_etcd'] is defined
 
     - name: Join the new host under the old node's name
       ansible.builtin.include_role:

@@ -1,12 +1,14 @@
 ---
 # Removes Warren, its state and all tasks from hosts. Requires -e warren_reset_confirm=yes. Local volumes stay
-# on disk unless you also pass -e warren_reset_volumes=yes. Nodes are not drained first. See docs/nodes.md.
+# on disk unless you also pass -e warren_reset_volumes=yes. Nodes are not drained first. The etcd of the group
+# warren_etcd is removed only if the run includes all its hosts, and no manager still uses it. See docs/nodes.md.
 #
 #   ansible-playbook -i inventory reset.yml --limit w4 -e warren_reset_confirm=yes
 #
 # Variables:
 #   warren_reset_confirm  must be yes, to confirm the reset (default: no)
 #   warren_reset_volumes  if yes, also delete local volumes (default: no)
+#   etcd_force            if yes, remove that etcd even if it has no quorum or has other users (default: no)
 - name: Remove Warren from hosts
   hosts: warren_managers:warren_workers
   gather_facts: false
@@ -15,3 +17,13 @@
       ansible.builtin.import_role:
         name: warren.core.reset
       tags: [reset]
+
+- name: Remove etcd if no manager uses it
+  hosts: "{{ 'warren_etcd' if groups['warren_etcd'] is defined else '!all' }}"
+  gather_facts: false
+  tasks:
+    - name: Reset the etcd member
+      ansible.builtin.import_role:
+        name: warren.core.etcd
+        tasks_from: reset
+      tags: [reset, etcd]

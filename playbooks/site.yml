@@ -19,6 +19,9 @@
     - name: Install the node components
       ansible.builtin.import_tasks: tasks/install.yml
 
+- name: Set up etcd if the inventory has one
+  ansible.builtin.import_playbook: etcd.yml
+
 - name: Create the cluster and set up access from the control node
   hosts: warren_managers:warren_workers
   gather_facts: false
@@ -76,6 +79,17 @@
         tasks_from: prune
       when: "'all' in ansible_run_tags"
       tags: [firewall]
+
+    # This has the tag of the demotion, which must come first.
+    - name: Revoke the etcd access that is no longer needed
+      ansible.builtin.include_role:
+        name: warren.core.store
+        tasks_from: prune
+        apply: {tags: [cluster]}
+      when: >-
+        __store_user.prunable | default(false) if 'warren_managers' in group_names
+        else '/etc/warren/etcd.toml' in ansible_facts.warren_host.paths | default({})
+      tags: [cluster]
 
     - name: Wait for the node conditions
       ansible.builtin.import_role:

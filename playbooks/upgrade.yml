@@ -8,7 +8,7 @@
 #
 # Variables, in addition to the inventory's (set them as extra variables or in an AWX survey):
 #   warren_bundle           offline bundle of the version to install (default: the inventory's value)
-#   warren_runtime_refresh  rebuild the portable runtime with Debian's current security updates (default: false)
+#   warren_runtime_refresh  rebuild the portable runtime and etcd with Debian's security updates (default: false)
 #   upgrade_serial          workers per batch, as a number or a percentage (default: 20%)
 #   upgrade_gate_timeout    seconds to wait for managers, nodes and services to be healthy (default: 120)
 #   warren_context          context to connect with (default: WARREN_ENDPOINTS or WARREN_CONTEXT, then the
@@ -73,3 +73,6 @@
   tasks:
     - name: Upgrade the worker
       ansible.builtin.import_tasks: tasks/upgrade_node.yml
+
+- name: Upgrade etcd if the inventory has one
+  ansible.builtin.import_playbook: etcd.yml

@@ -17,6 +17,14 @@
     managers_timeout: "{{ maintain_answers.maintain_ready_timeout }}"
   when: "'manager' in maintain_before.nodes[0].roles"
 
+- name: Wait until the other etcd members are healthy
+  warren.core.warren_etcd_member:
+    state: stoppable
+    wait_timeout: "{{ maintain_answers.maintain_ready_timeout }}"
+  become: true
+  delegate_to: "{{ maintain_node | warren.core.host_of_node(groups, hostvars) }}"
+  when: maintain_node | warren.core.host_of_node(groups, hostvars) in groups['warren_etcd'] | default([])
+
 - name: Maintain the host while the node is drained
   block:
     - name: Drain the node
@@ -42,7 +50,15 @@
           delegate_to: "{{ maintain_node | warren.core.host_of_node(groups, hostvars) }}"
       when: maintain_answers.maintain_tasks | length > 0 and not ansible_check_mode
 
-    # If this host is the only manager, SSH is available after a reboot before the API is.
+    - name: Wait until the host's etcd member is healthy
+      warren.core.warren_etcd_member:
+        state: healthy
+        wait_timeout: "{{ maintain_answers.maintain_ready_timeout }}"
+      become: true
+      delegate_to: "{{ maintain_node | warren.core.host_of_node(groups, hostvars) }}"
+      when: maintain_node | warren.core.host_of_node(groups, hostvars) in groups['warren_etcd'] | default([])
+
+    # If this host is the only manager or etcd member, SSH is available after a reboot before the API is.
     - name: Wait until the cluster responds
       warren.core.warren_node_info:
         name: "{{ maintain_node }}"
@@ -51,7 +67,7 @@
       until: maintain_after.error | default('') != 'Unavailable'
       retries: "{{ (maintain_answers.maintain_ready_timeout | int) // 5 + 1 }}"
       delay: 5
-      when: "'manager' in maintain_before.nodes[0].roles"
+      when: "'manager' in maintain_before.nodes[0].roles or groups['warren_etcd'] is defined"
 
     # Checking the node state is not enough: after a quick reboot, the node is still listed as ready.
     - name: Wait until the agent has reconnected and its subsystems are healthy

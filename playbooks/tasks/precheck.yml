@@ -5,6 +5,12 @@
     name: warren.core.preflight
   tags: [always, preflight]
 
+- name: Check the storage settings
+  ansible.builtin.import_role:
+    name: warren.core.store
+    tasks_from: verify
+  tags: [preflight, store]
+
 - name: Verify the bundle
   ansible.builtin.import_role:
     name: warren.core.bundle

@@ -12,12 +12,12 @@ from ansible.errors import AnsibleActionFail
 from ansible.plugins.action import ActionBase
 from ansible_collections.warren.core.plugins.module_utils import bundle_files
 
-MODULE = "warren.core.warren_runtime"
-
 
 class ActionModule(ActionBase):
     _supports_check_mode = True
     _supports_async = False
+    module = "warren.core.warren_runtime"
+    release = bundle_files.PORTABLE
 
     def run(
         self, tmp: str | None = None, task_vars: dict[str, Any] | None = None
@@ -33,13 +33,13 @@ class ActionModule(ActionBase):
         bundle = Path(arguments["bundle"])
         try:
             manifest = bundle_files.load_manifest(bundle)
-            prefix = bundle_files.prefix(manifest, bundle_files.PORTABLE, arguments["architecture"])
+            prefix = bundle_files.prefix(manifest, self.release, arguments["architecture"])
         except bundle_files.BundleError as error:
             raise AnsibleActionFail(str(error)) from None
-        name = prefix + bundle_files.RUNTIME
+        name = f"{prefix}runtime/{self.release}/runtime.tar.gz"
         arguments = {**arguments, "entry": manifest["files"][name]}
 
-        response = self._execute_module(MODULE, module_args=arguments, task_vars=task_vars)
+        response = self._execute_module(self.module, module_args=arguments, task_vars=task_vars)
         if response.get("needs_archive"):
             response = self._send(bundle / name, arguments, task_vars)
         return {**result, **response}
@@ -52,6 +52,6 @@ class ActionModule(ActionBase):
             archive = self._connection._shell.join_path(remote, source.name)
             self._transfer_file(str(source), archive)
             sent = {**arguments, "archive": archive}
-            return self._execute_module(MODULE, module_args=sent, task_vars=task_vars)
+            return self._execute_module(self.module, module_args=sent, task_vars=task_vars)
         finally:
             self._remove_tmp_path(remote)

@@ -25,6 +25,8 @@ MANIFEST = "manifest.json"
 PORTABLE = "portable"
 """The name under which a bundle lists the portable runtime among its Debian releases."""
 RUNTIME = f"runtime/{PORTABLE}/runtime.tar.gz"
+ETCD = "etcd"
+"""The name under which a bundle lists the programs of etcd members among its releases."""
 
 
 class BundleError(Exception):

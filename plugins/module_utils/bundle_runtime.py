@@ -1,9 +1,9 @@
 # Copyright (c) The Warren authors
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Builds the archive of the portable runtime from Debian's packages, on the control node.
+"""Builds the archives of the portable runtime and of etcd from Debian's packages.
 
-The archive holds unmodified files: the programs, Python's standard library, the shared libraries
+An archive holds unmodified files: the programs, Python's standard library, the shared libraries
 that they link, and the copyright files. The build runs none of them, so any control node can build
 for any architecture. The same packages always give the same archive. The host relocates the
 programs when it unpacks them; see portable_runtime.py.
@@ -54,6 +54,8 @@ WHEEL_LIBRARIES = (
     *("librt.so.1", "libstdc++.so.6", "libutil.so.1", "libz.so.1"),
 )
 """The libraries that a manylinux wheel may expect the system to have."""
+ETCD_PACKAGES = ("etcd-server", "etcd-client", "openssl")
+ETCD_PROGRAMS = ("bin/etcd", "bin/etcdctl", "bin/openssl")
 TRIPLETS = {"amd64": "x86_64-linux-gnu", "arm64": "aarch64-linux-gnu"}
 
 STANDARD_LIBRARY = f"/usr/lib/{PYTHON}/"
@@ -82,7 +84,37 @@ def build(archive: Archive, architecture: str, target: Path) -> dict[str, Any]:
     """
     packages = resolve(archive.packages(architecture), PACKAGES)
     files = _unpack(archive, packages.values())
-    chosen = select(files, TRIPLETS[architecture])
+    digest = write(select(files, TRIPLETS[architecture]), files, packages, architecture, target)
+    return {
+        "id": digest[:12],
+        # The name is short because it must fit where the programs have the path of their loader.
+        "directory": f"/opt/warren/rt-{digest[:6]}",
+        "layout": LAYOUT,
+        "updated": archive.updated.isoformat(),
+        "versions": {name: packages[name].version for name in PACKAGES},
+    }
+
+
+def build_etcd(archive: Archive, architecture: str, target: Path) -> dict[str, Any]:
+    """Does the same as `build` for the programs of etcd members, which other hosts do not need."""
+    packages = resolve(archive.packages(architecture), ETCD_PACKAGES)
+    files = _unpack(archive, packages.values())
+    programs = {name: _follow(files, f"/usr/{name}") for name in ETCD_PROGRAMS}
+    chosen = _with_libraries(programs, files, TRIPLETS[architecture])
+    return {
+        "id": write(chosen, files, packages, architecture, target)[:12],
+        "versions": {name: packages[name].version for name in ETCD_PACKAGES},
+    }
+
+
+def write(
+    chosen: Mapping[str, File],
+    files: Mapping[str, File],
+    packages: Mapping[str, Package],
+    architecture: str,
+    target: Path,
+) -> str:
+    """Packs the chosen files with their licenses and package list, and returns their digest."""
     used = {name: packages[name] for name in sorted({each.package for each in chosen.values()})}
     listing = {
         "architecture": architecture,
@@ -94,15 +126,7 @@ def build(archive: Archive, architecture: str, target: Path) -> dict[str, Any]:
     tree["packages.json"] = (json.dumps(listing, indent=1, sort_keys=True) + "\n").encode()
     (target / "packages.json").write_bytes(tree["packages.json"])
     pack(tree, target / "runtime.tar.gz")
-    digest = bundle_files.digest_of([LAYOUT, listing, sorted(tree)])
-    return {
-        "id": digest[:12],
-        # The name is short because it must fit where the programs have the path of their loader.
-        "directory": f"/opt/warren/rt-{digest[:6]}",
-        "layout": LAYOUT,
-        "updated": archive.updated.isoformat(),
-        "versions": {name: used[name].version for name in PACKAGES},
-    }
+    return bundle_files.digest_of([LAYOUT, listing, sorted(tree)])
 
 
 def resolve(available: Mapping[str, Package], names: Iterable[str]) -> dict[str, Package]:
@@ -129,7 +153,14 @@ def select(files: Mapping[str, File], triplet: str) -> dict[str, File]:
         module = path.removeprefix(STANDARD_LIBRARY)
         if module != path and not UNUSED_MODULES.match(module):
             chosen[f"lib/{PYTHON}/{module}"] = _follow(files, path)
-    pending = [*WHEEL_LIBRARIES, *(name for each in chosen.values() for name in _linked(each))]
+    return _with_libraries(chosen, files, triplet, WHEEL_LIBRARIES)
+
+
+def _with_libraries(
+    programs: Mapping[str, File], files: Mapping[str, File], triplet: str, extra: Iterable[str] = ()
+) -> dict[str, File]:
+    chosen = dict(programs)
+    pending = [*extra, *(name for each in chosen.values() for name in _linked(each))]
     while pending:
         name = pending.pop()
         if f"lib/{name}" not in chosen:
@@ -163,7 +194,7 @@ def pack(tree: Mapping[str, Any], path: Path) -> None:
         for name, content in sorted(tree.items()):
             member = tarfile.TarInfo(name)
             member.size, member.mtime = len(content), MODIFIED_AT
-            member.mode = 0o755 if name in PROGRAMS or name.startswith("lib/ld-") else 0o644
+            member.mode = 0o755 if name.startswith(("bin/", "libexec/", "lib/ld-")) else 0o644
             tar.addfile(member, io.BytesIO(content))
 
 

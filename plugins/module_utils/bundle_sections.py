@@ -9,7 +9,7 @@ import os
 import re
 import shutil
 import threading
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
@@ -24,7 +24,11 @@ from ansible_collections.warren.core.plugins.module_utils import (
     debian_archive,
     image_names,
 )
-from ansible_collections.warren.core.plugins.module_utils.bundle_files import PORTABLE, BundleError
+from ansible_collections.warren.core.plugins.module_utils.bundle_files import (
+    ETCD,
+    PORTABLE,
+    BundleError,
+)
 
 # Increment this when the build procedure changes, so that existing bundles are rebuilt.
 BUILD_VERSION = 2
@@ -57,12 +61,29 @@ class Builder:
 
     def sections(self, releases: list[str]) -> list[Section]:
         """Returns all sections of a bundle for these releases."""
+        nodes = [each for each in releases if each != ETCD]
+        return [*self.runtimes(releases), *(self._node_sections(nodes) if nodes else ())]
+
+    def runtimes(self, releases: Collection[str]) -> list[Section]:
+        """Returns the sections of the portable runtime and of etcd, if the releases list them."""
+        recipes = {
+            PORTABLE: (bundle_runtime.PACKAGES, bundle_runtime.PROGRAMS),
+            ETCD: (bundle_runtime.ETCD_PACKAGES, bundle_runtime.ETCD_PROGRAMS),
+        }
+        layout = bundle_runtime.LAYOUT
+        return [
+            self._section(f"runtime/{name}", partial(self._runtime, name), layout, *recipe)
+            for name, recipe in recipes.items()
+            if name in releases
+        ]
+
+    def _node_sections(self, releases: list[str]) -> list[Section]:
         agent, packages = Path(self.params["agent"]), sorted(self.params["packages"])
         wheels = bundle_wheels.requirements(agent), bundle_wheels.pinned(agent)
         images = [{"name": self.params["pause_image"]}, *self.params["images"]]
         archives = [_archive_checksum(each["archive"]) for each in images if each.get("archive")]
         debian = [each for each in releases if each != PORTABLE]
-        found = [self.runtime()] if PORTABLE in releases else []
+        found = []
         for release in debian:
             build = partial(self._debs, release, packages)
             found.append(self._section(f"debs/{release}", build, packages, bundle_debs.BASE))
@@ -76,22 +97,18 @@ class Builder:
             self._section("images", partial(self._images, debian), images, archives),
         ]
 
-    def runtime(self) -> Section:
-        """Returns the section of the portable runtime."""
-        recipe = bundle_runtime.LAYOUT, bundle_runtime.PACKAGES, bundle_runtime.PROGRAMS
-        return self._section(f"runtime/{PORTABLE}", self._runtime, *recipe)
-
     def _section(self, name: str, build: Callable[[Path], Files], *inputs: object) -> Section:
         key = bundle_files.digest_of([BUILD_VERSION, self.architecture, *inputs])
         return Section(self.prefix + name, key, build, self.prefix)
 
-    def _runtime(self, part: Path) -> Files:
-        name = f"runtime/{PORTABLE}"
+    def _runtime(self, release: str, part: Path) -> Files:
+        name = f"runtime/{release}"
         target = _directory(part, name)
-        description = bundle_runtime.build(self._archive(), self.architecture, target)
-        archive = _entry(part / bundle_files.RUNTIME, "the portable runtime")
+        build = bundle_runtime.build_etcd if release == ETCD else bundle_runtime.build
+        description = build(self._archive(), self.architecture, target)
+        archive = _entry(target / "runtime.tar.gz", f"the {release} runtime")
         return {
-            bundle_files.RUNTIME: {**archive, "runtime": description},
+            f"{name}/runtime.tar.gz": {**archive, "runtime": description},
             f"{name}/packages.json": _entry(target / "packages.json", "the runtime's packages"),
         }
 

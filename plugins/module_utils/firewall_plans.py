@@ -40,6 +40,8 @@ class Needs(NamedTuple):
     task_networks: tuple[str, ...] = ()
     zones: tuple[str, ...] = ()
     """The firewalld zones in which to open the ports. If empty, they are detected."""
+    kept_ports: tuple[tuple[int, str], ...] = ()
+    """The ports whose rules are neither added nor removed, because another role manages them."""
 
 
 class Command(NamedTuple):

@@ -150,7 +150,8 @@ class Firewalld(NamedTuple):
         return steps
 
     def removals(self, needs: Needs) -> list[Step]:
-        unneeded = self.recorded.difference(self._required(needs))
+        kept = (rule for rule in self.recorded if rule.value in _names(needs.kept_ports))
+        unneeded = self.recorded.difference(self._required(needs), kept)
         recorded = set(self.recorded)
         steps: list[Step] = []
         for rules in reversed(_batches(filter(self._has, sorted(unneeded)))):

@@ -45,6 +45,8 @@ class NetworkManager(NamedTuple):
         return []
 
     def additions(self, needs: Needs) -> list[Step]:
+        if not needs.mesh_interface:
+            return []
         names = [needs.mesh_interface, *([TASK_INTERFACES] if needs.task_networks else [])]
         devices = ";".join(f"interface-name:{name}" for name in names)
         # `+=` keeps the devices that other files list.

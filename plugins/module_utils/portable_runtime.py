@@ -16,7 +16,7 @@ import re
 import shutil
 import subprocess
 import tarfile
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
@@ -38,13 +38,15 @@ class InstallError(Exception):
     """Raised when the runtime cannot be installed. The message is a single user-facing line."""
 
 
-def create(archive: Path, directory: Path) -> None:
+def create(
+    archive: Path, directory: Path, self_tests: Iterable[tuple[str, ...]] = SELF_TESTS
+) -> None:
     """Creates a runtime in `directory`, and checks that its programs start on this host."""
     shutil.rmtree(directory, ignore_errors=True)
     try:
         unpack(archive, directory)
         relocate(directory)
-        for name, *arguments in SELF_TESTS:
+        for name, *arguments in self_tests:
             _run([str(directory / "bin" / name), *arguments])
     except (InstallError, OSError, tarfile.TarError) as error:
         shutil.rmtree(directory, ignore_errors=True)

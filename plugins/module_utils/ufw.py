@@ -98,7 +98,8 @@ class Ufw(NamedTuple):
         ]
 
     def removals(self, needs: Needs) -> list[Step]:
-        needed = {traffic.command for traffic in required(needs)}
+        kept = needs._replace(ports=(*needs.ports, *needs.kept_ports))
+        needed = {traffic.command for traffic in required(kept)}
         return [
             Command((*command.replace("allow", "delete allow", 1).split(), "comment", COMMENT))
             for command in self._own()

@@ -27,8 +27,8 @@ options:
   state:
     description:
       - V(built) builds the parts that are missing, corrupted or out of date, and keeps the others.
-      - V(refreshed) rebuilds only the portable runtime of an existing bundle, from Debian's current
-        packages.
+      - V(refreshed) rebuilds only the portable runtime and etcd in an existing bundle, from
+        Debian's current packages.
       - V(verified) changes nothing, and fails unless every file matches the manifest.
     type: str
     choices: [built, refreshed, verified]
@@ -37,6 +37,7 @@ options:
     description:
       - Codenames of the Debian releases to build or verify the bundle for.
       - V(portable) stands for all hosts that use the portable runtime.
+      - V(etcd) stands for the hosts on which Warren installs etcd, whatever their system.
     type: list
     elements: str
     default: [bookworm, trixie]
@@ -159,7 +160,7 @@ from ansible_collections.warren.core.plugins.module_utils import (
     bundle_sections,
     bundle_wheels,
 )
-from ansible_collections.warren.core.plugins.module_utils.bundle_files import PORTABLE, BundleError
+from ansible_collections.warren.core.plugins.module_utils.bundle_files import ETCD, BundleError
 from ansible_collections.warren.core.plugins.module_utils.bundle_sections import (
     Builder,
     Files,
@@ -167,6 +168,7 @@ from ansible_collections.warren.core.plugins.module_utils.bundle_sections import
 )
 
 ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64", "arm64": "arm64"}
+RELEASES = {ETCD: {}, **{name: {"python": row[0]} for name, row in bundle_wheels.RELEASES.items()}}
 
 
 def main() -> None:
@@ -256,7 +258,7 @@ def _build(params: dict[str, Any], directory: Path, *, check_mode: bool) -> dict
         "format": bundle_files.FORMAT,
         "architecture": architectures[0],
         "architectures": architectures,
-        "releases": {each: {"python": bundle_wheels.RELEASES[each][0]} for each in releases},
+        "releases": {each: RELEASES[each] for each in releases},
         "sections": {each.name: each.key for each in sections},
     }
     manifest = _rebuild(directory, before, header, stale)
@@ -266,10 +268,10 @@ def _build(params: dict[str, Any], directory: Path, *, check_mode: bool) -> dict
 def _refresh_runtime(
     params: dict[str, Any], directory: Path, *, check_mode: bool
 ) -> dict[str, Any]:
-    """Rebuilds the portable runtime of an existing bundle, and keeps everything else."""
+    """Rebuilds the portable runtime and etcd in an existing bundle, and keeps everything else."""
     before = bundle_files.load_manifest(directory)
     builders = _builders(params, bundle_files.architectures(before))
-    stale = [each.runtime() for each in builders if PORTABLE in before["releases"]]
+    stale = [section for each in builders for section in each.runtimes(before["releases"])]
     names = [each.name for each in stale]
     if check_mode or not stale:
         return {"changed": bool(stale), "built": names, **_summary(before)}
@@ -356,8 +358,8 @@ def _recover(directory: Path) -> None:
 
 def _releases(params: dict[str, Any]) -> list[str]:
     for release in params["releases"]:
-        if release not in bundle_wheels.RELEASES:
-            known = ", ".join(sorted(bundle_wheels.RELEASES))
+        if release not in RELEASES:
+            known = ", ".join(sorted(RELEASES))
             raise BundleError(
                 f"bundle: releases: unknown release {release}; supported releases: {known}"
             )

@@ -39,6 +39,11 @@ options:
     type: list
     elements: int
     default: []
+  kept_tcp_ports:
+    description: TCP ports whose rules are not removed, even with O(state=absent).
+    type: list
+    elements: int
+    default: []
   udp_ports:
     description: UDP ports to open.
     type: list
@@ -126,6 +131,7 @@ def main() -> None:
                 "default": "present",
             },
             "address": {"type": "str", "default": ""},
+            "kept_tcp_ports": {"type": "list", "elements": "int", "default": []},
             "udp_ports": {"type": "list", "elements": "int", "default": []},
             "edge": {"type": "bool", "default": False},
             **firewalls.OPTIONS,
@@ -133,6 +139,8 @@ def main() -> None:
         supports_check_mode=True,
     )
     needs = Needs() if module.params["state"] == "absent" else firewalls.needs_of(module.params)
+    kept = tuple((port, "tcp") for port in module.params["kept_tcp_ports"])
+    needs = needs._replace(kept_ports=kept)
     for network in filter(None, (needs.mesh_network, *needs.task_networks)):
         try:
             IPv4Network(network)

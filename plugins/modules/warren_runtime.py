@@ -66,7 +66,6 @@ ansible_facts:
   type: dict
 """
 
-import pwd
 from pathlib import Path
 from typing import Any
 
@@ -78,6 +77,7 @@ from ansible_collections.warren.core.plugins.module_utils import (
     selinux,
     versioned_directories,
 )
+from ansible_collections.warren.core.plugins.module_utils.system_users import add_user, has_user
 
 USERS = (runtimes.TABLE["portable"]["dns_user"], runtimes.TABLE["portable"]["edge_user"])
 
@@ -144,21 +144,6 @@ def install(description: dict[str, Any], archive: Path | None, entry: dict[str, 
         if runtimes.LINK.resolve() != directory.resolve():
             versioned_directories.activate(runtimes.LINK, directory)
     return warning
-
-
-def has_user(name: str) -> bool:
-    try:
-        pwd.getpwnam(name)
-    except KeyError:
-        return False
-    return True
-
-
-def add_user(module: AnsibleModule, name: str) -> None:
-    """Creates a system user with a group of the same name, without a home or a login."""
-    useradd = module.get_bin_path("useradd", required=True)
-    login = ["--no-create-home", "--home-dir=/nonexistent", "--shell=/bin/false"]
-    module.run_command([useradd, "--system", "--user-group", *login, name], check_rc=True)
 
 
 if __name__ == "__main__":

@@ -11,9 +11,9 @@ argument_specs:
         type: path
         default: "{{ role_path | realpath | dirname | dirname }}/bundle"
       warren_bundle_releases:
-        description: The Debian releases to build the bundle for, and V(portable) for the portable runtime.
+        description: The Debian releases to build for, V(portable) for the portable runtime, and V(etcd) for etcd.
         type: raw
-        default: [bookworm, trixie, portable]
+        default: [bookworm, trixie, portable, etcd]
       warren_bundle_architectures:
         description: The architectures of the hosts, V(amd64) or V(arm64). If empty, that of the control node is used.
         type: raw

@@ -12,6 +12,7 @@
     managed: "{{ __firewall_answers.warren_manage_firewall }}"
     address: "{{ ansible_facts.warren_host.address }}"
     tcp_ports: "{{ __firewall_needs.tcp_ports }}"
+    kept_tcp_ports: "{{ __firewall_etcd_ports }}"
     udp_ports: "{{ __firewall_needs.udp_ports }}"
     edge: "{{ __firewall_needs.edge }}"
     mesh_interface: "{{ warren_wireguard_interface }}"

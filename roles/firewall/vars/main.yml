@@ -13,3 +13,8 @@ __firewall_node:
   task_networks: "{{ [warren_cluster_task_network] + __firewall_answers.warren_cluster_extra_task_networks }}"
 # The mesh role passes __mesh_firewall, because a host in a standalone mesh needs less than a node.
 __firewall_needs: "{{ __mesh_firewall if __mesh_firewall is defined else __firewall_node }}"
+# A member that has left the group keeps its ports until it is removed from etcd.
+__firewall_has_etcd: "{{ '/etc/warren-etcd' in ansible_facts.warren_host.paths | default({}) }}"
+__firewall_etcd_ports: >-
+  {{ [warren_etcd_client_port | default(2379), warren_etcd_peer_port | default(2380)]
+     if 'warren_etcd' in group_names or __firewall_has_etcd else [] }}

@@ -57,6 +57,14 @@
     - __reset_node_removal.error | default('') not in __reset_unreachable_errors
   when: __reset_staying | length > 0
 
+- name: Revoke the manager's access to etcd
+  ansible.builtin.include_role:
+    name: warren.core.store
+    tasks_from: reset
+  when:
+    - __reset_staying | length > 0
+    - "'/etc/warren/etcd.toml' in __reset_answer.ansible_facts.warren_host.paths | default({})"
+
 - name: Stop and remove all tasks
   ansible.builtin.script:
     cmd: remove_tasks.py
@@ -123,11 +131,25 @@
   ansible.builtin.import_tasks: portable.yml
   when: __reset_runtime.name == 'portable'
 
+# The record lists the ports of an etcd member that stays, which could otherwise never be closed.
+- name: Read the record of the remaining firewalld rules
+  ansible.builtin.slurp:
+    src: /etc/warren/firewalld.json
+  register: __reset_firewalld
+  failed_when: false
+  when: "'/etc/warren-etcd' in __reset_answer.ansible_facts.warren_host.paths | default({})"
+
 - name: Remove Warren's files
   warren.core.warren_files:
     absent: "{{ __reset_paths }}"
     follow: true
   notify: Reload systemd after removing the units
+
+- name: Keep the record of the remaining firewalld rules
+  warren.core.warren_files:
+    files:
+      /etc/warren/firewalld.json: "{{ __reset_firewalld.content | b64decode }}"
+  when: __reset_firewalld.content is defined
 
 - name: Remove the local volumes
   warren.core.warren_files:

@@ -14,7 +14,7 @@ import yaml
 
 ROOT = Path(__file__).resolve().parents[3]
 ALL_HOSTS = re.compile(
-    r"\bansible_play_(hosts|batch)|\binventory_hostnames\b|\bgroups\b(?!\['warren_managers'\])"
+    r"\bansible_play_(hosts|batch)|\binventory_hostnames\b|\bgroups\b(?!\['warren_(managers|etcd)'\])"
 )
 ONLY_MANAGERS = {"__cluster_creates", "__cluster_identities"}
 """The variables that read all hosts only when they are evaluated for a manager."""

@@ -14,7 +14,7 @@ from warren.model import manifest
 from warren.model.clusters import ClusterSpec
 
 ROOT = Path(__file__).resolve().parents[3]
-SUITES = ("molecule/playbooks", "molecule/upgrade")
+SUITES = ("molecule/playbooks", "molecule/upgrade", "molecule/etcd")
 PARTIAL_RUNS = {"--check", "--syntax-check", "--tags", "--skip-tags", "--start-at-task"}
 
 

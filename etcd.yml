@@ -1,0 +1,3 @@
+---
+- name: Set up or maintain etcd
+  ansible.builtin.import_playbook: playbooks/etcd.yml
