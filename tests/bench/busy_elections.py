@@ -16,8 +16,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+from tests.contract.support.log_process import Member
 from tests.contract.support.raft_members import a_pki
-from tests.contract.support.raft_process import Member
 
 PORT = 21845
 

@@ -27,6 +27,8 @@ from tests.contract.support import (
 from tests.contract.support.balancer_network import Network
 from tests.contract.support.edge_network import Edge, Process
 from tests.contract.support.etcd_servers import EtcdCluster
+from tests.contract.support.log_engines import Engines, new_log
+from tests.contract.support.log_members import ThreeMembers
 from tests.contract.support.manager_processes import Host
 from tests.contract.support.private_containerd import PrivateContainerd
 
@@ -40,6 +42,7 @@ MULTI_PROCESS_FILES = frozenset(
         "log_fault_injection",
         "managers",
         "managers_full_disk",
+        "managers_quorum",
         "managers_startup_checks",
         "keepalive",
     )
@@ -159,6 +162,25 @@ def etcd(private_network: None, tmp_path_factory: pytest.TempPathFactory) -> Ite
     """Provides a three-member etcd. A test that injects faults must call `heal` afterwards."""
     with EtcdCluster(tmp_path_factory.mktemp("etcd")) as cluster:
         yield cluster
+
+
+@pytest.fixture(params=["raft", "etcd"])
+def store_etcd(request: pytest.FixtureRequest) -> EtcdCluster | None:
+    """Runs the test with each storage engine. Returns the etcd for the log, or None for Raft."""
+    return request.getfixturevalue("etcd") if request.param == "etcd" else None
+
+
+@pytest.fixture
+async def engines(store_etcd: EtcdCluster | None, tmp_path: Path) -> AsyncIterator[Engines]:
+    """Provides a new log on each engine, and stops its members after the test."""
+    async with new_log(tmp_path, store_etcd) as made:
+        yield made
+
+
+@pytest.fixture
+async def trio(engines: Engines) -> ThreeMembers:
+    """Provides a log with three members on each engine. Member 1 is the leader."""
+    return await ThreeMembers(engines).form()
 
 
 @pytest.fixture(params=["runc", "crun"])

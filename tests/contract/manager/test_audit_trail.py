@@ -1,8 +1,8 @@
-"""Tests that three managers on a real Raft log write the same audit trail across restarts."""
+"""Tests that three managers write the same audit trail across restarts, on both engines."""
 
 import asyncio
+import itertools
 from collections.abc import AsyncIterator, Callable
-from dataclasses import replace
 from datetime import timedelta
 from functools import partial
 from pathlib import Path
@@ -13,13 +13,14 @@ from warren.state import commands as c
 from warren.state.versions import COMMANDS_VERSION
 from warren.store import audit_file
 from warren.store.audit_file import AuditFile
-from warren.store.log import LogMember
+from warren.store.log import LogMember, ReplicatedLog
 from warren.store.raft.compaction import SnapshotLimits
-from warren.store.raft.engine import RaftLog
 from warren.store.store import Store
 from warren.testing.builders import NOON, a_cluster, a_node, a_spec
 
-from tests.contract.support.raft_members import a_config, a_pki, address, node_id
+from tests.contract.support.log_engines import Engines
+from tests.contract.support.log_members import write_until_trimmed
+from tests.contract.support.raft_members import address, node_id
 
 TIMEOUT = timedelta(seconds=10)
 
@@ -29,16 +30,16 @@ class Managers:
     entries.
     """
 
-    def __init__(self, directory: Path) -> None:
-        self._directory = directory
-        self._pki = a_pki(directory / "pki")
+    def __init__(self, engines: Engines) -> None:
+        self._engines = engines
+        self.logs: dict[int, ReplicatedLog] = {}
         self.stores: dict[int, Store] = {}
 
     async def start(self, number: int) -> None:
         limits = SnapshotLimits(snapshot_entries=20, tail_entries=10)
-        config = a_config(self._directory, number, self._pki, limits=limits)
-        config = replace(config, commands_version=COMMANDS_VERSION)
-        log = RaftLog(config, on_failure=pytest.fail)
+        log = self.logs[number] = self._engines.make(
+            number, limits=limits, version=COMMANDS_VERSION
+        )
         self.stores[number] = Store(log, AuditFile(self.audit(number), lines_per_file=25))
         await self.stores[number].start()
 
@@ -59,7 +60,7 @@ class Managers:
                 await until(store, partial(has, store, index))
 
     def audit(self, number: int) -> Path:
-        return self._directory / f"audit-{number}"
+        return self._engines.directory / f"audit-{number}"
 
     def files(self, number: int) -> dict[str, bytes]:
         return {path.name: path.read_bytes() for path in audit_file.files(self.audit(number))}
@@ -76,8 +77,8 @@ async def until(store: Store, condition: Callable[[], bool]) -> None:
 
 
 @pytest.fixture
-async def managers(tmp_path: Path) -> AsyncIterator[Managers]:
-    made = Managers(tmp_path)
+async def managers(engines: Engines) -> AsyncIterator[Managers]:
+    made = Managers(engines)
     try:
         await made.start(1)
         first = made.stores[1]
@@ -110,10 +111,13 @@ async def test_a_manager_that_was_down_for_long_misses_lines_and_then_matches_th
     await managers.change(*range(1, 11))
     await managers.stop(3)
     await managers.change(*range(11, 80))
+    numbers = itertools.count(80)
+    await write_until_trimmed(managers.logs[1], lambda: managers.change(next(numbers)))
     await managers.start(3)
-    await managers.change(*range(80, 111))
+    await managers.change(*itertools.islice(numbers, 31))
 
     lines = list(audit_file.read(managers.audit(3), AuditQuestion()))
     (breach,) = breaches(lines)
     assert breach.startswith("lines 11 to ")
-    assert managers.files(3)["0000000101.jsonl"] == managers.files(1)["0000000101.jsonl"]
+    newest = max(managers.files(1))
+    assert managers.files(3)[newest] == managers.files(1)[newest]

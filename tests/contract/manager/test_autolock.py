@@ -4,25 +4,35 @@ The tests take seconds each, are bounded by deadlines, and use only loopback add
 """
 
 from collections.abc import Iterator
+from contextlib import closing, suppress
 from datetime import timedelta
 from pathlib import Path
 
 import pytest
 from warren.api import convert, warren_pb2
-from warren.bootstrap import autolock, node_files
+from warren.bootstrap import autolock
 from warren.client import Client, rotations
 from warren.model.errors import FailedPrecondition, InvalidInput, WarrenError
 from warren.model.secrets import KeyEncryptionKey, SecretKeys, SecretReference, SecretSpec
 from warren.model.services import Secret, ServiceSpec
+from warren.model.stores import StoreEngine
 from warren.state.cluster import ClusterState
-from warren.store import locking, passphrases
+from warren.store import locations, locking, passphrases
 from warren.store.encryption import SecretCipher
+from warren.store.etcd.client import EtcdClient, prefix_end
+from warren.store.etcd.keys import RecordKind
+from warren.store.etcd.records import Records
+from warren.store.etcd.records_pb2 import Record
 from warren.store.passphrases import ScryptCost
 
-from tests.contract.support.manager_processes import Host, form_cluster, hosts, members, wait_until
+from tests.contract.support.etcd_servers import EtcdCluster
+from tests.contract.support.manager_clusters import (
+    EVERYONE,
+    three_managers,
+)
+from tests.contract.support.manager_processes import Host, wait_until
 
 PASSPHRASE, OTHER = Secret("correct horse 41"), Secret("battery staple 7")
-EVERYONE = ["m1", "m2", "m3"]
 PATIENCE = timedelta(minutes=2)
 COUNT = 150
 """The number of secrets. Rotating them takes three commands."""
@@ -34,11 +44,9 @@ def _cheap(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.fixture
-def three(tmp_path: Path) -> Iterator[list[Host]]:
+def three(tmp_path: Path, store_etcd: EtcdCluster | None) -> Iterator[list[Host]]:
     """Provides a cluster of three managers."""
-    with hosts(tmp_path, 3) as made:
-        first = form_cluster(made)
-        wait_until(lambda: members(first.cluster()) == EVERYONE, "three members", deadline=120)
+    with three_managers(tmp_path, store_etcd) as made:
         yield made
 
 
@@ -77,17 +85,19 @@ def _sealer_keys(state: ClusterState, passphrase: Secret) -> SecretKeys:
     return ring.require_opened(state.cluster.id, keys)
 
 
-def files_with(host: Host, data: bytes) -> list[str]:
-    """Returns the names of the manager's Raft files that contain the bytes."""
-    directory = node_files.raft_path(host.config)
-    return [path.name for path in directory.rglob("*") if path.is_file() and holds(path, data)]
-
-
-def holds(path: Path, data: bytes) -> bool:
-    try:
-        return data in path.read_bytes()
-    except FileNotFoundError:
-        return False
+def log_content(host: Host) -> bytes:
+    """Returns what can be read with the manager's disk: its files, and the entries in etcd."""
+    content = []
+    for path in filter(Path.is_file, host.config.state_dir.rglob("*")):
+        with suppress(FileNotFoundError):
+            content.append(path.read_bytes())
+    location = locations.read(host.config.state_dir)
+    if location.engine is StoreEngine.ETCD:
+        records = Records(location)
+        with closing(EtcdClient(host.config.etcd_settings)) as client:
+            pairs = client.range(records.keys.entries, prefix_end(records.keys.entries)).kvs
+        content += [records.decrypt(RecordKind.ENTRY, Record.FromString(p.value)) for p in pairs]
+    return b"".join(content)
 
 
 def locked(host: Host) -> tuple[str, ...] | None:
@@ -100,9 +110,7 @@ def locked(host: Host) -> tuple[str, ...] | None:
     return None if autolock.unresponsive(view) else autolock.locked(view)
 
 
-def test_restarted_managers_are_locked_and_store_no_plaintext_key(
-    three: list[Host],
-) -> None:
+def test_restarted_managers_are_locked_and_store_no_plaintext_key(three: list[Host]) -> None:
     first = three[0]
     with first.client(timeout=60) as client:
         put(client, 3)
@@ -110,8 +118,9 @@ def test_restarted_managers_are_locked_and_store_no_plaintext_key(
         autolock.turn_on(client, PASSPHRASE)
         rotations.wait_resealed(client, timeout=PATIENCE)
         (key,) = keys_in(state_of(client), PASSPHRASE)
-    assert [bool(files_with(host, before)) for host in three] == [True] * 3, "or it could not fail"
-    assert [files_with(host, key) for host in three] == [[], [], []]
+    logs = [log_content(host) for host in three]
+    assert [before in log for log in logs] == [True] * 3, "or it could not fail"
+    assert [key in log for log in logs] == [False] * 3
 
     for host in three:
         host.kill()

@@ -1,6 +1,7 @@
 """Tests real manager processes that grow from one to three and survive each other's failures.
 
-The tests take seconds each, are bounded by deadlines, and use only loopback addresses.
+The tests run on both storage engines. They take seconds each, are bounded by deadlines, and use
+only loopback addresses.
 """
 
 import json
@@ -12,47 +13,30 @@ from pathlib import Path
 import pytest
 from warren.client import daemon_pages
 from warren.model.audit import breaches
-from warren.model.errors import FailedPrecondition, Unavailable, WarrenError
 from warren.model.nodes import NodeRole, NodeSpec
 from warren.model.services import ServiceSpec
 
+from tests.contract.support.etcd_servers import EtcdCluster
+from tests.contract.support.manager_clusters import (
+    EVERYONE,
+    apply,
+    leader_of,
+    services,
+    three_managers,
+)
 from tests.contract.support.manager_processes import (
     DEADLINE,
     Host,
-    form_cluster,
-    hosts,
     members,
     wait_until,
 )
 
-EVERYONE = ["m1", "m2", "m3"]
-
 
 @pytest.fixture
-def three(tmp_path: Path) -> Iterator[list[Host]]:
+def three(tmp_path: Path, store_etcd: EtcdCluster | None) -> Iterator[list[Host]]:
     """Provides a cluster of three managers that joined one at a time."""
-    with hosts(tmp_path, 3) as made:
-        first = form_cluster(made)
-        wait_until(lambda: members(first.cluster()) == EVERYONE, "three members")
+    with three_managers(tmp_path, store_etcd) as made:
         yield made
-
-
-def apply(host: Host, name: str) -> None:
-    with host.client(timeout=20.0) as client:
-        client.apply_service(ServiceSpec(name=name, image="example/web:1"), ["image"])
-
-
-def services(host: Host) -> list[str]:
-    with host.client(timeout=20.0) as client:
-        return [view.service.spec.name for view in client.list_services()]
-
-
-def leader_of(made: list[Host]) -> Host:
-    def found() -> Host | None:
-        names = [view.leader for host in made if host.process and (view := host.cluster())]
-        return next((h for h in made if h.name in names and h.process), None)
-
-    return wait_until(found, "a living leader is known")
 
 
 def test_every_manager_answers_for_the_cluster(three: list[Host]) -> None:
@@ -119,17 +103,6 @@ def test_a_leader_that_restarts_hands_over_and_fails_no_call(three: list[Host]) 
     assert "transferred leadership to" in leader.log
 
 
-def test_a_manager_without_quorum_serves_only_stale_reads(three: list[Host]) -> None:
-    apply(three[0], "kept")
-    wait_until(lambda: stale_services(three[2]) == ["kept"], "m3 has it")
-    for host in three[:2]:
-        host.kill()
-
-    assert stale_services(three[2]) == ["kept"]
-    with three[2].client(timeout=1.5) as client, pytest.raises(Unavailable, match="majority"):
-        client.list_services()
-
-
 def test_a_demoted_leader_hands_over_and_stops(three: list[Host]) -> None:
     leader = leader_of(three)
     asked = next(host for host in three if host is not leader)
@@ -146,31 +119,23 @@ def test_a_demoted_leader_hands_over_and_stops(three: list[Host]) -> None:
     assert leader.process is not None
     assert leader.process.wait(timeout=DEADLINE) == 0
     assert list(leader.config.state_dir.glob("raft*")) == []
+    assert list(leader.config.state_dir.glob("etcd*")) == []
+    assert list(leader.config.state_dir.glob("store*")) == []
 
 
-def test_a_manager_needed_for_quorum_is_not_removed(three: list[Host]) -> None:
+def test_a_manager_that_was_removed_while_it_was_down_cannot_return(three: list[Host]) -> None:
     leader = leader_of(three)
     dead, stays = (host for host in three if host is not leader)
     dead.kill()
-    sentence = (
-        f"removing {stays.name} would leave 1 of 2 managers reachable, but a quorum requires 2"
-    )
 
     with leader.client() as client:
         wait_until(lambda: dead.name not in members(leader.cluster()), "it is missed")
-        with pytest.raises(FailedPrecondition, match=f"^{sentence}$"):
-            client.delete_node(stays.name, force=True)
         removed = client.delete_node(dead.name, force=True)
     dead.start()
 
     assert removed
     wait_until(lambda: "was removed" in dead.log, "it is told why it cannot come back")
     assert members(leader.cluster()) == sorted([leader.name, stays.name])
-
-
-def stale_services(host: Host) -> list[str]:
-    with host.client() as client:
-        return [view.service.spec.name for view in client.list_services(stale=True)]
 
 
 def test_the_state_survives_a_kill_of_all_managers(three: list[Host]) -> None:
@@ -194,19 +159,3 @@ def test_a_graceful_stop_transfers_leadership(three: list[Host]) -> None:
     living = [host for host in three if host is not leader]
     assert leader_of(living) is not leader
     assert leader.log.splitlines()[-1].endswith("manager stopped")
-
-
-def test_the_error_reports_a_lost_quorum(three: list[Host]) -> None:
-    three[0].kill()
-    three[1].kill()
-
-    def refusal() -> str:
-        with three[2].client(timeout=1.0) as client:
-            try:
-                client.list_services()
-            except WarrenError as error:
-                return f"{type(error).__name__}: {error}"
-        return ""
-
-    expected = "Unavailable: no leader: a quorum (majority) of the managers must be reachable"
-    wait_until(lambda: refusal() == expected, "the refusal")

@@ -11,14 +11,14 @@ from warren.bootstrap import node_files
 from warren.model.errors import Unavailable
 from warren.model.services import ServiceSpec
 
-from tests.contract.manager.test_managers import (
+from tests.contract.support import namespaces
+from tests.contract.support.manager_clusters import (
     EVERYONE,
     apply,
     leader_of,
     services,
     stale_services,
 )
-from tests.contract.support import namespaces
 from tests.contract.support.manager_processes import Host, form_cluster, hosts, members, wait_until
 
 NO_SPACE = "cannot write the log: No space left on device"

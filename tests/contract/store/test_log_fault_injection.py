@@ -1,7 +1,7 @@
 """Tests linearizability while real member processes are killed and suspended.
 
 Three members run on loopback. The test kills the leader or all members with SIGKILL, or sends
-SIGSTOP for longer than leadership lasts. Clients write through any leader, including stale ones,
+SIGSTOP until another member is the leader. Clients write through any leader, including stale ones,
 and retry with the same key when the outcome is unknown. Afterwards, the history must be
 linearizable and all members must have the same state. Set `WARREN_FIRE_SECONDS` for a longer run.
 """
@@ -16,8 +16,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.contract.support.raft_members import a_pki
-from tests.contract.support.raft_process import Member
+from tests.contract.support.etcd_servers import EtcdCluster
+from tests.contract.support.log_engines import new_log
+from tests.contract.support.log_process import Member
 from tests.simulation.linearizability import Operation, OperationKind, unexplained
 
 SECONDS = float(os.environ.get("WARREN_FIRE_SECONDS", "12"))
@@ -27,11 +28,9 @@ KEYS = 4
 
 
 @pytest.fixture
-def members(tmp_path: Path) -> Iterator[list[Member]]:
+def members(tmp_path: Path, store_etcd: EtcdCluster | None) -> Iterator[list[Member]]:
     """Provides a cluster grown from one member to three."""
-    pki = a_pki(tmp_path / "pki")
-    for number in (1, 2, 3):
-        pki.files(f"n{number}")
+    new_log(tmp_path, store_etcd, PORT)
     made = [Member(tmp_path, number, PORT) for number in (1, 2, 3)]
     for member in made:
         member.start()
@@ -91,7 +90,8 @@ def inject_fault(members: list[Member], chance: random.Random, counts: dict[str,
         counts["leader killed"] += victim is leader
     else:
         victim.signal(signal.SIGSTOP)
-        time.sleep(chance.uniform(0.4, 1.5))
+        wait_leader([member for member in members if member is not victim])
+        time.sleep(chance.uniform(0.0, 1.0))
         victim.signal(signal.SIGCONT)
         counts["stopped"] += 1
 

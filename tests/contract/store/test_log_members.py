@@ -1,4 +1,4 @@
-"""Changes of membership and leadership: the same tests for the engine and for the fake log."""
+"""Changes of membership and leadership: the same tests for both engines and for the fake log."""
 
 from collections.abc import AsyncIterator
 from pathlib import Path
@@ -8,21 +8,21 @@ from warren.model.errors import FailedPrecondition, Unavailable
 from warren.store.log import ReplicatedLog
 from warren.testing.fake_log import FakeLog
 
-from tests.contract.store.test_log import (
+from tests.contract.support.etcd_servers import EtcdCluster
+from tests.contract.support.log_engines import new_log
+from tests.contract.support.log_members import (
     TIMEOUT,
     ThreeMembers,
     member,
-    nobody_listens_afterwards,
-    wait_lead,
     wait_leader,
 )
 from tests.contract.support.raft_members import RecordingStateMachine, address
 
-__all__ = ["nobody_listens_afterwards"]
 
-
-@pytest.fixture(params=["fake", "raft"])
-async def leader(request: pytest.FixtureRequest, tmp_path: Path) -> AsyncIterator[ReplicatedLog]:
+@pytest.fixture(params=["fake", "raft", "etcd"])
+async def leader(
+    request: pytest.FixtureRequest, tmp_path: Path, etcd: EtcdCluster
+) -> AsyncIterator[ReplicatedLog]:
     """Provides the leader n1 after it has added n2 and n3."""
     if request.param == "fake":
         fake = FakeLog(address(1), node_id="n1")
@@ -31,13 +31,8 @@ async def leader(request: pytest.FixtureRequest, tmp_path: Path) -> AsyncIterato
             await fake.add_member(member(number), TIMEOUT)
         yield fake
         return
-    trio = ThreeMembers(tmp_path)
-    await trio.start(1)
-    await wait_lead(trio.logs[1])
-    await trio.grow(2, 3)
-    yield trio.logs[1]
-    for number in list(trio.logs):
-        await trio.stop(number)
+    async with new_log(tmp_path, etcd if request.param == "etcd" else None) as engines:
+        yield (await ThreeMembers(engines).form()).logs[1]
 
 
 def voters(log: ReplicatedLog) -> dict[str, bool]:

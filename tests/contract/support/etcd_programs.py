@@ -7,12 +7,11 @@ or the path of an `etcd` program that has `etcdutl` beside it.
 import atexit
 import os
 import shutil
+import subprocess
 import tempfile
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
-
-from tests import debs
 
 VARIABLE = "WARREN_TEST_ETCD"
 
@@ -25,6 +24,10 @@ class EtcdPrograms:
     etcdctl: Path
     etcdutl: Path
     """The command that restores snapshots. In etcd 3.4, this is etcdctl."""
+
+    def version(self) -> str:
+        """Returns the server's version, such as 3.4.23."""
+        return subprocess.check_output([self.etcd, "--version"], text=True).split()[2]
 
 
 @cache
@@ -46,6 +49,9 @@ def selected() -> EtcdPrograms:
 
 
 def _unpack(package: str, name: str, release: str) -> Path:
+    # This needs PYTHONPATH=collections, which the benchmarks without etcd do not set.
+    from tests import debs
+
     directory = Path(tempfile.mkdtemp(prefix=f"warren-test-{name}-"))
     atexit.register(shutil.rmtree, directory, ignore_errors=True)
     return debs.program(package, directory, f"usr/bin/{name}", release)

@@ -96,8 +96,7 @@ class Host:
     def create(self, store: StoreEngine = StoreEngine.RAFT) -> None:
         """Creates a cluster on this host. For etcd, the file `config.etcd_settings` must exist."""
         public_key = mesh_key.public_key(self.config.mesh_key_path)
-        options = {} if store is StoreEngine.RAFT else {"store": store}
-        create.create_cluster(self.config, self.spec, self.node, public_key, **options)
+        create.create_cluster(self.config, self.spec, self.node, public_key, store=store)
 
     def join(self, token: str, *others: "Host") -> None:
         """Joins the cluster through any of `others`."""

@@ -103,6 +103,8 @@ class RecordingStateMachine:
 
     def __init__(self) -> None:
         self.commands: list[bytes] = []
+        self.restored = 0
+        """The number of commands that came from a snapshot."""
         self._loop = asyncio.get_running_loop()
         self._changed = asyncio.Event()
 
@@ -123,4 +125,5 @@ class RecordingStateMachine:
 
     def restore(self, snapshot: bytes) -> None:
         self.commands = snapshot.split(b"\n") if snapshot else []
+        self.restored = len(self.commands)
         self._loop.call_soon_threadsafe(self._changed.set)

@@ -1,7 +1,8 @@
-"""Runs one real Raft member as a process that is controlled by JSON lines on stdin and stdout.
+"""Runs one member of a log as a process that is controlled by JSON lines on stdin and stdout.
 
-Usage: `python -m tests.contract.support.raft_process DIRECTORY NUMBER PORT`, with certificates in
-DIRECTORY/pki. The state machine is a set of registers. Each response carries the ID of its request.
+Usage: `python -m tests.contract.support.log_process DIRECTORY NUMBER PORT`, where DIRECTORY was
+prepared by `log_engines.new_log`. The state machine is a set of registers. Each response carries
+the ID of its request.
 """
 
 import asyncio
@@ -20,11 +21,11 @@ from pathlib import Path
 from typing import Any
 
 from warren.model.errors import DeadlineExceeded, WarrenError
-from warren.store.log import LogMember
+from warren.store.log import LogMember, ReplicatedLog
 from warren.store.raft.compaction import SnapshotLimits
-from warren.store.raft.engine import RaftLog
 
-from tests.contract.support.raft_members import Pki, a_config, address, node_id
+from tests.contract.support.log_engines import Engines
+from tests.contract.support.raft_members import address, node_id
 
 TIMEOUT = timedelta(seconds=2)
 
@@ -71,7 +72,7 @@ class Member:
             [
                 sys.executable,
                 "-m",
-                "tests.contract.support.raft_process",
+                "tests.contract.support.log_process",
                 str(self.directory),
                 str(self.number),
                 str(self.port),
@@ -137,15 +138,13 @@ class Member:
 async def _serve(directory: Path, number: int, port: int) -> None:
     loop = asyncio.get_running_loop()
     registers = Registers()
-    pki = Pki(directory / "pki", None)  # type: ignore[arg-type]  # certificates exist already
     limits = SnapshotLimits(snapshot_entries=2000, tail_entries=500)
-    config = a_config(directory, number, pki, port=port, limits=limits)
 
     def fail(reason: str) -> None:
         print(f"fatal: {reason}", file=sys.stderr, flush=True)
         os._exit(3)
 
-    log = RaftLog(config, on_failure=fail)
+    log = Engines(directory, port).make(number, limits=limits, on_failure=fail)
     await log.start(registers)
     reader = asyncio.StreamReader(limit=1 << 24)
     await loop.connect_read_pipe(lambda: asyncio.StreamReaderProtocol(reader), sys.stdin)
@@ -155,7 +154,7 @@ async def _serve(directory: Path, number: int, port: int) -> None:
     await log.stop()
 
 
-async def _answer(log: RaftLog, registers: Registers, request: dict[str, Any]) -> None:
+async def _answer(log: ReplicatedLog, registers: Registers, request: dict[str, Any]) -> None:
     try:
         answer = await _do(log, registers, request)
     except DeadlineExceeded as error:
@@ -166,7 +165,7 @@ async def _answer(log: RaftLog, registers: Registers, request: dict[str, Any]) -
     sys.stdout.flush()
 
 
-async def _do(log: RaftLog, registers: Registers, request: dict[str, Any]) -> dict[str, Any]:
+async def _do(log: ReplicatedLog, registers: Registers, request: dict[str, Any]) -> dict[str, Any]:
     match request["do"]:
         case "write":
             command = json.dumps([request["key"], request["value"]]).encode()
