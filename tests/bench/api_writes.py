@@ -38,16 +38,18 @@ def main() -> None:
         for name, first in (("leader", leader), ("follower", others[0] if others else None)):
             if first is None:
                 continue
-            connection = _connection(leader, [first, *(x for x in h if x is not first)])
+            connection = operator_connection(leader, [first, *(x for x in h if x is not first)])
             before = _cpu(h)
-            _one_after_another(connection, name, options.writes)
+            p50, p99 = latency_ms(connection, options.writes)
+            print(f"one write, via {name}: p50 {p50:.2f} ms, p99 {p99:.2f} ms")
             _print_cpu(h, before, options.writes)
             before = _cpu(h)
-            _at_once(connection, name, options.clients, options.each)
+            rate = throughput(connection, options.clients, options.each)
+            print(f"{options.clients} in flight, via {name}: {rate:.0f} writes/s")
             _print_cpu(h, before, options.clients * options.each)
 
 
-def _connection(leader: Host, order: list[Host]) -> Connection:
+def operator_connection(leader: Host, order: list[Host]) -> Connection:
     """Returns an operator's connection that tries the managers in the given order."""
     key = certificates.new_key()
     with leader.client() as client:
@@ -59,40 +61,40 @@ def _connection(leader: Host, order: list[Host]) -> Connection:
     return Connection(endpoints=endpoints, credentials=credentials, source="bench")
 
 
-def _one_after_another(connection: Connection, name: str, count: int) -> None:
+def latency_ms(connection: Connection, count: int) -> tuple[float, float]:
+    """Returns the median and the 99th percentile of sequential writes."""
     with Client(connection) as client:
         for number in range(20):
-            _write(client, "register", -number - 1)
+            write(client, "register", -number - 1)
         times = []
         for number in range(count):
             begin = time.perf_counter()
-            _write(client, "register", number)
+            write(client, "register", number)
             times.append((time.perf_counter() - begin) * 1000)
-    p50, p99 = statistics.median(times), statistics.quantiles(times, n=100)[98]
-    print(f"one write, via {name}: p50 {p50:.2f} ms, p99 {p99:.2f} ms")
+    return statistics.median(times), statistics.quantiles(times, n=100)[98]
 
 
-def _at_once(connection: Connection, name: str, clients: int, each: int) -> None:
+def throughput(connection: Connection, clients: int, each: int) -> float:
+    """Returns the writes per second of concurrent clients."""
     begin: list[float] = []
     barrier = threading.Barrier(clients, action=lambda: begin.append(time.perf_counter()))
 
     def work(number: int) -> None:
         with Client(connection, timeout=60.0) as client:
-            _write(client, f"register-{number}", -1)
+            write(client, f"register-{number}", -1)
             barrier.wait()
             for count in range(each):
-                _write(client, f"register-{number}", count)
+                write(client, f"register-{number}", count)
 
     threads = [threading.Thread(target=work, args=(number,)) for number in range(clients)]
     for thread in threads:
         thread.start()
     for thread in threads:
         thread.join()
-    rate = clients * each / (time.perf_counter() - begin[0])
-    print(f"{clients} in flight, via {name}: {rate:.0f} writes/s")
+    return clients * each / (time.perf_counter() - begin[0])
 
 
-def _write(client: Client, name: str, number: int) -> None:
+def write(client: Client, name: str, number: int) -> None:
     spec = ServiceSpec(name=name, image=IMAGE, replicas=0, labels={"n": str(number)})
     client.apply_service(spec, ("image", "replicas", "labels"))
 

@@ -13,8 +13,9 @@ import time
 from pathlib import Path
 from typing import Any
 
-from tests.bench.raft_member import apply_cost
-from tests.contract.support.raft_members import a_pki
+from tests.bench.store_member import apply_cost
+from tests.contract.support.etcd_servers import EtcdCluster
+from tests.contract.support.log_engines import new_log
 
 PORT = 21745
 OBJECTS = 100_000
@@ -32,7 +33,7 @@ class Process:
         """Starts the member and waits until it has restored its state."""
         arguments = [str(self.directory), str(self.number), str(PORT), str(self.entries)]
         self._process = subprocess.Popen(
-            [sys.executable, "-m", "tests.bench.raft_member", *arguments],
+            [sys.executable, "-m", "tests.bench.store_member", *arguments],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             text=True,
@@ -62,11 +63,16 @@ class Process:
 class Cluster:
     """A cluster that starts with one member and adds the others."""
 
-    def __init__(self, directory: Path, *, entries: int = 5000, members: int = 3) -> None:
-        pki = a_pki(directory / "pki")
+    def __init__(
+        self,
+        directory: Path,
+        *,
+        entries: int = 5000,
+        members: int = 3,
+        etcd: EtcdCluster | None = None,
+    ) -> None:
+        new_log(directory, etcd, PORT)
         numbers = range(1, members + 1)
-        for number in numbers:
-            pki.files(f"n{number}")
         self.members = [Process(directory, number, entries=entries) for number in numbers]
         for member in self.members:
             member.start()

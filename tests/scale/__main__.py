@@ -16,14 +16,16 @@ from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 
+from warren.model.stores import StoreEngine
+
 from tests.bench import figures
+from tests.contract.support import etcd_programs
 from tests.scale import cluster, report, runner
 from tests.scale.profiler import Profiler
 from tests.scale.results import CROWDED_SUFFIX, CROWDED_TASKS_PER_NODE, StepResult
-from tests.scale.steps import STEPS
+from tests.scale.steps import STEPS, steps_for
 
-_RECORDED_SIZES = [100, 300, 1000]
-_RECORDED_STEPS = [step for step in STEPS if step != "service-ls"]
+_RECORDED_SIZES = {StoreEngine.RAFT: [100, 300, 1000], StoreEngine.ETCD: [1000]}
 _CROWDED_STEPS = ["connect", "service-ls", "node-ls"]
 
 
@@ -31,21 +33,27 @@ def main() -> int:
     options = _parser().parse_args()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     if options.record is None:
-        results = _run(options, options.nodes, options.with_tasks, options.steps)
+        steps = options.steps or steps_for(options.store)
+        results = _run(options, options.nodes, options.with_tasks, steps)
     else:
-        results = _record(options, options.record or _RECORDED_SIZES)
+        results = _record(options, options.record or _RECORDED_SIZES[options.store])
     return int(any(result.failure or result.has_caused_damage for result in results))
 
 
 def _record(options: argparse.Namespace, sizes: Sequence[int]) -> list[StepResult]:
     """Runs all steps at each size, and writes the results to the documentation."""
     results = []
+    steps = [step for step in steps_for(options.store) if step != "service-ls"]
     for nodes in sizes:
-        results += _run(options, nodes, 0, _RECORDED_STEPS)
+        results += _run(options, nodes, 0, steps)
         crowded = _run(options, nodes, CROWDED_TASKS_PER_NODE, _CROWDED_STEPS)
         results += [replace(result, step=result.step + CROWDED_SUFFIX) for result in crowded]
     machine = figures.this_machine() + (", busy with other jobs" if options.busy else "")
-    record = report.Record(machine=machine, results=results)
+    if options.store is StoreEngine.ETCD:
+        machine += f", etcd {etcd_programs.selected().version()}"
+        record = replace(report.read(), etcd=report.Record(machine=machine, results=results))
+    else:
+        record = replace(report.read(), machine=machine, results=results)
     report.write(record)
     print(f"\n{report.main_table(record)}\n\nThe results are in docs/{report.PAGE}.")
     return results
@@ -63,7 +71,9 @@ def _run(
             output.mkdir(parents=True, exist_ok=True)
         profiler = Profiler(py_spy=options.py_spy, directory=output) if options.py_spy else None
         try:
-            with cluster.running(directory, nodes, tasks_per_node=tasks_per_node) as running:
+            with cluster.running(
+                directory, nodes, tasks_per_node=tasks_per_node, store=options.store
+            ) as running:
                 steps_runner = runner.Runner(running, limit=options.limit, profiler=profiler)
                 return list(steps_runner.run_all(steps))
         finally:
@@ -81,10 +91,10 @@ def _parser() -> argparse.ArgumentParser:
     )
     add = parser.add_argument
     add("--nodes", type=_node_count, default=100, help="the number of workers (default: 100)")
+    add("--store", type=StoreEngine, default="raft", metavar="raft|etcd", help="the storage engine")
     add(
         "--steps",
         type=_step_names,
-        default=list(STEPS),
         help="comma-separated steps (default: all); `connect` always runs first",
     )
     add(
@@ -108,8 +118,8 @@ def _parser() -> argparse.ArgumentParser:
         type=_node_count,
         nargs="*",
         metavar="NODES",
-        help="run all steps at these sizes (default: 100 300 1000), and update the documentation; "
-        "ignores --nodes, --steps and --with-tasks",
+        help="run all steps at these sizes (default: 100 300 1000, or 1000 on etcd), and update "
+        "the documentation; ignores --nodes, --steps and --with-tasks",
     )
     add("--busy", action="store_true", help="record that the machine was running other jobs")
     return parser

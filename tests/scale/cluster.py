@@ -18,8 +18,10 @@ from warren.drivers import mesh_key
 from warren.model.clusters import ClusterSpec
 from warren.model.errors import WarrenError
 from warren.model.nodes import NodeRole, NodeSpec
+from warren.model.stores import StoreEngine
 
-from tests.contract.support import manager_processes
+from tests.contract.support import manager_clusters, manager_processes
+from tests.contract.support.etcd_servers import EtcdCluster
 from tests.contract.support.manager_processes import Host
 from tests.scale import snapshot, workload
 from tests.scale.simulator import Progress, Simulator, SimulatorProcess
@@ -159,7 +161,13 @@ def terms_won(host: Host) -> list[int]:
 
 
 @contextmanager
-def running(directory: Path, node_count: int, *, tasks_per_node: int = 0) -> Iterator[ScaleCluster]:
+def running(
+    directory: Path,
+    node_count: int,
+    *,
+    tasks_per_node: int = 0,
+    store: StoreEngine = StoreEngine.RAFT,
+) -> Iterator[ScaleCluster]:
     """Yields a cluster whose workers have not started yet, and ends its processes on exit."""
     _, file_limit = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (file_limit, file_limit))
@@ -172,7 +180,10 @@ def running(directory: Path, node_count: int, *, tasks_per_node: int = 0) -> Ite
         for host in managers:
             host.node = NodeSpec(name=host.name, roles=(NodeRole.MANAGER,))
             stack.callback(host.kill)
-        managers[0].create()
+        if store is StoreEngine.ETCD:
+            etcd = stack.enter_context(EtcdCluster(directory / "etcd"))
+            manager_clusters.configure_etcd(managers, etcd)
+        managers[0].create(store)
         ca_certificate, nodes = snapshot.write(managers[0].config, directory, node_count, services)
         _start(managers[0])
         addresses = tuple(f"{address}:{spec.api_port}" for address in MANAGER_ADDRESSES)

@@ -7,9 +7,11 @@ python -m tests.scale.report --check    fail if they are outdated
 import json
 import re
 import sys
-from collections.abc import Callable, Iterable, Sequence
+import textwrap
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass
 from pathlib import Path
+from typing import Any
 
 from tests.bench import figures
 from tests.scale import plot
@@ -27,6 +29,8 @@ class Record:
 
     machine: str
     results: Results
+    etcd: "Record | None" = None
+    """The results of the separate run with `STORE=etcd`."""
 
     @property
     def sizes(self) -> list[int]:
@@ -114,6 +118,13 @@ ROWS = [
     Row("4 % of the nodes are silent, until their tasks run elsewhere", _of_step("rack-silent")),
     Row("Half of the nodes return after 15 s, until all are ready", _of_step("half-silent")),
 ]
+MOVE_ROWS = [
+    Row("Move to etcd: longest write pause", _of_step("move-to-etcd", "pause_seconds"), "s", 5),
+    Row("Move to etcd, until all nodes have sessions", _of_step("move-to-etcd")),
+    Row("Move to Raft: longest write pause", _of_step("move-to-raft", "pause_seconds"), "s", 5),
+    Row("Move to Raft, until all nodes have sessions", _of_step("move-to-raft")),
+]
+"""The rows that only the run with etcd measures."""
 
 
 _COMMON_COLUMNS = {
@@ -131,9 +142,7 @@ _EXPECTED_ZERO = ("nodes_down", "tasks_lost", "long_holds")
 
 
 def read(docs: Path = figures.DOCS) -> Record:
-    document = json.loads((docs / FILE).read_text(encoding="utf-8"))
-    results = [StepResult(**entry) for entry in document["results"]]
-    return Record(machine=document["machine"], results=results)
+    return _from_json(json.loads((docs / FILE).read_text(encoding="utf-8")))
 
 
 def write(record: Record, docs: Path = figures.DOCS) -> None:
@@ -150,13 +159,19 @@ def outdated_files(docs: Path = figures.DOCS) -> list[str]:
 
 
 def main_table(record: Record) -> str:
-    lines = [
-        ["Measurement", *(f"{n:,} nodes" for n in record.sizes), f"Target at {TARGET_NODES:,}"]
-    ]
-    for row in ROWS:
-        values = (row.value(record.of_size(nodes)) for nodes in record.sizes)
+    columns = {f"{n:,} nodes": (record.of_size(n), ROWS) for n in record.sizes}
+    rows = ROWS
+    if (etcd := record.etcd) is not None:
+        rows = [*ROWS, *MOVE_ROWS]
+        columns |= {f"{n:,} nodes on etcd": (etcd.of_size(n), rows) for n in etcd.sizes}
+    lines = [["Measurement", *columns, f"Target at {TARGET_NODES:,}"]]
+    for row in rows:
+        cells = (
+            _cell(row.value(results), row.unit, row.target) if row in measured else "n/a"
+            for results, measured in columns.values()
+        )
         target = "" if row.target is None else figures.quantity([row.target], row.unit)
-        lines.append([row.title, *(_cell(value, row.unit, row.target) for value in values), target])
+        lines.append([row.title, *cells, target])
     return _table(lines)
 
 
@@ -167,16 +182,28 @@ def _files(record: Record, docs: Path) -> dict[str, str]:
     return {FILE: _to_json(record), PAGE: _render_page(record, page), PLOT: _render_plot(record)}
 
 
+def _from_json(document: Mapping[str, Any]) -> Record:
+    return Record(
+        machine=document["machine"],
+        results=[StepResult(**entry) for entry in document["results"]],
+        etcd=_from_json(document["etcd"]) if "etcd" in document else None,
+    )
+
+
 def _to_json(record: Record) -> str:
     """Puts each result on one line, so that diffs show what has changed."""
-    results = ",\n".join("    " + json.dumps(asdict(result)) for result in record.results)
-    return f'{{\n  "machine": {json.dumps(record.machine)},\n  "results": [\n{results}\n  ]\n}}\n'
+    results = ",\n".join("  " + json.dumps(asdict(result)) for result in record.results)
+    members = [f'"machine": {json.dumps(record.machine)}', f'"results": [\n{results}\n]']
+    if record.etcd is not None:
+        members.append(f'"etcd": {_to_json(record.etcd).rstrip()}')
+    return "{\n" + textwrap.indent(",\n".join(members), "  ") + "\n}\n"
 
 
 def _render_page(record: Record, page: str) -> str:
     """Returns the page with each section from `<!-- figures: … -->` to `<!-- end -->` rewritten."""
+    etcd = f"\nMachine for etcd: {record.etcd.machine}." if record.etcd else ""
     sections = {
-        "results": f"Machine: {record.machine}. Values that miss their target are bold.\n\n"
+        "results": f"Machine: {record.machine}.{etcd} Values that miss their target are bold.\n\n"
         + main_table(record),
         "plot": f"![Durations by the number of nodes, on logarithmic axes]({PLOT})",
         "steps": f"The leader's costs in each step with {record.sizes[-1]:,} nodes:\n\n"

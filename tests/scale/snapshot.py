@@ -14,15 +14,17 @@ from ipaddress import IPv4Address, IPv4Network
 from pathlib import Path
 
 from warren.api import certificates, convert
-from warren.bootstrap import create, node_files, restore
+from warren.bootstrap import create, founding, node_files, restore
 from warren.config import Config
 from warren.manager.api.certificates import node_ca
 from warren.model.clusters import Cluster
 from warren.model.nodes import Node, NodeDescription, NodeMesh, NodeSpec, NodeStatus
 from warren.model.services import Service
+from warren.model.stores import StoreEngine
 from warren.model.tasks import Task
 from warren.state.apply import apply
 from warren.state.cluster import ClusterState
+from warren.store import locations
 from warren.testing import builders
 
 from tests.scale import workload
@@ -58,11 +60,19 @@ def write(
         services={service.spec.name: service for service in created},
         tasks={task.id: task for task in _tasks(created, nodes, now)},
     )
-    files = restore._log_files(config, node_files.read_membership(config), state, gone=())
-    for name, data in files.items():
-        (raft / name).write_bytes(data)
+    _replace_log(config, state)
     bootstrap.unlink()
     return cluster.ca_certificate, [_identity(cluster, node, directory, now) for node in nodes]
+
+
+def _replace_log(config: Config, state: ClusterState) -> None:
+    membership = node_files.read_membership(config)
+    if locations.read(config.state_dir).engine is StoreEngine.ETCD:
+        location = founding.create_in_etcd(config, membership, restore._snapshot(state))
+        locations.write(config.state_dir, location)
+        return
+    for name, data in restore._log_files(config, membership, state, gone=()).items():
+        (node_files.raft_path(config) / name).write_bytes(data)
 
 
 def _nodes(cluster: Cluster, now: datetime) -> Iterator[Node]:

@@ -17,7 +17,9 @@ from functools import partial
 from pathlib import Path
 
 from warren.model.nodes import NodeRole
+from warren.model.stores import StoreEngine
 
+from tests.bench import write_pauses
 from tests.scale import processes, workload
 from tests.scale.cluster import PLAIN_PYTHON, ScaleCluster, StepFailed, join_host
 from tests.scale.measurement import Measurement
@@ -178,18 +180,9 @@ def settings(step: StepContext) -> Values:
 
 def kill(step: StepContext) -> Values:
     """Kills the leader, and waits until all nodes have sessions with its successor."""
-    cluster = step.cluster
-    cluster.leader().kill()
-    cluster.wait_progress(
-        lambda progress: (
-            progress.sessions == cluster.node_count and progress.oldest_session_at > step.started_at
-        ),
-        "all nodes have new sessions",
-        step.deadline,
-    )
-    seconds = step.elapsed
-    # The new leader cannot declare a node down before this much of its term has passed.
-    time.sleep(cluster.spec.node_down_after.total_seconds())
+    step.cluster.leader().kill()
+    seconds = _wait_new_sessions(step)
+    _wait_until_nodes_can_be_down(step.cluster)
     return {"seconds": seconds}
 
 
@@ -215,14 +208,61 @@ def half_silent(step: StepContext) -> Values:
     return {"seconds": time.monotonic() - restored_at}
 
 
+def move_to_raft(step: StepContext) -> Values:
+    """Moves the log to Raft while a client writes. It needs `--store etcd`."""
+    return _move(step, StoreEngine.RAFT)
+
+
+def move_to_etcd(step: StepContext) -> Values:
+    """Moves the log back to etcd while a client writes."""
+    return _move(step, StoreEngine.ETCD)
+
+
 STEPS: dict[str, Callable[[StepContext], Values]] = {
     step.__name__.replace("_", "-"): step
     for step in (
         *(connect, tasks, rest, write, endpoint, rollout, node_ls, service_ls, mesh, settings),
-        *(kill, node_silent, rack_silent, half_silent, join, joins),
+        *(kill, node_silent, rack_silent, half_silent, join, joins, move_to_raft, move_to_etcd),
     )
 }
 """All steps by name, in their default order."""
+
+
+def steps_for(store: StoreEngine) -> list[str]:
+    """Returns the names of the steps that a cluster on this engine can run."""
+    return [name for name in STEPS if store is StoreEngine.ETCD or not name.startswith("move-")]
+
+
+def _move(step: StepContext, engine: StoreEngine) -> Values:
+    cluster, leader = step.cluster, step.cluster.leader()
+    with (
+        leader.client(step.limit) as writer,
+        leader.client(step.limit) as client,
+        write_pauses.measured(writer) as pauses,
+    ):
+        if not client.move_store(engine).changed:
+            raise StepFailed(f"the cluster already uses {engine.value}")
+        seconds = _wait_new_sessions(step)
+    _wait_until_nodes_can_be_down(cluster)
+    return {"seconds": seconds, "pause_seconds": max(pauses)}
+
+
+def _wait_new_sessions(step: StepContext) -> float:
+    """Returns the seconds from the start of the step until every node has a new session."""
+    step.cluster.wait_progress(
+        lambda progress: (
+            progress.sessions == step.cluster.node_count
+            and progress.oldest_session_at > step.started_at
+        ),
+        "all nodes have new sessions",
+        step.deadline,
+    )
+    return step.elapsed
+
+
+def _wait_until_nodes_can_be_down(cluster: ScaleCluster) -> None:
+    """Waits for the part of a new leader's term in which it cannot declare a node down."""
+    time.sleep(cluster.spec.node_down_after.total_seconds())
 
 
 def _idle_cpu_share(cluster: ScaleCluster, seconds: float) -> float:

@@ -54,6 +54,21 @@ def test_an_edited_file_is_outdated(tmp_path: Path, name: str) -> None:
     assert report.outdated_files(tmp_path) == [name]
 
 
+def test_the_results_on_etcd_are_stored_and_shown_beside_those_on_raft(tmp_path: Path) -> None:
+    moved = StepResult(nodes=1000, step="move-to-raft", values={"seconds": 9, "pause_seconds": 6})
+    etcd = report.Record(machine="other", results=[connected(1000, 8), moved])
+    raft = [connected(100, 1), connected(1000, 9)]
+    record = report.Record(machine="test", results=raft, etcd=etcd)
+    (tmp_path / report.PAGE).write_text(MARKERS)
+
+    report.write(record, tmp_path)
+
+    lines = (tmp_path / report.PAGE).read_text().splitlines()
+    assert report.read(tmp_path) == record
+    assert "| All nodes connect | 1 s | 9 s | 8 s | 15 s |" in lines
+    assert "| Move to Raft: longest write pause | n/a | n/a | **6 s** | 5 s |" in lines
+
+
 def test_the_plot_has_logarithmic_axes_and_omits_failed_steps() -> None:
     image = plot.render([10, 100, 1000], {"square": [0.01, 1, 100], "broken": [1, None, None]})
 

@@ -1,4 +1,4 @@
-"""Runs a manager's store as a process for `raft_store.py`, with the real state machine.
+"""Runs a manager's store as a process on either engine, with the real state machine.
 
 It reads workloads from stdin and prints their results, both as JSON lines.
 """
@@ -29,11 +29,11 @@ from warren.state.commands import (
 from warren.state.versions import COMMANDS_VERSION
 from warren.store.log import LogMember
 from warren.store.raft.compaction import SnapshotLimits
-from warren.store.raft.engine import RaftLog
 from warren.store.store import Store, snapshot_chunks
 from warren.testing.builders import NOON, a_cluster, a_node, a_spec, a_task, at
 
-from tests.contract.support.raft_members import Pki, a_config, address, node_id
+from tests.contract.support.log_engines import Engines
+from tests.contract.support.raft_members import address, node_id
 
 TIMEOUT = timedelta(seconds=10)
 TASKS = 50
@@ -43,12 +43,9 @@ class Bench:
     """One member and its workloads."""
 
     def __init__(self, directory: Path, number: int, port: int, limits: SnapshotLimits) -> None:
-        pki = Pki(directory / "pki", None)  # type: ignore[arg-type]  # certificates exist already
-        config = replace(
-            a_config(directory, number, pki, port=port, limits=limits),
-            commands_version=COMMANDS_VERSION,
+        self.log = Engines(directory, port).make(
+            number, limits=limits, version=COMMANDS_VERSION, on_failure=_die
         )
-        self.log = RaftLog(config, on_failure=_die)
         self.store = Store(self.log)
         self.port = port
 
