@@ -19,13 +19,14 @@ RELEASE ?= trixie
 FLEET ?= lab
 SUBNET ?= 10.79.0.0/24
 MINUTES ?= 5
+STORE ?= raft
 TIMES ?= 5
 export WITHOUT_MANAGERS ?= 40
 SEEDS ?= 500
 START ?= 1
 
 .PHONY: help setup apt generate lock lint types contracts unit simulation modules sanity molecule applications \
-        vm test test-quick test-full test-repeat dashboard bench bench-quick bench-edge bench-install bench-scale simulate simulate-rollouts simulate-jobs \
+        vm test test-quick test-full test-repeat dashboard bench bench-quick bench-edge bench-install bench-scale bench-store simulate simulate-rollouts simulate-jobs \
         chaos demo demo-down fleet fleet-down drill traffic rollouts bundle release release-bundles site test-release test-core format clean
 
 help: ## List the targets
@@ -85,8 +86,11 @@ bench-edge: setup ## Benchmark an ingress node against HAProxy, nginx, Rust and 
 bench-install: setup ## Measure a host's CPU time for site.yml with the system and the portable runtime
 	@PYTHONPATH=collections python -m tests.bench.installation
 
-bench-scale: setup ## Benchmark 100, 300 and 1,000 simulated nodes; writes the results to docs/large-clusters.md
-	@python -m tests.scale --record
+bench-scale: setup ## Benchmark 100, 300 and 1,000 simulated nodes, or 1,000 with STORE=etcd; writes the results to docs/large-clusters.md
+	@PYTHONPATH=collections python -m tests.scale --store $(STORE) --record
+
+bench-store: setup ## Compare the storage engines: write latency, throughput, failover and moves (two minutes)
+	@PYTHONPATH=collections python -m tests.bench.stores
 
 simulate: setup ## Simulate SEEDS=500 clusters from START=1, on all cores
 	@python -m tests.simulation.log --seeds $(SEEDS) --start $(START)
@@ -97,11 +101,11 @@ simulate-rollouts: setup ## Simulate SEEDS=500 clusters with continuous rollouts
 simulate-jobs: setup ## Simulate SEEDS=500 clusters with scheduled and manual job runs, from START=1
 	@python -m tests.simulation.jobs --seeds $(SEEDS) --start $(START)
 
-chaos: setup ## Inject faults into a real cluster for MINUTES=5 or by PLAN=counted, and verify every response
-	@tools/chaos.py $(if $(PLAN),--plan $(PLAN),--minutes $(MINUTES)) $(if $(SEED),--seed $(SEED))
+chaos: setup ## Inject faults into a real cluster for MINUTES=5 or by PLAN=counted, and verify every response; STORE=etcd
+	@tools/chaos.py --store $(STORE) $(if $(PLAN),--plan $(PLAN),--minutes $(MINUTES)) $(if $(SEED),--seed $(SEED))
 
 calm: setup ## Run an idle real cluster for MINUTES=60 under CPU load, and count elections
-	@tools/chaos.py --calm $(MINUTES)
+	@tools/chaos.py --store $(STORE) --calm $(MINUTES)
 
 lint: setup ## Run ruff, yamllint, ansible-lint, shellcheck and the changelog linter
 	@tools/run-tests lint

@@ -2,6 +2,7 @@
 
 make chaos MINUTES=5      inject faults for five minutes, on a new fleet
 make chaos PLAN=counted   inject the fault counts in docs/testing.md; about 25 minutes
+make chaos STORE=etcd     keep the log in etcd; adds faults in etcd, and moves between the engines
 make calm MINUTES=60      expect no elections with busy CPUs and no faults
 tools/chaos.py --reuse NAME …    use and keep an existing fleet with a cluster
 """
@@ -18,36 +19,49 @@ from dataclasses import asdict
 from pathlib import Path
 
 from warren.client.connection import Connection, ConnectionOptions, resolve
+from warren.model.stores import StoreEngine, StoreView
 
 from tests.chaos import calm, cluster, figures, plan
 from tests.chaos.cluster import ROOT, say
 from tests.chaos.figures import Report
+from tests.chaos.health import wait_healthy
 from tests.chaos.hosts import Hosts
 from tests.chaos.plan import Kind
 from tests.chaos.run import Run
 
 COUNTED = {
-    "leader_kills": 100,
-    "all_kills": 10,
-    "cuts": 30,
-    "stops": 20,
-    "full_disks": 4,
-    "torn_tails": 4,
+    "leader_kills": (100, (Kind.LEADER_KILLED,)),
+    "all_kills": (10, (Kind.ALL_KILLED,)),
+    "cuts": (30, plan.CUTS),
+    "stops": (20, (Kind.STOPPED,)),
+    "full_disks": (4, plan.FULL_DISKS),
+    "torn_tails": (4, (Kind.TORN,)),
+    "etcd_faults": (48, plan.ETCD_FAULTS),
+    "moves": (10, plan.MOVES),
 }
+"""The count in the counted plan and the kinds of fault, for each option."""
 EVIDENCE = ROOT / "dist" / "chaos"
 
 
 def main() -> int:
     options = _options()
+    counts = _counts(options)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     name = options.reuse or ("calm" if options.calm else "chaos")
     os.environ.setdefault("WARREN_CONFIG_DIR", str(ROOT / "inventory" / f".{name}"))
-    hosts_are = contextlib.nullcontext() if options.reuse else cluster.own(name, keep=options.keep)
+    hosts_are = (
+        contextlib.nullcontext()
+        if options.reuse
+        else cluster.own(name, options.store, keep=options.keep)
+    )
     with hosts_are:
         hosts, connection = Hosts(name), resolve(ConnectionOptions(context=name))
+        store = wait_healthy(connection).store or StoreView()
+        if store.engine is not options.store:
+            sys.exit(f"chaos: the cluster uses {store.engine.value}; pass that as --store")
         if options.calm:
             return _calm(hosts, connection, options.calm, options.share)
-        return _inject_faults(hosts, connection, options)
+        return _inject_faults(hosts, connection, options, counts)
 
 
 def _calm(hosts: Hosts, connection: Connection, minutes: float, share: float) -> int:
@@ -59,10 +73,11 @@ def _calm(hosts: Hosts, connection: Connection, minutes: float, share: float) ->
     return 0 if seen.passed else 1
 
 
-def _inject_faults(hosts: Hosts, connection: Connection, options: argparse.Namespace) -> int:
-    counts = _counts(options)
+def _inject_faults(
+    hosts: Hosts, connection: Connection, options: argparse.Namespace, counts: dict[Kind, int]
+) -> int:
     chance = random.Random(f"plan {options.seed}")
-    run = Run(hosts, connection, options.seed)
+    run = Run(hosts, connection, options.seed, options.store)
     fillable = hosts.have_small_disks()
     if sum(counts.values()):
         kinds = plan.counted(counts, chance)
@@ -72,32 +87,28 @@ def _inject_faults(hosts: Hosts, connection: Connection, options: argparse.Names
         say(f"{len(kinds)} faults, seed {options.seed}, at most {bound / 60:.0f} min")
         report = run.carry_out(kinds, total=len(kinds), seconds=bound)
     else:
-        possible = tuple(kind for kind in Kind if fillable or kind not in plan.FULL_DISKS)
+        kinds = plan.kinds_for(options.store)
+        possible = tuple(kind for kind in kinds if fillable or kind not in plan.FULL_DISKS)
         say(f"{options.minutes:g} minutes of faults, seed {options.seed}")
         faults = plan.endless(possible, chance)
         report = run.carry_out(faults, total=None, seconds=options.minutes * 60)
     print(figures.render(report), flush=True)
-    if report.failures or figures.slow(report.outcomes):
+    if report.failures or figures.slow(report.outcomes, report.store):
         keep_evidence(hosts, EVIDENCE / f"seed-{report.seed}-{time.time():.0f}", evidence(report))
     return 1 if report.failures else 0
 
 
 def _counts(options: argparse.Namespace) -> dict[Kind, int]:
     """Returns the number of faults of each kind. A timed plan has no counts."""
-    given = {
-        name: value
-        for name in COUNTED
-        if (value := getattr(options, name)) is not None or options.plan == "counted"
-    }
-    wanted = {name: COUNTED[name] if value is None else value for name, value in given.items()}
-    return {
-        Kind.LEADER_KILLED: wanted.get("leader_kills", 0),
-        Kind.ALL_KILLED: wanted.get("all_kills", 0),
-        **plan.of_group(plan.CUTS, wanted.get("cuts", 0)),
-        Kind.STOPPED: wanted.get("stops", 0),
-        **plan.of_group(plan.FULL_DISKS, wanted.get("full_disks", 0)),
-        Kind.TORN: wanted.get("torn_tails", 0),
-    }
+    counts: dict[Kind, int] = {}
+    for name, (default, kinds) in COUNTED.items():
+        count, applies = getattr(options, name), kinds[0] in plan.kinds_for(options.store)
+        if count and not applies:
+            sys.exit(f"chaos: --{name.replace('_', '-')} does not apply to {options.store.value}")
+        if count is None:
+            count = default if applies and options.plan == "counted" else 0
+        counts |= plan.of_group(kinds, count)
+    return counts
 
 
 def evidence(report: Report) -> dict[str, object]:
@@ -117,7 +128,7 @@ def keep_evidence(hosts: Hosts, directory: Path, known: dict[str, object]) -> No
     directory.mkdir(parents=True)
     (directory / "run.json").write_text(json.dumps(known))
     for host, text in hosts.run_all(
-        "journalctl -u warren-manager --no-pager -o short-precise", check=False
+        "journalctl -u warren-manager -u warren-etcd --no-pager -o short-precise", check=False
     ).items():
         (directory / f"{host}.log").write_text(text)
     say(f"saved the history and logs in {directory}")
@@ -130,7 +141,10 @@ def _options() -> argparse.Namespace:
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
     parser.add_argument("--minutes", type=float, default=5.0, help="duration (default 5)")
-    parser.add_argument("--plan", choices=["counted"], help=f"counted: {_described(COUNTED)}")
+    parser.add_argument(
+        "--store", type=StoreEngine, default="raft", metavar="raft|etcd", help="the storage engine"
+    )
+    parser.add_argument("--plan", choices=["counted"], help=f"counted: {_described()}")
     for name in COUNTED:
         parser.add_argument(f"--{name.replace('_', '-')}", type=int, metavar="N")
     parser.add_argument("--calm", type=float, metavar="MINUTES", help="no faults, busy CPUs")
@@ -148,8 +162,8 @@ def _options() -> argparse.Namespace:
     return parser.parse_args()
 
 
-def _described(counts: dict[str, int]) -> str:
-    return ", ".join(f"{count} {name.replace('_', ' ')}" for name, count in counts.items())
+def _described() -> str:
+    return ", ".join(f"{count} {name.replace('_', ' ')}" for name, (count, _) in COUNTED.items())
 
 
 if __name__ == "__main__":

@@ -18,9 +18,9 @@ from warren.model.errors import WarrenError
 
 from tests.chaos import figures, load
 from tests.chaos.cluster import say
+from tests.chaos.health import wait_healthy
 from tests.chaos.hosts import UNIT, Hosts
 from tests.chaos.registers import write
-from tests.chaos.run import wait_healthy
 
 SHARE = 0.5
 """The default fraction of each CPU that the load generator uses."""

@@ -12,6 +12,8 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
+from warren.model.stores import StoreEngine
+
 from tests.chaos.hosts import STATE
 from tests.fleet import fleets, locks
 
@@ -23,18 +25,18 @@ DISK_MB = 128
 
 
 @contextlib.contextmanager
-def own(name: str, *, keep: bool) -> Iterator[None]:
+def own(name: str, store: StoreEngine, *, keep: bool) -> Iterator[None]:
     """Runs three managers from the bundle, after removing anything left by an earlier run."""
     with locks.held(f"{name}-run"):
         try:
-            build(name)
+            build(name, store)
             yield
         finally:
             if not keep:
                 fleet("down", name)
 
 
-def build(name: str) -> None:
+def build(name: str, store: StoreEngine) -> None:
     say("bundle")
     command("ansible-playbook", "bundle.yml")
     say("hosts")
@@ -46,6 +48,10 @@ def build(name: str) -> None:
     inventory = ROOT / "inventory" / name
     fleet("inventory", name, "--out", str(inventory))
     values = {"warren_cluster_name": name, "warren_bundle": str(ROOT / "bundle")}
+    if store is StoreEngine.ETCD:
+        values["warren_store"] = store.value
+        with (inventory / "hosts.yml").open("a") as groups:
+            groups.write("warren_etcd:\n  children:\n    warren_managers:\n")
     (inventory / "group_vars").mkdir(parents=True, exist_ok=True)
     (inventory / "group_vars" / "all.yml").write_text(json.dumps(values))
     say("cluster")

@@ -1,20 +1,22 @@
-"""Implements the faults. Each is injected, held for a while, and then reverted.
+"""Implements the faults in managers. Each is injected, held for a while, and then reverted.
 
 A fault returns its start time on the clients' clock, so that preparation and ssh latency do not
 count as downtime.
 """
 
 import random
-import shlex
 import time
 from collections.abc import Callable, Sequence
 
-from tests.chaos.hosts import FILLER, MOMENT, RAFT, TABLE, UNIT, Hosts
-from tests.chaos.plan import Kind
+from warren.model.stores import StoreEngine
 
-STEP_DOWN_AFTER = 0.6
-"""The seconds after which an isolated leader has stepped down. A SIGSTOP lasts longer than this."""
-PID = f"pid=$(systemctl show -p MainPID --value {UNIT})"
+from tests.chaos.hosts import FILLER, MOMENT, RAFT, UNIT, Hosts, find_pid
+from tests.chaos.plan import OUTLASTS_LEASE, Kind
+
+STOP_SECONDS = {StoreEngine.RAFT: (0.8, 2.5), StoreEngine.ETCD: OUTLASTS_LEASE}
+"""The range of a SIGSTOP's duration. A leader on Raft is replaced after 0.6 s."""
+CUT_SECONDS = {StoreEngine.RAFT: (1.5, 3.0), StoreEngine.ETCD: OUTLASTS_LEASE}
+PID = find_pid(UNIT)
 TORN_TAILS = (
     "head -c {length} /dev/urandom",  # sectors with old content
     "head -c {length} /dev/zero",  # the file grew before its content was written
@@ -25,7 +27,8 @@ TORN_TAILS = (
 class Faults:
     """Injects one fault at a time, given the name of the leader."""
 
-    def __init__(self, hosts: Hosts, chance: random.Random) -> None:
+    def __init__(self, hosts: Hosts, chance: random.Random, store: StoreEngine) -> None:
+        self._store = store
         self._hosts = hosts
         self._chance = chance
         self._make: dict[Kind, Callable[[str], float]] = {
@@ -51,35 +54,25 @@ class Faults:
 
     def _kill_all(self, _leader: str) -> float:
         """Kills all managers at the same prearranged time."""
-        at = time.time() + 1.0
-        script = (
-            f"{PID}; sleep $(date +%s.%N | awk '{{print {at:.6f} - $1}}'); "
-            f"{MOMENT}; kill -KILL $pid"
-        )
-        began = self._hosts.run_all(script)
+        began = self._hosts.kill_together([(host, UNIT) for host in self._hosts.addresses])
         self._wait(1.5, 2.5)
-        return min(map(self._hosts.moment, began.values()))
+        return began
 
     def _stop(self, leader: str) -> float:
-        began = self._hosts.run(leader, f"{PID}; {MOMENT}; kill -STOP $pid")
-        self._wait(STEP_DOWN_AFTER + 0.2, 2.5)
-        self._hosts.run(leader, f"{PID}; kill -CONT $pid")
-        return self._hosts.moment(began)
+        with self._hosts.suspended(leader, UNIT) as began:
+            self._wait(*STOP_SECONDS[self._store])
+        return began
 
     def _cut(self, leader: str, chains: Sequence[str]) -> float:
         """Partitions the leader from the other managers on the underlay. Clients can still reach
         it.
         """
         others = ", ".join(a for host, a in self._hosts.addresses.items() if host != leader)
-        rules = f"table {TABLE} {{\n"
-        for chain in chains:
-            side = "saddr" if chain == "input" else "daddr"
-            rules += f"chain {chain} {{ type filter hook {chain} priority -300; "
-            rules += f"ip {side} {{ {others} }} drop; }}\n"
-        began = self._hosts.run(leader, f"{MOMENT}; echo {shlex.quote(rules + '}')} | nft -f -")
-        self._wait(1.5, 3.0)
-        self._hosts.run(leader, f"nft delete table {TABLE}")
-        return self._hosts.moment(began)
+        sides = {"input": "saddr", "output": "daddr"}
+        matches = {chain: [f"ip {sides[chain]} {{ {others} }}"] for chain in chains}
+        with self._hosts.dropping(leader, matches) as began:
+            self._wait(*CUT_SECONDS[self._store])
+        return began
 
     def _fill_disk(self, host: str) -> float:
         fill = f"dd if=/dev/zero of={FILLER} bs=64k status=none"

@@ -7,6 +7,8 @@ from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
+from warren.model.stores import StoreEngine
+
 from tests.chaos import plan
 from tests.simulation.linearizability import Operation, OperationKind
 
@@ -40,12 +42,13 @@ class Report:
     history: tuple[Operation, ...]
     errors: Mapping[str, int]
     failures: tuple[str, ...]
+    store: StoreEngine = StoreEngine.RAFT
 
 
-def slow(outcomes: Sequence[Outcome]) -> tuple[Outcome, ...]:
+def slow(outcomes: Sequence[Outcome], store: StoreEngine = StoreEngine.RAFT) -> tuple[Outcome, ...]:
     """Returns the leader faults whose failover exceeded the worst-case target."""
     alone = (outcome for outcome in outcomes if plan.hurts_leader_alone(outcome.kind))
-    return tuple(outcome for outcome in alone if outcome.next_write > plan.TARGET_WORST)
+    return tuple(outcome for outcome in alone if outcome.next_write > plan.TARGET_WORST[store])
 
 
 def longest_gap(begin: float, times: Sequence[float], end: float) -> float:
@@ -114,14 +117,16 @@ def _row(kind: plan.Kind, report: Report) -> str:
     answer = max(outcome.slowest_answer for outcome in outcomes)
     return (
         f"  {kind.value:<31}{len(times):5}  {statistics.median(times):8.2f} {ninth:7.2f} "
-        f"{times[-1]:7.2f} {gap:8.2f} {elections:10.2f} {answer:7.2f}  {_verdict(kind, times)}"
+        f"{times[-1]:7.2f} {gap:8.2f} {elections:10.2f} {answer:7.2f}  "
+        f"{_verdict(kind, times, report.store)}"
     ).rstrip()
 
 
-def _verdict(kind: plan.Kind, times: Sequence[float]) -> str:
+def _verdict(kind: plan.Kind, times: Sequence[float], store: StoreEngine) -> str:
     if not plan.hurts_leader_alone(kind):
         return ""
-    good = statistics.median(times) <= plan.TARGET_MEDIAN and max(times) <= plan.TARGET_WORST
+    median, worst = plan.TARGET_MEDIAN[store], plan.TARGET_WORST[store]
+    good = statistics.median(times) <= median and max(times) <= worst
     return "met" if good else "missed"
 
 

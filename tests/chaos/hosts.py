@@ -1,13 +1,17 @@
 """Runs scripts on the fleet's managers over ssh, and cleans up after faults."""
 
 import json
+import shlex
 import subprocess
 import time
+from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
 
 from tests.fleet import fleets
 
 UNIT = "warren-manager"
+ETCD_UNIT = "warren-etcd"
 STATE = "/var/lib/warren"
 RAFT = f"{STATE}/raft"
 FILLER = f"{STATE}/filler"
@@ -15,6 +19,13 @@ TABLE = "inet chaos"
 
 MOMENT = "date +%s.%N"
 """A command that prints the current time, on the clock that all hosts share with this machine."""
+KILL_DELAY = 1.0
+"""The seconds that ssh needs at most to prepare a simultaneous kill on all hosts."""
+
+
+def find_pid(unit: str) -> str:
+    """Returns a command that sets `pid` to the unit's process, and exits if it has none."""
+    return f"pid=$(systemctl show -p MainPID --value {unit}); [ $pid -gt 0 ] || exit 1"
 
 
 class Hosts:
@@ -48,11 +59,39 @@ class Hosts:
         """
         return float(output.split("\n", 1)[0]) - self._offset
 
+    def kill_together(self, units: Sequence[tuple[str, str]], delay: float = KILL_DELAY) -> float:
+        """Kills each (host, unit) after `delay` seconds, and returns the time of the first kill."""
+        wait = f"sleep $(date +%s.%N | awk '{{print {time.time() + delay:.6f} - $1}}')"
+
+        def kill(host: str, unit: str) -> float:
+            script = f"{find_pid(unit)}; {wait}; {MOMENT}; kill -KILL $pid"
+            return self.moment(self.run(host, script))
+
+        with ThreadPoolExecutor(max_workers=len(units)) as pool:
+            return min(pool.map(lambda each: kill(*each), units))
+
+    @contextmanager
+    def suspended(self, host: str, unit: str) -> Iterator[float]:
+        """Suspends a unit's process within the context, and yields the start time."""
+        yield self.moment(self.run(host, f"{find_pid(unit)}; {MOMENT}; kill -STOP $pid"))
+        self.run(host, f"{find_pid(unit)}; kill -CONT $pid")
+
+    @contextmanager
+    def dropping(self, host: str, matches: Mapping[str, Sequence[str]]) -> Iterator[float]:
+        """Drops the matching packets of each nftables hook, and yields the start time."""
+        rules = f"table {TABLE} {{\n"
+        for hook, expressions in matches.items():
+            drops = " ".join(f"{each} drop;" for each in expressions)
+            rules += f"chain {hook} {{ type filter hook {hook} priority -300; {drops} }}\n"
+        yield self.moment(self.run(host, f"{MOMENT}; echo {shlex.quote(rules + '}')} | nft -f -"))
+        self.run(host, f"nft delete table {TABLE}")
+
     def pull_up(self) -> None:
         """Reverts whatever remains of any fault."""
         self.run_all(
             f"nft delete table {TABLE} 2>/dev/null; rm -f {FILLER}; "
-            f"systemctl kill -s CONT {UNIT}; systemctl start {UNIT} || true",
+            f"for unit in {ETCD_UNIT} {UNIT}; do "
+            "systemctl kill -s CONT $unit; systemctl start $unit; done",
             check=False,
         )
 

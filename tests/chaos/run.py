@@ -4,21 +4,21 @@ import random
 import time
 from collections.abc import Iterable
 
-from warren.client.client import Client
 from warren.client.connection import Connection
 from warren.model.errors import WarrenError
-from warren.model.views import ClusterView
+from warren.model.stores import StoreEngine
 
-from tests.chaos import checks, figures
+from tests.chaos import checks, figures, plan
 from tests.chaos.cluster import say
+from tests.chaos.etcd_faults import EtcdFaults
 from tests.chaos.faults import Faults
 from tests.chaos.figures import Outcome, Report
+from tests.chaos.health import wait_healthy
 from tests.chaos.hosts import Hosts
+from tests.chaos.moves import Moves
 from tests.chaos.plan import Kind
 from tests.chaos.registers import Registers
 
-RECOVERY_TIMEOUT = 40.0
-"""The seconds within which all managers must be reachable again after a fault."""
 QUIET = (0.4, 0.9)
 """The range of seconds to wait before and after a fault. That time counts toward the fault."""
 
@@ -26,10 +26,15 @@ QUIET = (0.4, 0.9)
 class Run:
     """A chaos run and its results so far."""
 
-    def __init__(self, hosts: Hosts, connection: Connection, seed: int) -> None:
+    def __init__(self, hosts: Hosts, connection: Connection, seed: int, store: StoreEngine) -> None:
         self._hosts, self._connection, self._seed = hosts, connection, seed
         self._chance = random.Random(seed)
-        self._faults = Faults(hosts, self._chance)
+        self._store = store
+        self._injectors = {
+            **dict.fromkeys(Kind, Faults(hosts, self._chance, store)),
+            **dict.fromkeys(plan.ETCD_FAULTS, EtcdFaults(hosts, self._chance)),
+            **dict.fromkeys(plan.MOVES, Moves(hosts, connection, self._chance)),
+        }
         self._registers = Registers(connection)
         self._outcomes: list[Outcome] = []
         self._failures: list[str] = []
@@ -57,6 +62,7 @@ class Run:
         self._failures += checks.failures(self._registers, self._connection)
         return Report(
             seed=self._seed,
+            store=self._store,
             seconds=took,
             outcomes=tuple(self._outcomes),
             history=self._registers.history,
@@ -68,7 +74,7 @@ class Run:
         before = wait_healthy(self._connection)
         self._registers.next_epoch()
         self._wait_quiet()
-        begin = self._faults.make(kind, before.leader)
+        begin = self._injectors[kind].make(kind, before.leader)
         after = wait_healthy(self._connection)
         self._wait_quiet()
         end = time.monotonic()
@@ -87,22 +93,3 @@ class Run:
 
     def _wait_quiet(self) -> None:
         time.sleep(self._chance.uniform(*QUIET))
-
-
-def wait_healthy(connection: Connection) -> ClusterView:
-    """Waits until the cluster has a leader and all managers are reachable, and returns it."""
-    end = time.monotonic() + RECOVERY_TIMEOUT
-    missing = "no manager responds"
-    while time.monotonic() < end:
-        try:
-            with Client(connection, timeout=5.0) as client:
-                view = client.get_cluster()
-        except WarrenError as error:
-            missing = str(error)
-        else:
-            absent = [m.node.spec.name for m in view.managers if not m.reachable]
-            if view.leader and not absent and len(view.managers) == len(connection.endpoints):
-                return view
-            missing = f"{', '.join(absent)} not reachable"
-        time.sleep(0.1)
-    raise RuntimeError(f"the cluster has not recovered after {RECOVERY_TIMEOUT:g} s: {missing}")

@@ -2,6 +2,8 @@ import itertools
 import random
 from collections import Counter
 
+from warren.model.stores import StoreEngine
+
 from tests.chaos import plan
 from tests.chaos.plan import Kind
 
@@ -33,6 +35,14 @@ def test_an_endless_plan_includes_every_kind() -> None:
     round_of_all = Counter(itertools.islice(faults, len(Kind) + 1))
 
     assert round_of_all == {**dict.fromkeys(Kind, 1), Kind.LEADER_KILLED: 2}
+
+
+def test_each_engine_gets_only_the_faults_that_apply_to_it() -> None:
+    raft, etcd = (set(plan.kinds_for(each)) for each in (StoreEngine.RAFT, StoreEngine.ETCD))
+
+    assert raft - etcd == {Kind.TORN}
+    assert etcd - raft == {*plan.ETCD_FAULTS, *plan.MOVES}
+    assert raft | etcd == set(plan.SECONDS)
 
 
 def test_a_plan_is_bounded_by_twice_what_its_faults_take() -> None:
