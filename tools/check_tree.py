@@ -22,6 +22,7 @@ POLLING_MODULES = (
     "acme",
     "loop_monitor",
     "ingress_monitor",
+    "isolation_monitor",
     "sync_loop",
     "log_rotation",
     "reader",

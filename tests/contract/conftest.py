@@ -45,6 +45,7 @@ MULTI_PROCESS_FILES = frozenset(
         "managers_quorum",
         "managers_startup_checks",
         "keepalive",
+        "store_moves",
     )
 )
 

@@ -24,6 +24,7 @@ from warren.manager.leader.analysis import AnalysisLoop
 from warren.manager.leader.cluster_init import initialize_cluster
 from warren.manager.leader.demotion import remove_demoted
 from warren.manager.leader.ingress_monitor import IngressMonitor
+from warren.manager.leader.isolation_monitor import IsolationMonitor
 from warren.manager.leader.issuer import CertificateIssuer
 from warren.manager.leader.leadership import Leadership
 from warren.manager.leader.prepuller import ImagePrepuller
@@ -99,6 +100,7 @@ class Manager:
             CertificateIssuer(context, liveness).run,
             VolumeRemover(context, sessions).run,
             IngressMonitor(context, sessions).run,
+            IsolationMonitor(context, liveness, self._forwarder.member).run,
             lambda: remove_demoted(context),
             lambda: ca.run_rotation(context, sessions),
             *((self._tracing.run,) if self._tracing is not None else ()),

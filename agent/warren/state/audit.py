@@ -45,6 +45,7 @@ _ACTIONS: Mapping[type, tuple[str, str, str]] = {
     c.TakeLease: ("taken", "lease", "lease.name"),
     c.ReleaseLease: ("released", "lease", "claim.name"),
     c.PutCertificate: ("ordered", "certificate", "certificate.secret"),
+    c.BeginStoreMove: ("requested a move to", "store", "engine.value"),
 }
 """The action, the object kind, and the attribute that holds the object's name, by command type."""
 _CLUSTER_ACTIONS: Mapping[type, str] = {
@@ -95,8 +96,6 @@ def _change(
     key = provenances.target_of(command)
     if key is not None:
         return _declared_object_change(before, after, command, key)
-    if isinstance(command, c.BeginStoreMove):
-        return {"object": "cluster", "did": f"requested a move to {command.engine.value}"}
     if type(command) in _CLUSTER_ACTIONS:
         return {"object": "cluster", "did": _CLUSTER_ACTIONS[type(command)]}
     if type(command) not in _ACTIONS:

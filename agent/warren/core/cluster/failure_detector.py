@@ -144,6 +144,10 @@ class FailureDetector:
             missing=self._ready | self._assumed,
         )
 
+    def last_heard(self, except_from: str) -> float:
+        """Returns the time of the latest heartbeat from any node but the given one."""
+        return max((at for each, at in self._heard_at.items() if each != except_from), default=-inf)
+
     def unreported(self, reported: AbstractSet[str]) -> frozenset[str]:
         """Returns the ready nodes of the last check whose task statuses may be out of date."""
         return frozenset((self._ready - reported) | self._marked)

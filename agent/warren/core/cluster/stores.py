@@ -1,9 +1,10 @@
-"""Decides whether the log may move to another storage engine, and which warnings etcd deserves."""
+"""Makes the decisions about storage engines: moves, isolated leaders and warnings about etcd."""
 
 from collections.abc import Iterator, Mapping
 
 from warren.core.cluster.managers import ManagerSet
 from warren.model.errors import FailedPrecondition
+from warren.model.nodes import NodeState
 from warren.model.stores import EtcdView
 from warren.model.units import format_bytes_short
 from warren.state.cluster import ClusterState
@@ -31,6 +32,22 @@ def common_target(targets: Mapping[str, tuple[int, str]]) -> tuple[int, str]:
                 f"{first} and {name} are configured for different {what}: run etcd.yml"
             )
     return expected
+
+
+def may_be_isolated(
+    state: ClusterState, manager_set: ManagerSet, leader_id: str, silence_seconds: float
+) -> bool:
+    """Returns whether another manager may be better connected than the leader.
+
+    `silence_seconds` is the time since any other node has sent a heartbeat. With only one other
+    node, both sides of a partition are equal, and would pass leadership back and forth.
+    """
+    if state.cluster is None or not manager_set.reachable - {leader_id}:
+        return False
+    if silence_seconds < state.cluster.spec.node_down_after.total_seconds() / 2:
+        return False
+    others = (node for node in state.nodes.values() if node.id != leader_id)
+    return sum(node.status.state is NodeState.READY for node in others) > 1
 
 
 def warnings(etcd: EtcdView) -> Iterator[str]:

@@ -89,6 +89,10 @@ class NodeLiveness:
         """The nodes that the last check did not mark as down, although they are overdue."""
         return self._detector.silence
 
+    def seconds_without_others(self, node_id: str) -> float:
+        """Returns the time since any node but the given one has sent a heartbeat."""
+        return self._clock() - self._detector.last_heard(except_from=node_id)
+
     def unreported(self) -> frozenset[str]:
         """Returns the ready nodes of the last check that are silent or have not reported yet."""
         return self._detector.unreported(self._reported)

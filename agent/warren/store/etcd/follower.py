@@ -31,6 +31,7 @@ class Follower:
         self._checkpoint = checkpoint
         self._pairs: dict[bytes, KeyValue] = {}
         self._revision = 0
+        self._page_entries = PAGE_ENTRIES
         self._behind_at: int | None = None
         """The revision that the watch had reached when the last check found it behind."""
 
@@ -102,8 +103,14 @@ class Follower:
             self._behind_at = None
 
     def _apply_page(self, first: int, revision: int) -> None:
-        start, end = self._keys.entry(first), self._keys.entry(first + PAGE_ENTRIES)
-        for pair in self._client.range(start, end, revision=revision, timeout=BULK_TIMEOUT).kvs:
+        start, end = self._keys.entry(first), self._keys.entry(first + self._page_entries)
+        try:
+            page = self._client.range(start, end, revision=revision, timeout=BULK_TIMEOUT)
+        except EtcdError:
+            self._page_entries = 1  # A page of large entries may be too much for a slow network.
+            raise
+        self._page_entries = min(PAGE_ENTRIES, 2 * self._page_entries)
+        for pair in page.kvs:
             if not self._apply_entry(pair, revision):
                 return
 

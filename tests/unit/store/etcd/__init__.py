@@ -1,0 +1,1 @@
+"""Tests of the etcd engine that need no etcd."""
