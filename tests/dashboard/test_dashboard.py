@@ -1,6 +1,7 @@
 """The dashboard in a real browser, against a manager in memory."""
 
 import re
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
@@ -11,6 +12,7 @@ from warren.model.clusters import ClusterSpec
 from warren.model.host_runtimes import HostRuntime, RuntimeName
 from warren.model.jobs import JobPolicy
 from warren.model.services import ServiceSpec
+from warren.model.stores import StoreEngine
 from warren.state.commands import AddNode
 from warren.testing.builders import a_node, a_portable_runtime
 
@@ -186,6 +188,20 @@ async def test_without_quorum_it_shows_stale_data(chrome: Browser, site: Site) -
             await expect(page.get_by_role("link", name="mail", exact=True)).to_be_visible()
         finally:
             site.manager.log.lead()
+
+
+async def test_an_etcd_error_appears_without_a_reload(
+    chrome: Browser, site: Site, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async with tab(chrome, await sign_in(site)) as opened:
+        page, log = opened.page, site.manager.log
+        await expect(page.locator(".facts")).to_contain_text("storage: raft")
+
+        failing = replace(log.status(), engine=StoreEngine.ETCD, trouble="etcd is unreachable")
+        monkeypatch.setattr(log, "status", lambda: failing)
+
+        await expect(page.locator(".banner")).to_contain_text("etcd is unreachable", timeout=20_000)
+        await expect(page.locator(".health")).to_contain_text("storage engine failing")
 
 
 async def test_a_rollout_is_paused_and_resumed_with_keys_alone(chrome: Browser, site: Site) -> None:

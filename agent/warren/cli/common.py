@@ -65,7 +65,7 @@ def add_stale_option(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--stale",
         action="store_true",
-        help="allow stale reads from any manager; works without a quorum",
+        help="allow stale reads from any manager; works without a leader",
     )
 
 
@@ -105,6 +105,13 @@ def print_yaml(data: Any, dumper: "type[yaml.SafeDumper]") -> None:
         # Escapes only count in double quotes, which PyYAML uses when it has to write ASCII.
         text = yaml.dump(data, Dumper=dumper, sort_keys=False, allow_unicode=False)
     print(text, end="")
+
+
+def print_fields(rows: Sequence[tuple[str, str]]) -> None:
+    """Prints one `name: value` line for each row, with the values aligned."""
+    width = max(len(name) for name, _ in rows) + 1
+    for name, value in rows:
+        print(f"{name + ':':{width}} {value}")
 
 
 def print_table(headers: Sequence[str], rows: Sequence[Sequence[str]]) -> None:

@@ -22,6 +22,8 @@ from warren.model.errors import (
 
 FIRST_ATTEMPT_TIMEOUT = 1.0
 """The timeout for the first attempt, in seconds. It doubles after each attempt that times out."""
+_SLOW_METHODS = {"MoveStore": 60.0}
+"""The timeouts for the first attempt of the methods that take longer on a healthy manager."""
 CHANGES = ("Apply", "Delete", "Create", "Promote", "Pause", "Resume", "Abort", "RollBack")
 """Name prefixes of some write methods, kept for compatibility. Use `api.methods` instead."""
 
@@ -37,7 +39,7 @@ class Attempts:
         self._deadline = None if timeout is None else time.monotonic() + timeout
         self._call_id = uuid.uuid4().hex
         self._count = 0
-        self._attempt_timeout = FIRST_ATTEMPT_TIMEOUT
+        self._attempt_timeout = _SLOW_METHODS.get(method, FIRST_ATTEMPT_TIMEOUT)
         self._maybe_done = False
         """True if an earlier attempt may have taken effect."""
         self._manager_error: WarrenError | None = None

@@ -30,6 +30,7 @@ from warren.client.node_calls import NodeCalls
 from warren.client.rollout_calls import RolloutCalls
 from warren.client.route_calls import RouteCalls
 from warren.client.secret_calls import SecretCalls
+from warren.client.store_calls import StoreCalls
 from warren.client.stub import ControlStub
 from warren.client.task_calls import TaskCalls
 from warren.client.usage_calls import UsageCalls
@@ -96,6 +97,7 @@ class Client(
     TaskCalls,
     NodeCalls,
     LeaseCalls,
+    StoreCalls,
     UsageCalls,
     DeclarationCalls,
 ):
@@ -244,7 +246,7 @@ class Client(
     # ------------------------------------------------------------ cluster
 
     def get_cluster(self, *, stale: bool = False, members: bool = False) -> ClusterView:
-        """Returns a cluster summary. `members` adds the Raft log statistics of each manager."""
+        """Returns a cluster summary. `members` adds the log statistics of each manager."""
         return self._rpc("GetCluster", ClusterView, stale=stale, members=members)
 
     def apply_cluster(

@@ -43,6 +43,7 @@ tasks_running tcp term timeout tls to_revision total_bytes trouble trusted_proxi
 unfinished until up_to_date update updated_at usage user users_left users_until version versions
 vip vip_network volume_drivers voter waiting waiting_for waits_for warnings warren weight window
 with working_dir capacity extra_task_networks network network_warnings networks used
+alarms endpoints engine error etcd manager prefix quota_bytes store
 """
 SHOWN = frozenset(_SHOWN.split())
 """The allowlist of keys whose values are shown. Nested keys are checked again."""

@@ -20,6 +20,7 @@ from warren.model.nodes import Node, NodeState
 from warren.model.rollouts import Rollout
 from warren.model.route_views import RouteView
 from warren.model.services import PortMode, ServiceSpec
+from warren.model.stores import EtcdView, StoreMoved, StoreView
 from warren.model.tasks import Task
 from warren.model.views import (
     AutolockView,
@@ -506,6 +507,7 @@ def cluster(view: ClusterView) -> dict[str, Any]:
             for each in view.networks
         ],
         "network_warnings": list(view.network_warnings),
+        "store": store(view.store or StoreView()),
         "term": view.term,
         "index": view.index,
         "ca_digest": view.ca_digest,
@@ -513,8 +515,50 @@ def cluster(view: ClusterView) -> dict[str, Any]:
     }
 
 
+def store(view: StoreView) -> dict[str, Any]:
+    """Returns the status of the storage engine. `etcd` is None for the Raft engine."""
+    return {
+        "engine": view.engine.value,
+        "manager": view.manager,
+        "error": view.error,
+        "warnings": list(view.warnings),
+        "etcd": _etcd(view.etcd) if view.etcd is not None else None,
+    }
+
+
+def _etcd(view: EtcdView) -> dict[str, Any]:
+    return {
+        "prefix": view.prefix,
+        "size_bytes": view.size_bytes,
+        "quota_bytes": view.quota_bytes,
+        "alarms": list(view.alarms),
+        "endpoints": [
+            {
+                "endpoint": each.endpoint,
+                "error": each.error,
+                "version": each.version,
+                "size_bytes": each.size_bytes,
+                "leader": each.is_leader,
+            }
+            for each in view.endpoints
+        ],
+    }
+
+
+def store_moved(moved: StoreMoved) -> dict[str, Any]:
+    """Returns the result of a move between storage engines, or of its dry run."""
+    return {
+        "changed": moved.changed,
+        "before": moved.before.value,
+        "after": moved.after.value,
+        "managers": list(moved.managers),
+        "prefix": moved.prefix,
+        "paused": units.format_duration(moved.paused),
+    }
+
+
 def member(view: MemberView) -> dict[str, Any]:
-    """Returns a manager's Raft status. Its own statistics are included only if it responded."""
+    """Returns a manager's log status. Its own statistics are included only if it responded."""
     known = {"voter": view.voter, "answered": view.answered, "lag": view.lag}
     if not view.answered:
         return known

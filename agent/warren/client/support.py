@@ -109,8 +109,13 @@ def _journal(source: Source) -> str:
 PARTS = (
     Part(
         name="cluster/info.json",
-        about="managers, Raft log status and cluster settings",
+        about="managers, their log status and cluster settings",
         make=lambda source: reports.cluster(source.client.get_cluster(stale=True, members=True)),
+    ),
+    Part(
+        name="cluster/store.json",
+        about="the status of the storage engine, without credentials",
+        make=lambda source: reports.store(source.client.get_store()),
     ),
     Part(
         name="cluster/nodes.json",

@@ -547,6 +547,7 @@ def test_an_issued_context_is_added_and_removed(warren: Run, tmp_path: Path) -> 
                 "node",
                 "mesh",
                 "cluster",
+                "store",
                 "context",
                 "access",
                 "token",

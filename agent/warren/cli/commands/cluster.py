@@ -11,6 +11,7 @@ from warren.cli.commands import (
     cluster_lease,
     cluster_rebalance,
     cluster_update,
+    store,
 )
 from warren.cli.commands import node as nodes
 from warren.cli.common import Options, Subparsers
@@ -19,6 +20,7 @@ from warren.model.clusters import CaPhase
 from warren.model.errors import NotFound
 from warren.model.manifest import parse_cluster, parse_node
 from warren.model.nodes import NodeRole
+from warren.model.stores import StoreEngine, StoreView
 from warren.model.units import format_bytes_short, format_duration
 from warren.model.views import CaRotationView, ClusterView, NodeView
 
@@ -34,6 +36,8 @@ MEMBER_HEADERS = (
     "SYNC P50/P99",
     "ELECTIONS",
 )
+ETCD_HEADERS = {"RAFT": "ROLE", "JOURNAL": "LOG", "SYNC P50/P99": "WRITE P50/P99"}
+"""The headers that differ on etcd, where managers have no journal of their own."""
 ROLES = [role.value for role in NodeRole]
 
 
@@ -63,6 +67,13 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
         "--mesh-network", metavar="CIDR", help="network for the nodes' mesh addresses"
     )
     parser.add_argument("--task-network", metavar="CIDR", help="network for task addresses")
+    parser.add_argument(
+        "--store",
+        type=str.lower,
+        choices=[engine.value for engine in StoreEngine],
+        default="raft",
+        help="storage engine; etcd requires /etc/warren/etcd.toml (default: raft)",
+    )
 
     cluster_update.register(commands, shared)
     cluster_backup.register(commands, shared)
@@ -133,13 +144,14 @@ def info(options: Options) -> int:
         view = client.get_cluster(stale=options.stale, members=True)
     if options.output != "table":
         return common.show_data(options, reports.cluster(view))
-    rows = _summary_rows(view)
-    width = max(len(name) for name, _ in rows) + 1
-    for name, value in rows:
-        print(f"{name + ':':{width}} {value}")
+    storage = view.store or StoreView()
+    renamed = ETCD_HEADERS if storage.engine is StoreEngine.ETCD else {}
+    headers = [renamed.get(each, each) for each in MEMBER_HEADERS]
+    common.print_fields(_summary_rows(view, storage))
     print()
-    common.print_table(MEMBER_HEADERS, [_member_row(each) for each in view.managers])
-    for warning in view.network_warnings:
+    common.print_table(headers, [_member_row(each) for each in view.managers])
+    store.print_endpoints(storage)
+    for warning in filter(None, (storage.error, *storage.warnings, *view.network_warnings)):
         common.print_stderr(f"warning: {warning}")
     return 0
 
@@ -164,7 +176,11 @@ def init(options: Options) -> int:
     )
     configuration = config.load()
     membership = create_cluster(
-        configuration, spec, node, mesh_key.public_key(configuration.mesh_key_path)
+        configuration,
+        spec,
+        node,
+        mesh_key.public_key(configuration.mesh_key_path),
+        store=StoreEngine(options.store),
     )
     print(f"{membership.cluster}: created, with {membership.name} as its first manager")
     common.print_stderr(
@@ -229,7 +245,7 @@ def remove_tokens(options: Options) -> int:
 
 
 def _member_row(view: NodeView) -> tuple[str, ...]:
-    """Returns a manager's row in the Raft table, with `-` for values that it did not report."""
+    """Returns a manager's row in the table, with `-` for values that it did not report."""
     name, member = view.node.spec.name, view.member
     if member is None:
         return (name, "not a member", *["-"] * (len(MEMBER_HEADERS) - 2))
@@ -289,7 +305,7 @@ def _network_rows(view: ClusterView) -> list[tuple[str, str]]:
     ]
 
 
-def _summary_rows(view: ClusterView) -> list[tuple[str, str]]:
+def _summary_rows(view: ClusterView, storage: StoreView) -> list[tuple[str, str]]:
     managers = ", ".join(
         each.node.spec.name + ("" if each.reachable else " (unreachable)") for each in view.managers
     )
@@ -303,6 +319,7 @@ def _summary_rows(view: ClusterView) -> list[tuple[str, str]]:
         ("Services", f"{view.services} with {view.tasks_running} running tasks"),
         *_network_rows(view),
         ("Node down after", format_duration(view.spec.node_down_after)),
+        *store.summary_rows(storage),
         ("Term, index", f"{view.term}, {view.index}"),
         ("CA", f"sha256:{view.ca_digest}"),
         *_rotation_rows(view.ca_rotation),

@@ -122,6 +122,8 @@ ENDPOINTS: tuple[RestEndpoint, ...] = (
     _post("/declaration", "ApplyDeclaration"),
     _get("/cluster", "GetCluster"),
     RestEndpoint(verb="PATCH", path="/cluster", method="ApplyCluster", noun="cluster"),
+    _get("/store", "GetStore"),
+    _post("/store/move", "MoveStore"),
     _get("/images", "ListImages"),
     _post("/images/prune", "PruneImages"),
     _get("/usage", "MeasureUsage"),

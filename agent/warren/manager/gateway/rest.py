@@ -13,6 +13,7 @@ from starlette.responses import Response
 from warren.api import convert, methods, warren_pb2
 from warren.client import reports
 from warren.client.answers import LogLine
+from warren.client.store_calls import MOVE_TIMEOUT
 from warren.manager import planning, time_slices
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
@@ -26,8 +27,8 @@ from warren.state.cluster import ClusterState
 
 TIMEOUT = 30.0
 """The timeout for a call, in seconds."""
-LONG_TIMEOUT = 3600.0
-"""The timeout for a call that runs a command, in seconds."""
+LONG_TIMEOUTS = {"Exec": 3600.0, "MoveStore": MOVE_TIMEOUT.total_seconds()}
+"""The timeouts for the methods that take longer, in seconds."""
 INLINE_BYTES_MAX = 8 * 2**10
 """The size above which a request or response is converted in a thread, off the event loop."""
 
@@ -67,7 +68,7 @@ class RestHandlers:
         message = await self._convert(body, lambda: _message(endpoint, request, body, known))
         response_type = message_factory.GetMessageClass(schema.output_type)
         if not schema.server_streaming:
-            timeout = LONG_TIMEOUT if endpoint.method == "Exec" else TIMEOUT
+            timeout = LONG_TIMEOUTS.get(endpoint.method, TIMEOUT)
             data = message.SerializeToString()
             found = await self.router.handle(_method(endpoint, message), data, caller, timeout)
             if endpoint.is_list:

@@ -22,6 +22,7 @@ from warren.model.route_views import RouteView
 from warren.model.routes import NamedRoute
 from warren.model.secrets import ConfigSpec, SecretSpec
 from warren.model.services import ServiceSpec
+from warren.model.stores import StoreMoved, StoreView
 from warren.model.views import (
     AutolockView,
     ClusterView,
@@ -80,6 +81,8 @@ _REPORT_BY_TYPE: Mapping[type, Report] = {
     ServiceHistory: reports.history,
     ServiceSpec: reports.spec,
     ServiceView: service,
+    StoreMoved: reports.store_moved,
+    StoreView: reports.store,
     Volume: lambda found: manifest.to_dict(found.spec),
     VolumeSpec: manifest.to_dict,
     VolumeView: reports.volume,

@@ -286,3 +286,22 @@ async def test_a_node_keeps_its_name_when_it_is_changed_by_its_id() -> None:
         said = await site.ask("PATCH", f"/nodes/{node_id}", {"weight": 50})
 
         assert (said.body["after"]["name"], said.body["after"]["weight"]) == ("m1", 50)
+
+
+async def test_a_viewer_reads_the_storage_engine_but_cannot_move_it() -> None:
+    async with a_site() as site:
+        viewer = await site.token()
+
+        read = await site.ask("GET", "/store", authorization=viewer)
+        denied = await site.ask("POST", "/store/move", {"engine": "etcd"}, authorization=viewer)
+        unnamed = await site.ask("POST", "/store/move", {})
+
+        assert read.body == {
+            "engine": "raft",
+            "manager": "m1",
+            "error": "",
+            "warnings": [],
+            "etcd": None,
+        }
+        assert denied.status == 403
+        assert refusal(unnamed) == (400, "InvalidInput", "engine: must be raft or etcd")

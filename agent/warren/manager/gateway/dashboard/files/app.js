@@ -1,6 +1,6 @@
 // The application shell: the session, the router and the connection status.
 import {html, render, useContext, useEffect, useRef, useState} from "./preact.js";
-import {write, onSignedOut, read, affects, useConnection, useRead, useStream} from "./live.js";
+import {STATUS_INTERVAL, write, onSignedOut, read, affects, useConnection, useRead, useStream} from "./live.js";
 import {LocationContext, Time, Title, SessionContext, navigate} from "./parts.js";
 import {Overview} from "./overview.js";
 import {Services} from "./services.js";
@@ -76,10 +76,14 @@ function ConnectionStatus({manager}) {
 // Shows a banner when the data on the page may be stale.
 function Warnings({manager}) {
   const connection = useConnection();
-  const {data} = useRead("/cluster?stale=true", change => affects(change, "cluster"));
+  const {data} = useRead("/cluster?stale=true", change => affects(change, "cluster"), STATUS_INTERVAL);
   if (!connection.live && !connection.first) {
     return html`<p class="banner" role="alert">The connection to ${manager} was lost at <${Time} at=${connection.since} />.
       The data shown is from that time. Reconnecting.</p>`;
+  }
+  if (data?.store.engine === "etcd" && (data.store.error || !data.leader)) {
+    return html`<p class="banner" role="alert">Changes are not possible: ${data.store.error || "the cluster has no leader"}.
+      Tasks keep running. This page shows the last state known to ${manager}.</p>`;
   }
   if (data && !data.leader) {
     return html`<p class="banner" role="alert">The cluster has no leader because it lost quorum. Tasks keep running, but changes

@@ -6,6 +6,8 @@ const STREAM_IDLE_TIMEOUT = 40_000;  // The manager sends a keepalive every 15 s
 const REQUEST_TIMEOUT = 15_000;
 const MIN_REFETCH_DELAY = 400;
 const REFETCH_DELAY_FACTOR = 10;     // The delay is at least this multiple of the last response time.
+// The status of the storage engine is polled, because it changes without a change of the cluster state.
+export const STATUS_INTERVAL = 10_000;
 const HIDDEN_TAB_TIMEOUT = 30_000;   // A hidden tab closes its streams after this time.
 
 export class ApiError extends Error {
@@ -174,8 +176,8 @@ export function affects(change, kind, name) {
 }
 
 // Fetches `path`, and refetches it after each change that matches `concerns`. The previous data
-// is kept until a newer response arrives.
-export function useRead(path, concerns) {
+// is kept until a newer response arrives. With `interval`, it also refetches periodically.
+export function useRead(path, concerns, interval = 0) {
   const [found, set] = useState({});
   useEffect(() => {
     let disposed = false, busy = false, due = false, timer = null, elapsed = 0;
@@ -200,7 +202,9 @@ export function useRead(path, concerns) {
     };
     if (path) refetch();
     const unsubscribe = on("change", change => path && concerns(change) && scheduleRefetch());
+    const poll = interval ? setInterval(scheduleRefetch, interval) : null;
     return () => {
+      clearInterval(poll);
       disposed = true;
       clearTimeout(timer);
       unsubscribe();

@@ -1,6 +1,6 @@
 // The overview: cluster health and current problems, errors first.
 import {html} from "./preact.js";
-import {affects, useEvents, useRead} from "./live.js";
+import {STATUS_INTERVAL, affects, useEvents, useRead} from "./live.js";
 import {Bar, Events, ErrorNotice, State, Title, count, failureMessage, serviceUrl} from "./parts.js";
 
 const MAX_ROWS = 20;
@@ -8,7 +8,7 @@ const WAITING_STATES = ["waiting", "paused", "rolling_back"];
 
 export function Overview() {
   const affectsServices = change => affects(change, "services") || affects(change, "nodes");
-  const cluster = useRead("/cluster?stale=true", change => affectsServices(change) || affects(change, "cluster"));
+  const cluster = useRead("/cluster?stale=true", change => affectsServices(change) || affects(change, "cluster"), STATUS_INTERVAL);
   const unconverged = useRead(`/services?short=true&stale=true&status.converged=false&limit=${MAX_ROWS * 2}`, affectsServices);
   const jobs = useRead(`/services?short=true&stale=true&status.last_run.state=failed&limit=${MAX_ROWS}`, affectsServices);
   const rollouts = useRead("/rollouts?live=true&stale=true&limit=50", affectsServices);
@@ -27,7 +27,10 @@ export function Overview() {
     WAITING_STATES.includes(other.state) - WAITING_STATES.includes(one.state));
   const waiting = live.filter(each => WAITING_STATES.includes(each.state));
   const lost = cluster.data.nodes - cluster.data.nodes_ready;
+  const {store} = cluster.data;
   const problems = [
+    store.error && "storage engine failing",
+    store.warnings.length && count(store.warnings.length, "storage warning"),
     lost && `${count(lost, "node")} of ${cluster.data.nodes} not ready`,
     cluster.data.nodes_silent && `${count(cluster.data.nodes_silent, "node")} silent`,
     unconvergedCount && `${count(unconvergedCount, "service")} not converged`,
@@ -44,9 +47,15 @@ export function Overview() {
       <a href="/services">${count(cluster.data.services, "service")}</a>
       <span>${count(cluster.data.tasks_running, "task")} running</span>
       <span>${cluster.data.leader ? `leader: ${cluster.data.leader}` : "no leader"}</span>
+      <span>storage: ${store.engine}</span>
       <span>Warren ${cluster.data.warren}</span>
     </p>
     <${ErrorNotice} error=${failed?.error} data=${true} />
+
+    ${(store.error || store.warnings.length > 0) && html`<section><h2>Storage engine</h2>
+      <ul class="rows">
+        ${store.error && html`<li><span class="why bad">${store.error}</span></li>`}
+        ${store.warnings.map(warning => html`<li key=${warning}><span class="why">${warning}</span></li>`)}</ul></section>`}
 
     ${down.data.items.length > 0 && html`<section><h2>Nodes that are down</h2>
       <ul class="rows">${down.data.items.map(node => html`<li key=${node.id}>
