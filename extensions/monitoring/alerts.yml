@@ -9,14 +9,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The cluster has no leader, so changes are not possible."
-          description: "A quorum of managers must be running and able to reach each other. Run: warren node ls --stale."
+          description: "A quorum of managers must be up or, on etcd, one manager and etcd. Run: warren cluster info --stale."
           runbook_url: https://github.com/cuemby/warren-ansible/blob/HEAD/docs/managers.md
       - alert: WarrenManagerInTrouble
         expr: warren_raft_in_trouble == 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "The manager {{ $labels.instance }} is not participating in Raft."
+          summary: "The manager {{ $labels.instance }} cannot write to its storage engine."
           description: "Check its journal for the cause: journalctl -u warren-manager."
           runbook_url: https://github.com/cuemby/warren-ansible/blob/HEAD/docs/managers.md
       - alert: WarrenManagerDown
@@ -47,9 +47,32 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The disk of {{ $labels.instance }} is too slow for a manager."
-          description: "The Raft log needs a disk that syncs in a few milliseconds."
+          summary: "The storage of the manager {{ $labels.instance }} is too slow."
+          description: "The manager's disk, or etcd if it holds the log, must complete a write in a few milliseconds."
           runbook_url: https://github.com/cuemby/warren-ansible/blob/HEAD/docs/managers.md
+      - alert: WarrenEtcdMemberDown
+        expr: min by (url) (warren_etcd_endpoint_up) == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "A manager cannot use the etcd member {{ $labels.url }}."
+          description: "Changes stop if etcd loses its quorum. To see the cause, run: warren store status."
+          runbook_url: https://github.com/cuemby/warren-ansible/blob/HEAD/docs/storage-engines.md
+      - alert: WarrenEtcdFilling
+        expr: max(warren_etcd_size_bytes / warren_etcd_quota_bytes) >= 0.7
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "etcd has used at least 70% of its quota."
+          description: "Compact and defragment etcd, or raise its quota. To see the size, run: warren store status."
+          runbook_url: https://github.com/cuemby/warren-ansible/blob/HEAD/docs/storage-engines.md
+      - alert: WarrenEtcdAlarm
+        expr: max by (alarm) (warren_etcd_alarm) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "etcd has raised the alarm {{ $labels.alarm }}, so changes are not possible."
+          description: "Tasks keep running. For details, run: warren store status."
+          runbook_url: https://github.com/cuemby/warren-ansible/blob/HEAD/docs/storage-engines.md
       - alert: WarrenSecretsLocked
         expr: warren_secrets_locked == 1
         for: 1m

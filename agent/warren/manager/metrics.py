@@ -1,4 +1,7 @@
-"""Pure functions that compute a manager's Prometheus metrics for Raft and the cluster's objects."""
+"""Pure functions that compute a manager's Prometheus metrics for its log and the cluster's objects.
+
+The `raft_*` metrics describe the replicated log on both storage engines.
+"""
 
 from collections import Counter
 from collections.abc import Iterable
@@ -13,6 +16,7 @@ from warren.model.conditions import ConditionState
 from warren.model.jobs import RunState
 from warren.model.nodes import NodeState
 from warren.model.services import Service
+from warren.model.stores import EtcdView
 from warren.model.tasks import DesiredState, TaskState
 from warren.state.cluster import ClusterState
 from warren.store.log import LogMetrics, LogStatus
@@ -41,10 +45,10 @@ def manager_metrics(
         gauge("raft_has_leader", "1 if this manager knows a leader.", status.leader is not None),
         gauge(
             "raft_in_trouble",
-            "1 if a disk or peer error keeps this manager out of Raft.",
+            "1 if an error keeps this manager from writing to its storage engine.",
             bool(status.trouble),
         ),
-        gauge("raft_term", "Current Raft term.", log.term),
+        gauge("raft_term", "Current leadership term.", log.term),
         gauge("raft_last_index", "Index of the last entry in this manager's log.", log.last_index),
         gauge(
             "raft_commit_index", "Index of the last entry known to be committed.", log.commit_index
@@ -60,7 +64,7 @@ def manager_metrics(
             log.snapshot_index,
         ),
         gauge("raft_snapshot_bytes", "Size of the latest snapshot in bytes.", log.snapshot_bytes),
-        gauge("raft_journal_bytes", "Size of the Raft journal in bytes.", log.journal_bytes),
+        gauge("raft_journal_bytes", "Size of the log's entries in bytes.", log.journal_bytes),
         counter(
             "raft_elections_won_total",
             "Number of elections won since the manager started.",
@@ -73,7 +77,7 @@ def manager_metrics(
         ),
         metric_family(
             "raft_sync_seconds",
-            "Duration of journal syncs in seconds, over the last 1,000 syncs.",
+            "Duration of the last 1,000 journal syncs or writes to etcd, in seconds.",
             [
                 Sample(labels={"quantile": "0.5"}, value=log.sync_p50.total_seconds()),
                 Sample(labels={"quantile": "0.99"}, value=log.sync_p99.total_seconds()),
@@ -81,6 +85,13 @@ def manager_metrics(
             kind="summary",
         ),
         *_members(log),
+        gauge(
+            "store_info",
+            "Always 1. The engine label holds the storage engine.",
+            1,
+            engine=status.engine.value,
+        ),
+        *(_etcd(log.etcd) if log.etcd is not None else ()),
         *exposition.certificate_expiry(certificate_end),
         metric_family(
             "backup_timestamp_seconds",
@@ -127,6 +138,39 @@ def _members(log: LogMetrics) -> tuple[Metric, ...]:
             "raft_member_silent_seconds",
             "Seconds since the member last responded to the leader.",
             each((m.node_id, _seconds(m.silent_for)) for m in log.members),
+        ),
+    )
+
+
+def _etcd(etcd: EtcdView) -> tuple[Metric, ...]:
+    """Returns this manager's view of etcd. A size that it does not know has no sample."""
+    return (
+        metric_family(
+            "etcd_size_bytes",
+            "Size of the largest etcd member's database in bytes.",
+            [Sample(labels={}, value=etcd.size_bytes)] if etcd.size_bytes else (),
+        ),
+        metric_family(
+            "etcd_quota_bytes",
+            "Storage quota of etcd in bytes.",
+            [Sample(labels={}, value=etcd.quota_bytes)] if etcd.quota_bytes else (),
+        ),
+        metric_family(
+            "etcd_alarm",
+            "1 if an etcd alarm is active.",
+            [
+                Sample(labels={"alarm": alarm}, value=alarm in etcd.alarms)
+                for alarm in sorted({"CORRUPT", "NOSPACE", *etcd.alarms})
+            ],
+        ),
+        metric_family(
+            "etcd_endpoint_up",
+            "1 if this manager can use an etcd member.",
+            # Prometheus Operator sets a label named `endpoint` on every target.
+            [
+                Sample(labels={"url": each.endpoint}, value=not each.error)
+                for each in etcd.endpoints
+            ],
         ),
     )
 

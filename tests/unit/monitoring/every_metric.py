@@ -15,6 +15,7 @@ from warren.model.assignments import Peer
 from warren.model.images import DiskSpace
 from warren.model.jobs import RunState
 from warren.model.rollouts import RolloutState
+from warren.model.stores import EtcdEndpointView, EtcdView
 from warren.model.tasks import TaskState
 from warren.model.usages import TaskUsage, Usage
 from warren.model.volumes import VolumeUsage
@@ -49,6 +50,16 @@ LOG = LogMetrics(
         ),
     ),
 )
+ETCD = EtcdView(
+    prefix="/warren/demo",
+    endpoints=(
+        EtcdEndpointView(endpoint="https://e1:2379"),
+        EtcdEndpointView(endpoint="https://e2:2379", error="connection refused"),
+    ),
+    size_bytes=700,
+    quota_bytes=1000,
+    alarms=("NOSPACE",),
+)
 
 
 def all_manager_metrics() -> tuple[Metric, ...]:
@@ -64,7 +75,7 @@ def all_manager_metrics() -> tuple[Metric, ...]:
     )
     status = LogStatus(leader="10.86.0.1:7445", is_leader=True, term=3)
     return session_metrics(1, PublisherCounts()) + of_managers.manager_metrics(
-        LOG,
+        replace(LOG, etcd=ETCD),
         status,
         state,
         version="0.2.0",
