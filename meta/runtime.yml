@@ -33,6 +33,7 @@ action_groups:
     - warren_secret_keys
     - warren_service
     - warren_service_info
+    - warren_store
     - warren_volume
     - warren_volume_hold
     - warren_volume_info

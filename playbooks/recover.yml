@@ -9,7 +9,10 @@
 # Variables:
 #   warren_recover_confirm  if yes, perform the recovery (default: no)
 #   warren_recover_timeout  seconds to wait for the surviving managers to form a quorum (default: 120)
-- name: Recover the cluster from quorum loss
+#
+# It also recovers a cluster whose etcd was lost, wiped or restored from an old snapshot. That cluster continues on
+# raft, until you run move-store.yml. See docs/storage-engines.md.
+- name: Recover the cluster from the loss of its quorum or of etcd
   hosts: warren_managers
   gather_facts: false
   tasks:

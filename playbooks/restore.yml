@@ -7,6 +7,7 @@
 #   warren_restore_archive    backup file on the control node
 #   warren_backup_passphrase  passphrase of the backup (default: $WARREN_BACKUP_PASSPHRASE)
 #   warren_restore_force      if yes, restore even if a manager of the original cluster still responds
+#   warren_store              storage engine of the restored cluster; etcd needs an empty prefix (default: raft)
 #
 # The playbook is safe to run again, including after an interruption. See docs/backup.md for what is and is
 # not restored.

@@ -12,7 +12,7 @@ options:
   stale:
     description:
       - Whether to allow stale reads from the local state of the manager that receives the request.
-        This also works without a quorum.
+        This also works without a quorum, and while etcd is down.
     type: bool
     default: false
 """

@@ -78,7 +78,7 @@ def inventory_problems(
     names = {host: inventory_node_name(host, hostvars[host]) for host in hosts}
     addresses = {host: str(hostvars[host].get("ansible_host", host)) for host in hosts}
     return [
-        *_manager_problems(managers),
+        *_manager_problems(managers, hostvars),
         *_edge_problems(groups, hosts),
         *_name_problems(names),
         *(
@@ -105,11 +105,15 @@ def duplicates(values: Mapping[str, str]) -> list[str]:
     ]
 
 
-def _manager_problems(managers: Sequence[str]) -> list[str]:
+def _manager_problems(
+    managers: Sequence[str], hostvars: Mapping[str, Mapping[str, Any]]
+) -> list[str]:
     count = len(managers)
     if count == 0:
         return ["warren_managers: the group has no hosts: a cluster needs 1, 3 or 5 managers"]
-    if count % 2 == 0:
+    # On etcd, the managers form no quorum, so each one adds to the failures that are tolerated.
+    uses_etcd = any(hostvars[host].get("warren_store") == "etcd" for host in managers)
+    if count % 2 == 0 and not uses_etcd:
         return [
             f"warren_managers: {count} managers ({', '.join(managers)}): an even number tolerates "
             f"no more failures than {count - 1}, and adds a host that can fail: use 1, 3 or 5"

@@ -44,3 +44,25 @@ def report(membership: Membership) -> dict[str, Any]:
         "mesh_address": membership.mesh_address,
         "managers": [manager.api for manager in membership.managers],
     }
+
+
+def store_arguments(config_path: str, engine: str | None, *, check: bool = False) -> dict[str, Any]:
+    """Returns the keyword arguments that create or restore a cluster on a storage engine.
+
+    Raft needs none, so it also works with an agent that has no other engine. With `check`, this
+    raises the error that creating the log would raise.
+    """
+    if engine in (None, "raft"):
+        return {}
+    from warren.model.errors import FailedPrecondition
+
+    try:
+        from warren.bootstrap.founding import check_store
+        from warren.model.stores import StoreEngine
+    except ImportError as error:
+        raise FailedPrecondition(
+            f"the agent on this host does not support {engine}; install a newer release"
+        ) from error
+    if check:
+        check_store(read_config(config_path), StoreEngine(engine))
+    return {"store": StoreEngine(engine)}

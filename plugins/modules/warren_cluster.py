@@ -45,6 +45,15 @@ options:
     description: Labels of this host when the cluster is created.
     type: dict
     default: {}
+  store:
+    description:
+      - Storage engine of a new cluster. Defaults to V(raft). V(etcd) requires
+        C(/etc/warren/etcd.toml) on this host, which the role C(store) writes.
+      - If an existing cluster uses another engine, the module only warns. Use
+        M(warren.core.warren_store) to move it.
+    type: str
+    choices: [raft, etcd]
+    version_added: 0.2.0
   mesh_network:
     description: Network from which nodes get their mesh addresses. Defaults to V(10.86.0.0/16).
     type: str
@@ -394,6 +403,7 @@ def main() -> None:
             "node_name": {"type": "str"},
             "node_roles": {"type": "list", "elements": "str", "choices": roles, "default": roles},
             "node_labels": {"type": "dict", "default": {}},
+            "store": {"type": "str", "choices": ["raft", "etcd"]},
             "mesh_network": {"type": "str"},
             "task_network": {"type": "str"},
             "extra_task_networks": {"type": "list", "elements": "str"},
@@ -474,9 +484,12 @@ def _create(module: WarrenModule) -> dict[str, Any]:
     )
     if NodeRole.MANAGER not in node.roles:
         raise InvalidInput("must include manager", path="node_roles")
+    store = membership.store_arguments(
+        module.params["config"], module.params["store"], check=module.check_mode
+    )
     report = to_dict(settings)
     if not module.check_mode:
-        report.update(_create_on_host(module, settings, node))
+        report.update(_create_on_host(module, settings, node, store))
     return {
         "changed": True,
         "created": True,
@@ -488,14 +501,16 @@ def _create(module: WarrenModule) -> dict[str, Any]:
     }
 
 
-def _create_on_host(module: WarrenModule, settings: Any, node: Any) -> dict[str, str]:
+def _create_on_host(
+    module: WarrenModule, settings: Any, node: Any, store: dict[str, Any]
+) -> dict[str, str]:
     from warren.api import certificates
     from warren.bootstrap import node_files  # Its dependencies are only installed on nodes.
     from warren.bootstrap.create import create_cluster
     from warren.drivers.mesh_key import public_key
 
     config = membership.read_config(module.params["config"])
-    member = create_cluster(config, settings, node, public_key(config.mesh_key_path))
+    member = create_cluster(config, settings, node, public_key(config.mesh_key_path), **store)
     ca_certificate = node_files.read_credentials(config).ca_certificate
     return {"id": member.cluster_id, "ca_digest": certificates.digest(ca_certificate).hex()}
 
@@ -513,18 +528,31 @@ def _change(module: WarrenModule) -> dict[str, Any]:
             ]
             operator = _operator(module, client)
         view = client.get_cluster()
-    for warning in view.network_warnings:
+    report = reports.cluster(view)
+    for warning in (*view.network_warnings, *_store_warnings(report, module.params["store"])):
         module.warn(warning)
     before, after = changed_lines(applied.changes)
     return {
         "changed": applied.changed or bool(durations),
         "created": False,
-        "cluster": {**reports.cluster(view), **to_dict(applied.after)},
+        "cluster": {**report, **to_dict(applied.after)},
         "changes": reports.changes(applied.changes),
         "join_tokens": tokens,
         "operator": operator,
         "diff": _diff(before, after),
     }
+
+
+def _store_warnings(cluster: dict[str, Any], wanted: str | None) -> list[str]:
+    """Returns the engine's own warnings, and one more if it is not the requested engine."""
+    store = cluster.get("store", {"engine": "raft", "warnings": []})  # Older agents report none.
+    warnings = list(store["warnings"])
+    if wanted not in (None, store["engine"]):
+        warnings.append(
+            f"cluster {cluster['name']} uses the storage engine {store['engine']}, not {wanted}: "
+            f"run move-store.yml to move it, or set warren_store: {store['engine']}"
+        )
+    return warnings
 
 
 def _apply(client: Any, spec: Any, fields: tuple[str, ...], *, dry_run: bool) -> Any:

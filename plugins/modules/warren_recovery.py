@@ -7,11 +7,11 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: warren_recovery
-short_description: Inspect or replace the Raft log of a stopped manager
+short_description: Inspect or replace the log of a stopped manager
 version_added: 0.1.0
 description:
   - Implements the steps of the C(recover.yml) playbook. Use that playbook when a cluster has
-    permanently lost quorum.
+    permanently lost its quorum or its data in etcd.
   - Runs on a manager whose daemon is stopped, and operates directly on its files. Nothing is
     deleted. A replaced log is kept as C(/var/lib/warren/raft.before-TIME).
 author:
@@ -20,7 +20,8 @@ options:
   state:
     description:
       - V(inspected) reports the state of the log and changes nothing.
-      - V(alone) rewrites the log so that this manager is the only Raft member.
+      - V(alone) rewrites the log so that this manager is the only Raft member. A cluster that used
+        etcd continues on Raft.
       - V(set_aside) moves the log aside, so that the manager replicates it from the other managers
         when it starts.
     type: str
@@ -52,7 +53,7 @@ notes:
 """
 
 EXAMPLES = r"""
-- name: Inspect the Raft log of this manager
+- name: Inspect the log of this manager
   warren.core.warren_recovery:
   register: found
   vars:
@@ -63,6 +64,8 @@ RETURN = r"""
 log:
   description:
     - State of the log on disk before any change, as C(warren-manager --inspect) prints it.
+    - C(engine) is the storage engine. On etcd, C(store_error) says why the manager cannot use etcd,
+      and is empty if it can.
   returned: success
   type: dict
   sample:

@@ -90,6 +90,15 @@ options:
         description: Address at which other nodes reach the host.
         type: str
         required: true
+  store:
+    description:
+      - Storage engine of the restored cluster, which can differ from that of the original. Used
+        with O(state=restored).
+      - V(etcd) requires C(/etc/warren/etcd.toml) on this host, with a prefix that is empty.
+    type: str
+    choices: [raft, etcd]
+    default: raft
+    version_added: 0.2.0
   config:
     description: Path of the agent's configuration file on this host.
     type: path
@@ -226,6 +235,7 @@ def main() -> None:
             "name": {"type": "str"},
             "roles": {"type": "list", "elements": "str", "choices": roles, "default": []},
             "hosts": {"type": "list", "elements": "dict", "default": [], "options": host},
+            "store": {"type": "str", "choices": ["raft", "etcd"], "default": "raft"},
             "config": {"type": "path", "default": membership.CONFIG_PATH},
         },
         required_if=[
@@ -298,8 +308,11 @@ def restore_first_manager(module: AnsibleModule) -> dict[str, Any]:
 
     params = module.params
     before = membership.read_membership(params["config"])
-    if before or module.check_mode:
-        return {"changed": not before, "membership": before}
+    if before:
+        return {"changed": False, "membership": before}
+    store = membership.store_arguments(params["config"], params["store"], check=module.check_mode)
+    if module.check_mode:
+        return {"changed": True, "membership": before}
     hosts = [
         restore.Host(
             name=host["name"],
@@ -311,7 +324,12 @@ def restore_first_manager(module: AnsibleModule) -> dict[str, Any]:
     ]
     config = membership.read_config(params["config"])
     member = restore.restore_cluster(
-        config, Path(params["src"]), Secret(params["passphrase"] or ""), params["name"], hosts
+        config,
+        Path(params["src"]),
+        Secret(params["passphrase"] or ""),
+        params["name"],
+        hosts,
+        **store,
     )
     return {"changed": True, "membership": membership.report(member)}
 

@@ -112,6 +112,20 @@ def test_a_cluster_is_created_once_and_left_once(play: Play, host: str) -> None:
     assert (left["changed"], left_again["changed"]) == (True, False)
 
 
+def test_no_cluster_is_created_on_etcd_without_its_settings(call: Call, host: str) -> None:
+    create = {"name": "demo", "node_name": "m1", "config": host}
+
+    checked, refused, on_raft = call(
+        task("warren_cluster", {**create, "store": "etcd"}, check=True),
+        task("warren_cluster", {**create, "store": "etcd"}),
+        task("warren_cluster", {**create, "store": "raft"}),
+    ).results
+
+    assert "has no etcd settings" in checked["msg"]
+    assert refused["msg"] == checked["msg"]
+    assert on_raft["created"]
+
+
 def test_the_acme_server_is_a_setting(play: Play, manager: InMemoryManager) -> None:
     acme = {"email": "ops@shop.example", "dns_hook": "/usr/local/bin/dns"}
     manager.put(a_spec("web"))

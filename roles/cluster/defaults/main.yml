@@ -1,6 +1,8 @@
 ---
 # The name of the cluster and of its context on the control node. It must be a DNS label.
 warren_cluster_name: warren
+# The storage engine of a new or restored cluster. move-store.yml changes that of an existing one.
+warren_store: raft
 # These networks cannot be changed after the cluster is created. They must not contain addresses that the
 # hosts already use.
 warren_cluster_mesh_network: 10.86.0.0/16

@@ -13,6 +13,11 @@ argument_specs:
         description: The name of the cluster and of its context on the control node.
         type: str
         default: warren
+      warren_store:
+        description: The storage engine of a new or restored cluster. move-store.yml changes that of an existing one.
+        type: str
+        choices: [raft, etcd]
+        default: raft
       warren_cluster_mesh_network:
         description: The network for the mesh addresses of nodes. It cannot be changed after the cluster is created.
         type: str

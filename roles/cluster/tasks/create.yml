@@ -10,6 +10,7 @@
     node_name: "{{ __cluster_node_name }}"
     node_roles: "{{ __cluster_node_roles }}"
     node_labels: "{{ __cluster_node_labels }}"
+    store: "{{ warren_store }}"
     mesh_network: "{{ warren_cluster_mesh_network }}"
     task_network: "{{ warren_cluster_task_network }}"
     extra_task_networks: "{{ __cluster_options.warren_cluster_extra_task_networks }}"
@@ -56,7 +57,7 @@
   ansible.builtin.debug:
     msg: >-
       {{ inventory_hostname }} would {{ 'restore' if __cluster_restores else 'create' }} cluster
-      {{ warren_cluster_name }}
+      {{ warren_cluster_name }}{{ ' on etcd' if warren_store == 'etcd' else '' }}
   changed_when: true
   when:
     - ansible_check_mode

@@ -5,6 +5,7 @@
   warren.core.warren_cluster: &settings
     context: "{{ warren_cluster_name }}"
     name: "{{ warren_cluster_name }}"
+    store: "{{ warren_store }}"
     mesh_network: "{{ warren_cluster_mesh_network }}"
     task_network: "{{ warren_cluster_task_network }}"
     extra_task_networks: "{{ __cluster_options.warren_cluster_extra_task_networks }}"

@@ -50,6 +50,7 @@
         passphrase: "{{ __cluster_transfer.once }}"
         name: "{{ __cluster_node_name }}"
         hosts: "{{ __cluster_identities }}"
+        store: "{{ warren_store }}"
       vars:
         ansible_python_interpreter: "{{ __cluster_agent_python }}"
       when: __cluster_creates

@@ -3,7 +3,7 @@ argument_specs:
   main:
     short_description: Recover a cluster from the most up-to-date surviving manager
     description:
-      - Use this role when a cluster has permanently lost its quorum.
+      - Use this role when a cluster has permanently lost its quorum or its data in etcd.
       - Only the managers' logs change, and the old logs are kept. Tasks keep running.
     author: [The Warren authors]
     options:

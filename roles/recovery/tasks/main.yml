@@ -70,3 +70,11 @@
         __recovery_now.cluster.managers | selectattr('reachable') | map(attribute='name')
       retries: "{{ warren_recover_timeout }}"
       delay: 1
+
+    - name: Explain how to return to etcd
+      ansible.builtin.debug:
+        msg: the cluster now uses raft; when etcd is healthy, run move-store.yml to return to etcd
+      run_once: true
+      when:
+        - not __recovery_has_leader
+        - __recovery_plan.leaves_etcd

@@ -20,6 +20,12 @@ def test_an_even_number_of_managers_is_rejected_with_the_reason() -> None:
     ]
 
 
+def test_an_even_number_of_managers_is_accepted_on_etcd() -> None:
+    hostvars = {name: {"warren_store": "etcd"} for name in "ab"}
+
+    assert inventory_problems({"warren_managers": ["a", "b"]}, hostvars) == []
+
+
 def test_an_inventory_without_managers_is_rejected() -> None:
     assert inventory_problems({"warren_workers": ["w1"]}, {"w1": {}}) == [
         "warren_managers: the group has no hosts: a cluster needs 1, 3 or 5 managers"

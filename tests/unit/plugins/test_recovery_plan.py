@@ -41,6 +41,7 @@ def test_the_only_survivor_is_chosen_and_possible_loss_is_reported() -> None:
         "given_up": ["m2", "m3"],
         "majority": False,
         "lossless": False,
+        "leaves_etcd": False,
         "lines": [
             "m1 has the most up-to-date remaining log, so the cluster is recovered from it: it "
             "ends with entry 100 of term 4, written at 2026-06-01T12:00:00Z. Entries 99 to 100 "
@@ -106,3 +107,49 @@ def test_an_interrupted_recovery_is_resumed() -> None:
     plan = recovery_plan({"m1": alone, "m2": no_log(2)})
 
     assert (plan["survivor"], plan["majority"], plan["removed"]) == ("m1", True, [])
+
+
+def on_etcd(number: int, last: int = 100, error: str = "it was restored", **values: Any) -> Any:
+    return a_log(number, last, engine="etcd", store_error=error, applied_index=last) | values
+
+
+def test_one_manager_that_can_use_etcd_needs_no_recovery() -> None:
+    plan = recovery_plan({"m1": on_etcd(1, error="")})
+
+    assert (plan["majority"], plan["leaves_etcd"]) == (True, False)
+    assert plan["lines"] == ["etcd holds the complete log, so no recovery is needed"]
+
+
+def test_without_etcd_even_a_majority_recovers_from_the_highest_index() -> None:
+    plan = recovery_plan({"m1": on_etcd(1, 90, "", last_term=9), "m2": on_etcd(2)})
+
+    assert plan == {
+        "survivor": "m2",
+        "others": ["m1"],
+        "removed": ["id3"],
+        "given_up": ["m3"],
+        "majority": False,
+        "lossless": False,
+        "leaves_etcd": True,
+        "lines": [
+            "m2 cannot use etcd: it was restored",
+            "m2 has the most recent state, so the cluster is recovered from it: it ends with "
+            "entry 100 of term 4",
+            "any writes after entry 100 are lost: there are none if the last leader is among "
+            "these managers, and has not crashed since its last write",
+            "the recovered cluster uses raft, not etcd; if etcd is only down, start it instead",
+        ],
+    }
+
+
+def test_entries_that_were_applied_but_not_saved_are_reported_as_lost() -> None:
+    plan = recovery_plan({"m1": on_etcd(1), "m2": on_etcd(2, 80, applied_index=120)})
+
+    assert "at least the entries 101 to 120 are lost: no manager has saved them" in plan["lines"]
+
+
+def test_a_recovery_from_etcd_resumes_after_the_other_logs_were_set_aside() -> None:
+    plan = recovery_plan({"m1": no_log(1), "m2": on_etcd(2)})
+
+    assert (plan["survivor"], plan["leaves_etcd"]) == ("m2", True)
+    assert "m1 has no log" in plan["lines"]
