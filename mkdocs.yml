@@ -57,6 +57,7 @@ nav:
       - Production checklist: production.md
       - Nodes: nodes.md
       - Managers: managers.md
+      - Storage engines: storage-engines.md
       - Large clusters: large-clusters.md
       - Upgrading: upgrading.md
       - Host maintenance: maintenance.md
@@ -90,7 +91,8 @@ nav:
       - Design notes:
           - Cluster state: design/state.md
           - Raft log: design/log.md
-          - Testing the Raft log: design/log-tests.md
+          - etcd engine: design/etcd.md
+          - Testing the log: design/log-tests.md
           - Workers and tasks: design/workers.md
           - Rollouts: design/rollouts.md
           - Jobs: design/jobs.md

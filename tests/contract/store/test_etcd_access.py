@@ -45,13 +45,18 @@ def refusal(etcd, tmp_path, prefix="/warren/new", **settings):
     [
         (["ca_file"], r"its certificate is not trusted \(unable to get local issuer certificate\)"),
         (["cert_file", "key_file"], r"it rejects the client certificate \S+warren.crt"),
-        (["key_file"], r"\S+warren.key is not the unencrypted PEM key of \S+warren.crt"),
     ],
 )
 def test_a_wrong_certificate_is_named(etcd, stranger, tmp_path, replaced, reason):
     found = refusal(etcd, tmp_path, **{name: getattr(stranger, name) for name in replaced})
 
     assert re.fullmatch(f"cannot use etcd at {', '.join(etcd.endpoints)}: {reason}", found)
+
+
+def test_the_key_of_another_certificate_is_named(etcd, stranger, tmp_path):
+    found = refusal(etcd, tmp_path, key_file=stranger.key_file)
+
+    assert found == f"{stranger.key_file} is not the unencrypted PEM key of {etcd.cert_file}"
 
 
 def test_a_missing_client_certificate_is_named(etcd, tmp_path):

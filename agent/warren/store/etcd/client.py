@@ -8,7 +8,7 @@ from pathlib import Path
 
 from google.protobuf.message import Message
 
-from warren.store.etcd import etcd_pb2, settings
+from warren.store.etcd import diagnosis, etcd_pb2, settings
 from warren.store.etcd.endpoint import Endpoint, R
 from warren.store.etcd.errors import EtcdError, LogDamaged, QuotaExceeded
 
@@ -36,6 +36,7 @@ class EtcdClient:
         tls_files = found.read_tls_files()
         if (found, tls_files) == self._loaded or self._is_closed:
             return
+        diagnosis.tls_context(found)  # During a renewal, the key may not match its certificate yet.
         before = self.endpoints
         self.endpoints = tuple(
             Endpoint(url, found, tls_files, self._cluster_id) for url in found.endpoints

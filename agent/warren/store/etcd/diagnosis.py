@@ -9,6 +9,7 @@ import ssl
 from urllib.parse import urlsplit
 
 from warren import tls
+from warren.model.errors import FailedPrecondition
 from warren.store.etcd.settings import EtcdSettings
 
 _TIMEOUT = 0.3
@@ -29,21 +30,30 @@ def connection_problem(endpoint: str, settings: EtcdSettings) -> str:
     return ""
 
 
-def _tls_problem(plain: socket.socket, host: str, settings: EtcdSettings) -> str:
+def tls_context(settings: EtcdSettings) -> ssl.SSLContext:
+    """Loads the certificates. Raises FailedPrecondition if they are unusable."""
     try:
         context = ssl.create_default_context(cafile=settings.ca_file or None)
-    except OSError:
-        return f"{settings.ca_file} does not contain a CA certificate in PEM format"
+    except OSError as error:
+        message = f"{settings.ca_file} does not contain a CA certificate in PEM format"
+        raise FailedPrecondition(message) from error
     try:
         if settings.cert_file:
             context.load_cert_chain(settings.cert_file, settings.key_file, password="")
-    except OSError:
-        return f"{settings.key_file} is not the unencrypted PEM key of {settings.cert_file}"
+    except OSError as error:
+        message = f"{settings.key_file} is not the unencrypted PEM key of {settings.cert_file}"
+        raise FailedPrecondition(message) from error
     context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # gRPC does not apply these rules.
     context.set_alpn_protocols(["h2"])
+    return context
+
+
+def _tls_problem(plain: socket.socket, host: str, settings: EtcdSettings) -> str:
     try:
-        with tls.wrap_connected(context, plain, server_hostname=host) as secure:
+        with tls.wrap_connected(tls_context(settings), plain, server_hostname=host) as secure:
             _read_verdict(secure)
+    except FailedPrecondition as error:
+        return error.message
     except ssl.SSLCertVerificationError as error:
         return f"its certificate is not trusted ({error.verify_message.rstrip('.')})"
     except ssl.SSLError as error:
