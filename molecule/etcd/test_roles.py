@@ -63,7 +63,7 @@ def process(cluster: FleetCluster, host: str, unit: str) -> str:
 
 def wait_writable(cluster: FleetCluster, manager: str = "m1") -> None:
     def write() -> bool:
-        command = f"echo value | warren config create c{uuid.uuid4().hex} - >&2; echo $?"
+        command = f"echo value | warren config create c{uuid.uuid4().hex} >&2; echo $?"
         return cluster.ssh(manager, command) == "0"
 
     wait_until(write, seconds=60)
@@ -150,8 +150,16 @@ def test_a_wiped_member_is_replaced_without_a_bundle(cluster: FleetCluster) -> N
     assert [name for name, _ in voters(cluster).items() - before.items()] == ["w2"]
 
 
-def test_a_dead_member_is_replaced_only_on_request(cluster: FleetCluster) -> None:
+def test_site_continues_without_a_dead_member(cluster: FleetCluster) -> None:
     cluster.fleet("kill", "w2")
+
+    output = cluster.refusal("site.yml", "--tags", "etcd,cluster")
+
+    assert "Wait until all subsystems of the node are healthy" in output
+    assert output.count("failed=0") == 4
+
+
+def test_a_dead_member_is_replaced_only_on_request(cluster: FleetCluster) -> None:
     set_groups(cluster, etcd="m1 w1 w3")
 
     refusal = cluster.refusal("etcd.yml", "--limit", "w3", warren_etcd_wait_timeout=1)
@@ -205,11 +213,12 @@ def test_lost_data_is_restored_and_never_replaced_by_a_new_etcd(cluster: FleetCl
     url = f"https://{cluster.address('m1')}:2380"
     member = f"--name m1 --initial-cluster m1={url} --initial-advertise-peer-urls {url}"
 
-    refusal = cluster.refusal("etcd.yml")
+    refusal = cluster.refusal("site.yml", "--tags", "etcd")
     etcdctl(cluster, f"snapshot restore /root/etcd.db --data-dir {DATA} {member}")
     cluster.play("etcd.yml")
 
     assert "refusing to create a new etcd" in one_line(refusal)
+    assert "PLAY [Create the cluster" not in refusal
     assert set(voters(cluster)) == {"m1", "w1", "w3"}
     for host in ("m1", "m2"):
         cluster.ssh(host, "systemctl start warren-manager")

@@ -87,11 +87,12 @@ def etcd_plan(
         empty if creates else with_data, key=lambda name: bool(hosts[name]["ca"]), default=""
     )
     silent = [name for name in group if name not in hosts]
+    excluded = set(group).difference(selected).union(silent)
     problems = [
         *_ca_problems(hosts),
         *_host_problems({name: host for name, host in staying.items() if name in selected}),
         *(_creation_problems(hosts, silent, managers) if creates else ()),
-        *(_destruction_problems(managers, set(group) - set(selected)) if destroys else ()),
+        *(_destruction_problems(managers, excluded) if destroys else ()),
     ]
     if not (admin or destroys or problems):
         problems.append("no reachable etcd member would remain: add the new members first")

@@ -48,11 +48,11 @@ _value:
 Variables = Mapping[str, Any]
 
 ENDPOINT = re.compile(r"https?://([\w.-]+|\[[0-9a-fA-F:]+\]):\d{1,5}")
-PREFIX = re.compile(r"(/[\w.-]+)+/?")
+PREFIX = re.compile(r"(?=.{,200}$)(/[\w.-]+)+/?", re.ASCII)
 FILES = ("warren_etcd_ca_file", "warren_etcd_cert_file", "warren_etcd_key_file")
 LOGIN = ("warren_etcd_username", "warren_etcd_password")
 RANGES = {
-    "warren_etcd_quota_bytes": (0, 1 << 40),
+    "warren_etcd_quota_bytes": (1 << 20, 1 << 40),
     "warren_etcd_lease_seconds": (1, 60),
     "warren_etcd_certificate_days": (1, 7300),
     "warren_etcd_election_timeout_ms": (100, 50000),
@@ -99,8 +99,8 @@ def _connection_problems(variables: Variables) -> Iterator[str]:
     for each in endpoints:
         if not ENDPOINT.fullmatch(each):
             yield f"{name} contains {re.sub('.*@', '...@', each)!r}: expected https://host:port"
-        elif each.startswith("http:") and any(map(variables.get, FILES)):
-            yield f"{name} contains {each!r}, but certificates require https"
+        elif each.startswith("http:") and any(map(variables.get, FILES + LOGIN)):
+            yield f"{name} contains {each!r}, but certificates and passwords require https"
     for first, second in (FILES[1:], LOGIN):
         if bool(variables.get(first)) != bool(variables.get(second)):
             yield f"{first} and {second} must be set together"
@@ -113,6 +113,8 @@ def _connection_problems(variables: Variables) -> Iterator[str]:
 def _number_problems(variables: Variables) -> Iterator[str]:
     for name, (lowest, highest) in RANGES.items():
         value = str(variables.get(name, lowest))
+        if (name, value) == ("warren_etcd_quota_bytes", "0"):  # This selects the default.
+            continue
         if not (value.isdecimal() and lowest <= int(value) <= highest):
             yield f"{name} is {value!r}: expected a whole number from {lowest} to {highest}"
 

@@ -169,7 +169,10 @@ def revoke(operation: Operation) -> None:
 
 
 def require_exclusive(operation: Operation) -> None:
-    leader = leader_url(operation.retry(operation.members))
+    try:
+        leader = leader_url(operation.retry(operation.members))
+    except EtcdError as error:
+        raise EtcdError(f"{error}; to remove it unchecked, add -e etcd_force=yes") from None
     role, users = role_name(operation.params["cluster"]), etcdctl(leader, "user", "list").split()
     if others := [each for each in users if each != "root" and role not in roles_of(leader, each)]:
         raise EtcdError(

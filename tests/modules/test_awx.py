@@ -142,6 +142,7 @@ JOBS: dict[str, tuple[dict[str, Any], int, str]] = {
     "canary_service": ({"service": SHOP, "canary_weights": "10, 50"}, 0, "shop: changed"),
     "drift": ({"drift_src": "DIRECTORY/none.yml"}, 2, "none.yml"),
     "deploy_service": ({"service": SHOP, "deploy_wait_timeout": "60"}, 0, "shop: changed"),
+    "etcd": ({"warren_store": "etcd"}, 2, "set warren_etcd_endpoints"),
     "maintain": (
         {"maintain_nodes": "m1, m2", "maintain_tasks": "DIRECTORY/work.yml"},
         0,

@@ -4,8 +4,8 @@
     name: warren.core.store
     tasks_from: verify
 
-- name: Check that the etcd host is reachable
-  ansible.builtin.ping:
+- name: Check that the etcd host responds and that its state is readable
+  warren.core.warren_etcd_info:
 
 - name: Query the hosts
   ansible.builtin.import_tasks: survey.yml

@@ -3,7 +3,7 @@
   ansible.builtin.import_tasks: verify.yml
 
 - name: Find the members of Warren's etcd
-  ansible.builtin.import_tasks: find.yml
+  ansible.builtin.include_tasks: find.yml
   when: __store_has_group
 
 - name: Generate the manager's key for etcd

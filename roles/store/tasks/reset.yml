@@ -8,7 +8,7 @@
 
     # Only the key identifies the user, because another host may have taken over the node's name.
     - name: Delete the manager's etcd user
-      ansible.builtin.import_tasks: revoke.yml
+      ansible.builtin.include_tasks: revoke.yml
       vars:
         __store_revoked_name: ""
   rescue:

@@ -47,6 +47,7 @@
   warren.core.warren_files:
     files:
       /etc/warren/etcd.toml: "{{ lookup('ansible.builtin.template', 'etcd.toml.j2') }}"
+    absent: "{{ [] if warren_etcd_key_file else ['/etc/warren/etcd/client.crt', '/etc/warren/etcd/client.key'] }}"
     mode: "0600"
   vars:
     __store_is_secret: "{{ warren_etcd_username | string | length > 0 or __store_host.manager.has_password }}"

@@ -165,3 +165,10 @@ def test_a_rule_that_someone_has_deleted_is_forgotten() -> None:
     state = a_firewalld()._replace(recorded=frozenset({Rule("runtime", "public", "port", "1/tcp")}))
 
     assert state.removals(API) == [File(firewalld.RECORD, "", is_internal=True)]
+
+
+def test_a_kept_port_is_not_closed() -> None:
+    state = after(a_firewalld(), a_firewalld().additions(API))
+
+    assert state.removals(Needs()) != []
+    assert state.removals(Needs(kept_ports=API.ports)) == []

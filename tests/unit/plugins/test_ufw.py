@@ -85,3 +85,11 @@ def test_a_rule_that_denies_is_reported_and_not_replaced(rule: str) -> None:
     assert ufw.conflicts(NEEDS) == [
         f"the rule `{rule}` blocks traffic that Warren needs: delete it"
     ]
+
+
+def test_a_kept_port_is_not_closed() -> None:
+    ufw = Ufw(POLICIES, "", "\n".join(own(API, "ufw allow 2379/tcp")))
+
+    found = ufw.removals(Needs(kept_ports=((2379, "tcp"),)))
+
+    assert list(map(str, found)) == own("ufw delete allow 7443/tcp")
