@@ -458,10 +458,10 @@ class Client(
     def _fail_over(
         self, failures: dict[str, str], error: grpc.RpcError, failure: WarrenError
     ) -> None:
-        """Moves to the next endpoint. An unreachable one is skipped for the rest of this call."""
+        """Moves to the next endpoint. For the rest of this call, a failed one is tried last."""
         if status.is_from_manager(error):
             time.sleep(_RETRY_DELAY)
-        elif len(self._endpoints) > len(failures) + 1:
+        elif self._endpoint not in failures and len(self._endpoints) > len(failures) + 1:
             # Diagnosing the failure takes time, and another endpoint may respond immediately.
             if never_sent(error) or isinstance(failure, DeadlineExceeded):
                 failures[self._endpoint] = ""
@@ -505,10 +505,12 @@ class Client(
         return Unavailable(f"{endpoint}: {reason}")
 
     def _ensure_stub(self, attempts: Attempts, failures: dict[str, str]) -> Any:
-        """Returns the current stub, or connects to the first listening endpoint not yet failed."""
+        """Returns the current stub, or connects to the first usable endpoint that listens."""
         if self._stub is not None:
             return self._stub
         candidates = [e for e in self._endpoints if e not in failures]
+        # An endpoint that failed without a diagnosis may be slow, and the only one that is left.
+        candidates += [e for e, reason in failures.items() if not reason]
         timeout = min(CONNECT_TIMEOUT, attempts.left() or CONNECT_TIMEOUT)
         self._endpoint, unreachable = diagnosis.first_listening(candidates, timeout)
         failures.update(unreachable)

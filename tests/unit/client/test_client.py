@@ -7,10 +7,12 @@ from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
+import grpc
 import pytest
 from warren.api import certificates, warren_pb2
 from warren.client import Client, connect
 from warren.client.answers import Executed, ServiceDeleted
+from warren.client.attempts import Attempts
 from warren.client.client import MAX_FORWARDED_CALLS
 from warren.client.connection import Connection, Credentials
 from warren.model.errors import (
@@ -172,6 +174,22 @@ def test_the_next_manager_is_tried_when_one_is_unreachable(endpoint: str, tmp_pa
     away = f"unix://{tmp_path}/away.sock"
 
     with connect(endpoints=[away, endpoint], timeout=5.0) as client:
+        assert client.get_cluster().leader == "m1"
+
+
+def test_a_slow_manager_is_tried_again_when_the_others_are_down(
+    endpoint: str, manager: InMemoryManager, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    note = Attempts.note
+
+    def recover(attempts: Attempts, error: grpc.RpcError) -> Exception:
+        manager.faults.hanging = False
+        return note(attempts, error)
+
+    monkeypatch.setattr(Attempts, "note", recover)
+    manager.faults.hanging = True
+
+    with connect(endpoints=[endpoint, f"unix://{tmp_path}/away.sock"], timeout=20.0) as client:
         assert client.get_cluster().leader == "m1"
 
 
