@@ -40,6 +40,7 @@
   vars:
     managers_without: "{{ leave_name }}"
     managers_timeout: 60
+    managers_removing: true
   when: "'manager' in (leave_node.nodes | map(attribute='roles') | flatten)"
 
 - name: Hold the maintenance lease, so that only one host is down at a time

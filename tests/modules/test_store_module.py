@@ -8,7 +8,7 @@ from warren.model.errors import FailedPrecondition
 from warren.model.stores import StoreEngine
 
 from tests.in_memory.manager import InMemoryManager
-from tests.modules.conftest import Call, Play, PlayResult, task
+from tests.modules.conftest import ROOT, Call, Play, PlayResult, task
 
 TO_ETCD = task("warren_store", {"engine": "etcd"})
 
@@ -96,3 +96,34 @@ def test_the_playbook_rejects_an_unclear_target(
 
     assert (played.code, message in played.output) == (2, True), played.output
     assert manager.engines.location().engine is StoreEngine.ETCD
+
+
+@pytest.mark.parametrize(
+    ("engine", "removed", "is_allowed"),
+    [("etcd", "m2", True), ("etcd", "m1", False), ("raft", "m2", False)],
+)
+def test_only_on_etcd_one_healthy_manager_suffices_for_a_removal(
+    call: Call,
+    playbook: Play,
+    manager: InMemoryManager,
+    tmp_path: Path,
+    *,
+    engine: str,
+    removed: str,
+    is_allowed: bool,
+) -> None:
+    call(task("warren_store", {"engine": engine}))
+    log = manager.engines.current
+    manager._run(lambda: log._change(reachable=frozenset({log.status().leader})))
+    check = {
+        "hosts": "localhost",
+        "gather_facts": False,
+        "vars": {"managers_without": removed, "managers_timeout": 1, "managers_removing": True},
+        "tasks": [{"import_tasks": str(ROOT / "playbooks/tasks/managers_healthy.yml")}],
+    }
+    (tmp_path / "check.yml").write_text(json.dumps([check]))
+
+    played = playbook(str(tmp_path / "check.yml"))
+
+    assert (played.code == 0) == is_allowed, played.output
+    assert ("managers are unreachable" in played.output) != is_allowed, played.output
