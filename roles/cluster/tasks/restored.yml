@@ -69,4 +69,4 @@
       ansible.builtin.file:
         path: "{{ __cluster_copy_dest }}"
         state: absent
-      when: __cluster_creates
+      when: __cluster_is_manager  # After a failure, __cluster_creates no longer selects the same host.
