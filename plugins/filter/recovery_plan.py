@@ -93,7 +93,7 @@ def _raft_plan(logs: Logs, usable: Logs) -> dict[str, Any]:
 def _etcd_plan(logs: Logs, survivor: str) -> dict[str, Any]:
     best = logs[survivor]
     errors = [
-        f"{host} cannot use etcd: {log['store_error']}"
+        f"{host}: {log['store_error'].partition('; run recover.yml')[0]}"
         for host, log in sorted(logs.items())
         if log.get("store_error")
     ]

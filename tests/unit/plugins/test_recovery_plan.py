@@ -5,6 +5,7 @@ from typing import Any
 from ansible_collections.warren.core.plugins.filter.recovery_plan import recovery_plan
 
 NAMES = {f"id{number}": f"m{number}" for number in range(1, 6)}
+RESTORED = "etcd was restored; run recover.yml to continue"
 
 
 def a_log(number: int, last: int = 100, term: int = 4, *, managers: int = 3, **values: Any) -> Any:
@@ -109,7 +110,7 @@ def test_an_interrupted_recovery_is_resumed() -> None:
     assert (plan["survivor"], plan["majority"], plan["removed"]) == ("m1", True, [])
 
 
-def on_etcd(number: int, last: int = 100, error: str = "it was restored", **values: Any) -> Any:
+def on_etcd(number: int, last: int = 100, error: str = RESTORED, **values: Any) -> Any:
     return a_log(number, last, engine="etcd", store_error=error, applied_index=last) | values
 
 
@@ -132,7 +133,7 @@ def test_without_etcd_even_a_majority_recovers_from_the_highest_index() -> None:
         "lossless": False,
         "leaves_etcd": True,
         "lines": [
-            "m2 cannot use etcd: it was restored",
+            "m2: etcd was restored",
             "m2 has the most recent state, so the cluster is recovered from it: it ends with "
             "entry 100 of term 4",
             "any writes after entry 100 are lost: there are none if the last leader is among "
