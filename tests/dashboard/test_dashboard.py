@@ -1,7 +1,6 @@
 """The dashboard in a real browser, against a manager in memory."""
 
 import re
-from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
@@ -190,18 +189,18 @@ async def test_without_quorum_it_shows_stale_data(chrome: Browser, site: Site) -
             site.manager.log.lead()
 
 
-async def test_an_etcd_error_appears_without_a_reload(
-    chrome: Browser, site: Site, monkeypatch: pytest.MonkeyPatch
-) -> None:
+async def test_an_etcd_error_appears_without_a_reload(chrome: Browser, site: Site) -> None:
     async with tab(chrome, await sign_in(site)) as opened:
         page, log = opened.page, site.manager.log
         await expect(page.locator(".facts")).to_contain_text("storage: raft")
 
-        failing = replace(log.status(), engine=StoreEngine.ETCD, trouble="etcd is unreachable")
-        monkeypatch.setattr(log, "status", lambda: failing)
-
-        await expect(page.locator(".banner")).to_contain_text("etcd is unreachable", timeout=20_000)
-        await expect(page.locator(".health")).to_contain_text("storage engine failing")
+        log._change(engine=StoreEngine.ETCD, trouble="etcd is unreachable")
+        try:
+            banner = page.locator(".banner")
+            await expect(banner).to_contain_text("etcd is unreachable", timeout=20_000)
+            await expect(page.locator(".health")).to_contain_text("storage engine failing")
+        finally:
+            log._change(engine=StoreEngine.RAFT, trouble="")
 
 
 async def test_a_rollout_is_paused_and_resumed_with_keys_alone(chrome: Browser, site: Site) -> None:
