@@ -1,10 +1,11 @@
 """Creates a cluster on the etcd that Warren installs, and operates both with the playbooks.
 
-The first members are a Debian 13 manager (m1), a worker with the portable runtime (w1), and a
-Debian 12 host that is not a node (w2). The tests share one fleet and run in order.
+The first members are a Debian 13 manager with firewalld (m1), a worker with the portable runtime
+(w1), and a Debian 12 host that is not a node (w2). The tests share one fleet and run in order.
 """
 
 import json
+import shutil
 import tomllib
 import uuid
 from collections.abc import Iterator
@@ -18,6 +19,9 @@ from conftest import changed_hosts, run, wait_until
 from support import portable
 from support.fleet_cluster import FleetCluster
 
+from tests import debs
+from tests.fleet import fleets
+
 HOSTS = ("m1", "m2", "w1", "w2", "w3")
 PREFIX = "/warren/etcd"
 DATA = "/var/lib/warren-etcd/data"
@@ -30,9 +34,18 @@ def cluster() -> Iterator[FleetCluster]:
     replace(cluster, release="foreign").boot("w1")
     replace(cluster, release="bookworm").boot("w2", "w3")
     set_groups(cluster, fleet=" ".join(HOSTS), workers="m1 m2 w1", etcd="m1 w1 w2")
+    start_firewalld(cluster, "m1")
     run("examples/hello/build.sh", cluster.registry)
     yield cluster
     cluster.fleet("down")
+
+
+def start_firewalld(cluster: FleetCluster, host: str) -> None:
+    root = fleets.existing(cluster.name).host(host).root
+    for package in ("firewalld", "nftables"):
+        shutil.copytree(debs.fetched(package), root / "root/debs", dirs_exist_ok=True)
+    cluster.ssh(host, "DEBIAN_FRONTEND=noninteractive dpkg -iE debs/*.deb")
+    cluster.ssh(host, "systemctl enable --now dbus firewalld && firewall-cmd --state")
 
 
 def set_groups(cluster: FleetCluster, **groups: str) -> None:
@@ -205,8 +218,6 @@ def test_the_periodic_defragmentation_rewrites_the_database(cluster: FleetCluste
 
 
 def test_lost_data_is_restored_and_never_replaced_by_a_new_etcd(cluster: FleetCluster) -> None:
-    for host in ("m1", "m2"):
-        cluster.ssh(host, "systemctl stop warren-manager")
     etcdctl(cluster, "snapshot save /root/etcd.db")
     for host in voters(cluster):
         cluster.ssh(host, f"systemctl stop warren-etcd && mv {DATA} {DATA}.old")
@@ -220,9 +231,31 @@ def test_lost_data_is_restored_and_never_replaced_by_a_new_etcd(cluster: FleetCl
     assert "refusing to create a new etcd" in one_line(refusal)
     assert "PLAY [Create the cluster" not in refusal
     assert set(voters(cluster)) == {"m1", "w1", "w3"}
-    for host in ("m1", "m2"):
-        cluster.ssh(host, "systemctl start warren-manager")
+
+
+def test_the_cluster_returns_to_the_restored_etcd(cluster: FleetCluster) -> None:
+    cluster.play("recover.yml", warren_recover_confirm="yes")
+    etcdctl(cluster, f"del --prefix {PREFIX}/")
+
+    cluster.play("move-store.yml")
+
     wait_writable(cluster)
+    assert json.loads(cluster.ssh("m2", "cat /var/lib/warren/store.json"))["engine"] == "etcd"
+
+
+def test_an_etcd_without_a_quorum_is_rebuilt(cluster: FleetCluster) -> None:
+    before = voters(cluster)
+    for host in ("w1", "w3"):
+        cluster.ssh(host, f"systemctl stop warren-etcd && rm -r {DATA}")
+
+    refusal = cluster.refusal("etcd.yml", warren_etcd_wait_timeout=1)
+    cluster.play("recover.yml", warren_recover_confirm="yes")
+    cluster.play("etcd.yml", etcd_remove="m1,w1,w3", etcd_force="yes")
+    cluster.play("move-store.yml")
+
+    wait_writable(cluster)
+    assert "etcd has no quorum" in one_line(refusal)
+    assert len(voters(cluster).items() - before.items()) == 3
 
 
 def test_managers_use_an_existing_etcd_with_a_password(
@@ -325,3 +358,4 @@ def test_resetting_the_whole_cluster_removes_etcd(cluster: FleetCluster) -> None
 
     found = [line for host in HOSTS for line in portable.leftovers(partial(cluster.ssh, host))]
     assert [line for line in found if "etcd" in line] == []
+    assert cluster.ssh("m1", "firewall-cmd --list-ports") == ""

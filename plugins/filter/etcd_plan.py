@@ -139,7 +139,7 @@ def _host_problems(hosts: Answers) -> Iterator[str]:
 
 def _creation_problems(hosts: Answers, silent: Sequence[str], managers: Answers) -> Iterator[str]:
     refusal = "refusing to create a new etcd"
-    restore = "restore its data, or run reset.yml and restore a backup"
+    restore = "restore the data, or run recover.yml and then remove all members with etcd_remove"
     if silent:
         yield f"{refusal}: {', '.join(silent)} did not respond, and may hold an existing one"
     elif former := [name for name, host in hosts.items() if host["record"]]:

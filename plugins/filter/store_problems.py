@@ -53,7 +53,7 @@ FILES = ("warren_etcd_ca_file", "warren_etcd_cert_file", "warren_etcd_key_file")
 LOGIN = ("warren_etcd_username", "warren_etcd_password")
 RANGES = {
     "warren_etcd_quota_bytes": (1 << 20, 1 << 40),
-    "warren_etcd_lease_seconds": (1, 60),
+    "warren_etcd_lease_seconds": (0, 60),
     "warren_etcd_certificate_days": (1, 7300),
     "warren_etcd_election_timeout_ms": (100, 50000),
     "warren_etcd_client_port": (1024, 65535),

@@ -15,8 +15,8 @@ warren_etcd_username: ""
 warren_etcd_password: ""
 # The prefix of the cluster's keys.
 warren_etcd_prefix: /warren/{{ warren_cluster_name }}
-# The lifetime of the leading manager's lease, in seconds.
-warren_etcd_lease_seconds: 2
+# The leading manager's lease, in seconds. 0 means 1 for the group warren_etcd, and otherwise 2.
+warren_etcd_lease_seconds: 0
 # etcd's storage quota. 0 means 8 GiB for the group warren_etcd, and 2 GiB for an existing etcd.
 warren_etcd_quota_bytes: 0
 # The lifetime of the certificates that Warren issues for etcd. A run renews those with less than half of it left.

@@ -44,9 +44,9 @@ argument_specs:
         type: str
         default: /warren/{{ warren_cluster_name }}
       warren_etcd_lease_seconds:
-        description: The lifetime of the leading manager's lease, in seconds.
+        description: The leading manager's lease, in seconds. 0 means 1 for the group warren_etcd, and otherwise 2.
         type: int
-        default: 2
+        default: 0
       warren_etcd_quota_bytes:
         description: etcd's storage quota. 0 means 8 GiB for the group warren_etcd, and 2 GiB for an existing etcd.
         type: int
