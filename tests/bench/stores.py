@@ -20,7 +20,7 @@ from warren.model.stores import StoreEngine
 
 from tests.bench import api_writes, figures, raft_store, write_pauses
 from tests.contract.support import etcd_programs
-from tests.contract.support.etcd_servers import EtcdCluster
+from tests.contract.support.etcd_servers import ROLE_LEASE_SECONDS, EtcdCluster
 from tests.contract.support.manager_clusters import EVERYONE, leader_of, three_managers
 from tests.contract.support.manager_processes import Host, members, wait_until
 from tests.scale import processes
@@ -64,9 +64,13 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--writes", type=int, default=1000, help="sequential writes (1000)")
     parser.add_argument("--rounds", type=int, default=3, help="runs of each fault and move (3)")
+    parser.add_argument(
+        "--lease", type=int, default=ROLE_LEASE_SECONDS, help="lease in seconds (%(default)s)"
+    )
     options = parser.parse_args()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-    print(f"{figures.this_machine()}, etcd {etcd_programs.selected().version()}", flush=True)
+    version = etcd_programs.selected().version()
+    print(f"{figures.this_machine()}, etcd {version} with a lease of {options.lease} s", flush=True)
     results: Results = {engine: {name: [] for name in ROWS} for engine in StoreEngine}
     for engine in StoreEngine:
         print(f"Measuring {engine.value}", flush=True)
@@ -93,7 +97,7 @@ def _measure(
 
     with EtcdCluster(directory / "etcd") if engine is StoreEngine.ETCD else nullcontext() as etcd:
         record(_log_writes(directory / "log", etcd, options.writes))
-        with three_managers(directory, etcd) as managers:
+        with three_managers(directory, etcd, lease_seconds=options.lease) as managers:
             record(_idle_cpu(managers, etcd))
             record(_api_writes(managers, options.writes))
             for _ in range(options.rounds):

@@ -36,7 +36,7 @@ COUNTED = {
     "stops": (20, (Kind.STOPPED,)),
     "full_disks": (4, plan.FULL_DISKS),
     "torn_tails": (4, (Kind.TORN,)),
-    "etcd_faults": (48, plan.ETCD_FAULTS),
+    "etcd_faults": (52, plan.ETCD_FAULTS),
     "moves": (10, plan.MOVES),
 }
 """The count in the counted plan and the kinds of fault, for each option."""

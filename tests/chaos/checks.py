@@ -3,10 +3,12 @@
 import time
 from collections.abc import Sequence
 from dataclasses import replace
+from datetime import datetime
 
 from warren.client.client import Client
 from warren.client.connection import Connection
 from warren.model.errors import WarrenError
+from warren.model.nodes import NodeState
 from warren.model.views import ServiceView
 
 from tests.chaos.registers import Registers, noted_read
@@ -30,6 +32,13 @@ def failures(registers: Registers, connection: Connection) -> list[str]:
             f"{key}: its {count} operations are not linearizable (at most {explained} are)"
         )
     return [*found, different] if different else found
+
+
+def ready_nodes(connection: Connection) -> set[tuple[str, datetime]]:
+    """Returns the names of the ready nodes, each with the time since which it has been ready."""
+    with Client(connection, timeout=EQUAL_WITHIN) as client:
+        nodes = [view.node for view in client.list_nodes()]
+    return {(n.spec.name, n.status.since) for n in nodes if n.status.state is NodeState.READY}
 
 
 def read_all(registers: Registers, connection: Connection) -> None:

@@ -14,6 +14,8 @@ from tests.chaos.plan import OUTLASTS_LEASE, Kind
 CLIENT_PORT, PEER_PORT = 2379, 2380
 ETCDCTL = "warren-etcdctl"
 RECOVERY_TIMEOUT = 40.0
+ISOLATION_SECONDS = 10.0
+"""Twice the time after which a leader may declare a silent node down."""
 
 
 class EtcdFaults:
@@ -34,6 +36,7 @@ class EtcdFaults:
             Kind.ETCD_COMPACTED: self._compact,
             Kind.ETCD_DEFRAGMENTED: self._defragment,
             Kind.CUT_FROM_ETCD: self._cut_from_etcd,
+            Kind.CUT_EXCEPT_ETCD: self._cut_except_etcd,
             Kind.BOTH_LEADERS_KILLED: self._kill_both_leaders,
         }
 
@@ -73,6 +76,21 @@ class EtcdFaults:
         """Drops etcd's responses to the leader, so that its last request has an unknown outcome."""
         with self._hosts.dropping(leader, {"input": [f"tcp sport {CLIENT_PORT}"]}) as began:
             self._hold()
+        return began
+
+    def _cut_except_etcd(self, leader: str) -> float:
+        """Partitions the leader from the other nodes, while it can still renew its lease."""
+        others = ", ".join(a for host, a in self._hosts.addresses.items() if host != leader)
+        ports = f"{{ {CLIENT_PORT}, {PEER_PORT} }}"
+        traffic = ("meta l4proto != tcp", f"tcp sport != {ports} tcp dport != {ports}")
+        matches = {
+            hook: [f"ip {side} {{ {others} }} {each}" for each in traffic]
+            for hook, side in (("input", "saddr"), ("output", "daddr"))
+        }
+        with self._hosts.dropping(leader, matches) as began:
+            time.sleep(ISOLATION_SECONDS)
+            # A follower can only answer this if it reaches a leader.
+            self._hosts.run(self._other_than(leader), "warren node ls")
         return began
 
     def _compact(self, leader: str) -> float:

@@ -24,6 +24,7 @@ class Kind(Enum):
     FOLLOWER_DISK_FULL = "disk full, a follower's"
     TORN = "leader killed, journal torn"
     CUT_FROM_ETCD = "leader cut off from etcd"
+    CUT_EXCEPT_ETCD = "leader reaches only etcd"
     BOTH_LEADERS_KILLED = "leader and etcd leader killed"
     ETCD_LEADER_KILLED = "etcd leader killed"
     ETCD_FOLLOWER_KILLED = "etcd follower killed"
@@ -43,13 +44,14 @@ CUTS = (Kind.CUT, Kind.CUT_IN, Kind.CUT_OUT)
 FULL_DISKS = (Kind.LEADER_DISK_FULL, Kind.FOLLOWER_DISK_FULL)
 ETCD_FAULTS = (
     Kind.CUT_FROM_ETCD,
+    Kind.CUT_EXCEPT_ETCD,
     Kind.BOTH_LEADERS_KILLED,
     *(kind for kind in Kind if kind.name.startswith("ETCD_")),
 )
 MOVES = (Kind.MOVED, Kind.MOVE_INTERRUPTED)
 
 OUTLASTS_LEASE = (4.0, 6.0)
-"""The range of seconds for which a fault is held on etcd, where a lease lasts 2 s."""
+"""The range of seconds for which a fault is held on etcd, where a lease lasts 1 or 2 s."""
 SECONDS = {
     Kind.LEADER_KILLED: 6.0,
     Kind.ALL_KILLED: 10.0,

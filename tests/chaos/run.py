@@ -3,6 +3,7 @@
 import random
 import time
 from collections.abc import Iterable
+from datetime import datetime
 
 from warren.client.connection import Connection
 from warren.model.errors import WarrenError
@@ -72,12 +73,14 @@ class Run:
 
     def _one(self, kind: Kind) -> Outcome:
         before = wait_healthy(self._connection)
+        ready = checks.ready_nodes(self._connection)
         self._registers.next_epoch()
         self._wait_quiet()
         begin = self._injectors[kind].make(kind, before.leader)
         after = wait_healthy(self._connection)
         self._wait_quiet()
         end = time.monotonic()
+        self._check_nodes(kind, before.leader, ready)
         answered = self._registers.answered_since(begin)
         return Outcome(
             kind=kind,
@@ -90,6 +93,14 @@ class Run:
             before=before.leader,
             after=after.leader,
         )
+
+    def _check_nodes(self, kind: Kind, leader: str, ready: set[tuple[str, datetime]]) -> None:
+        """Records a failure for each node that was declared down although it was not cut off."""
+        cut_off = leader if kind in (*plan.CUTS, Kind.CUT_EXCEPT_ETCD) else ""
+        for name, _ in sorted(ready - checks.ready_nodes(self._connection)):
+            if name != cut_off:
+                fault = f"fault {len(self._outcomes) + 1} ({kind.value})"
+                self._failures.append(f"{fault}: the healthy node {name} was declared down")
 
     def _wait_quiet(self) -> None:
         time.sleep(self._chance.uniform(*QUIET))

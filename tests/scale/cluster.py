@@ -21,7 +21,7 @@ from warren.model.nodes import NodeRole, NodeSpec
 from warren.model.stores import StoreEngine
 
 from tests.contract.support import manager_clusters, manager_processes
-from tests.contract.support.etcd_servers import EtcdCluster
+from tests.contract.support.etcd_servers import ROLE_LEASE_SECONDS, EtcdCluster
 from tests.contract.support.manager_processes import Host
 from tests.scale import snapshot, workload
 from tests.scale.simulator import Progress, Simulator, SimulatorProcess
@@ -182,7 +182,7 @@ def running(
             stack.callback(host.kill)
         if store is StoreEngine.ETCD:
             etcd = stack.enter_context(EtcdCluster(directory / "etcd"))
-            manager_clusters.configure_etcd(managers, etcd)
+            manager_clusters.configure_etcd(managers, etcd, lease_seconds=ROLE_LEASE_SECONDS)
         managers[0].create(store)
         ca_certificate, nodes = snapshot.write(managers[0].config, directory, node_count, services)
         _start(managers[0])

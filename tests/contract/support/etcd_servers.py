@@ -24,6 +24,8 @@ CLIENT_PORT = 22379
 PEER_PORT = 22380
 TIMING = ("--heartbeat-interval=50", "--election-timeout=500")
 """The timing that the `etcd` role configures."""
+ROLE_LEASE_SECONDS = 1
+"""The lease that managers get for the role's etcd. The default for any other etcd is 2 s."""
 
 
 class EtcdCluster:

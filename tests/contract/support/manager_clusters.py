@@ -15,21 +15,23 @@ EVERYONE = ["m1", "m2", "m3"]
 
 
 @contextmanager
-def three_managers(directory: Path, etcd: EtcdCluster | None) -> Iterator[list[Host]]:
+def three_managers(
+    directory: Path, etcd: EtcdCluster | None, **settings: object
+) -> Iterator[list[Host]]:
     """Yields managers that joined one at a time. Their log is in `etcd`, or in Raft for None."""
     with hosts(directory, 3) as made:
         if etcd is not None:
-            configure_etcd(made, etcd)
+            configure_etcd(made, etcd, **settings)
         first = form_cluster(made, StoreEngine.RAFT if etcd is None else StoreEngine.ETCD)
         wait_until(lambda: members(first.cluster()) == EVERYONE, "three members", deadline=120)
         yield made
 
 
-def configure_etcd(made: list[Host], etcd: EtcdCluster) -> None:
+def configure_etcd(made: list[Host], etcd: EtcdCluster, **settings: object) -> None:
     """Gives the hosts the settings for a new prefix in `etcd`."""
     prefix = f"/warren/{secrets.token_hex(4)}"
     for host in made:
-        etcd.write_settings(host.config.etcd_settings, prefix)
+        etcd.write_settings(host.config.etcd_settings, prefix, **settings)
 
 
 def apply(host: Host, name: str) -> None:
