@@ -60,7 +60,7 @@ class Hosts:
         return float(output.split("\n", 1)[0]) - self._offset
 
     def kill_together(self, units: Sequence[tuple[str, str]], delay: float = KILL_DELAY) -> float:
-        """Kills each (host, unit) after `delay` seconds, and returns the time of the first kill."""
+        """Kills each (host, unit) after `delay` seconds, and returns the time of the last kill."""
         wait = f"sleep $(date +%s.%N | awk '{{print {time.time() + delay:.6f} - $1}}')"
 
         def kill(host: str, unit: str) -> float:
@@ -68,7 +68,7 @@ class Hosts:
             return self.moment(self.run(host, script))
 
         with ThreadPoolExecutor(max_workers=len(units)) as pool:
-            return min(pool.map(lambda each: kill(*each), units))
+            return max(pool.map(lambda each: kill(*each), units))
 
     @contextmanager
     def suspended(self, host: str, unit: str) -> Iterator[float]:
