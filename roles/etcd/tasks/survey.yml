@@ -10,8 +10,6 @@
   delegate_to: "{{ item }}"
   loop: "{{ (__etcd_members + groups['warren_managers'] | default([])) | unique }}"
   run_once: true
-  vars:
-    __etcd_members: "{{ groups['warren_etcd'] + __etcd_remove | select('in', groups['all']) }}"
   register: __etcd_answers
   # An unreachable host is a valid result. Without ignore_errors, it would abort a run_once task.
   ignore_unreachable: true
