@@ -84,7 +84,7 @@ def test_every_raft_metric_is_exported() -> None:
     text = exposition.render(figures)
 
     lines = [line for line in text.splitlines() if not line.startswith("#")]
-    assert lines[:25] == [
+    assert lines[:26] == [
         'warren_info{version="0.1.0"} 1.0',
         "warren_secrets_locked 1.0",
         "warren_raft_is_leader 1.0",
@@ -109,6 +109,7 @@ def test_every_raft_metric_is_exported() -> None:
         'warren_raft_member_lag_entries{node_id="m3"} 120.0',
         'warren_raft_member_silent_seconds{node_id="m2"} 0.04',
         'warren_raft_member_silent_seconds{node_id="m3"} 86400.0',
+        'warren_store_info{engine="raft"} 1.0',
         'warren_nodes{state="unknown"} 0.0',
     ]
     assert 'warren_nodes{state="down"} 1.0' in lines
