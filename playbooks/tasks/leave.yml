@@ -56,12 +56,13 @@
 
     - name: Drain the node, then remove it
       block:
+        # The node of a host that has just failed is still ready here, and goes down during the drain.
         - name: Drain the node
           warren.core.warren_node:
             name: "{{ leave_id }}"
             availability: drain
             lease: "{{ maintain_lease.claim }}"
-            wait: true
+            wait_drained: true
             wait_timeout: "{{ maintain_answers.maintain_drain_timeout }}"
           vars: *control_node
           when: leave_node.nodes[0].state == 'ready'

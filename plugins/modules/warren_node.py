@@ -102,6 +102,13 @@ options:
     type: bool
     default: false
     version_added: 0.2.0
+  wait_drained:
+    description:
+      - With O(availability=drain), whether to wait until the node has no tasks. Unlike O(wait), this
+        also succeeds if the node is down or goes down.
+    type: bool
+    default: false
+    version_added: 0.2.0
   wait_timeout:
     description:
       - Maximum time to wait, in seconds. With O(state=joined), this also limits the wait for a
@@ -255,6 +262,7 @@ def main() -> None:
             "force": {"type": "bool", "default": False},
             "wait": {"type": "bool", "default": False},
             "wait_conditions": {"type": "bool", "default": False},
+            "wait_drained": {"type": "bool", "default": False},
             "wait_timeout": {"type": "float", "default": 60.0},
             "token": {"type": "str", "no_log": True},
             "manager_endpoints": {"type": "list", "elements": "str"},
@@ -291,10 +299,11 @@ def present(module: WarrenModule) -> dict[str, Any]:
         for warning in drains.warnings(applied):
             module.warn(warning)
         wait, conditions = module.params["wait"], module.params["wait_conditions"]
+        timeout = timedelta(seconds=module.params["wait_timeout"])
+        is_draining = applied.after.availability is Availability.DRAIN and not module.check_mode
+        if is_draining and (wait or module.params["wait_drained"]):
+            drains.wait_drained(client, name, timeout=timeout, lease=lease)
         if (wait or conditions) and not module.check_mode:
-            timeout = timedelta(seconds=module.params["wait_timeout"])
-            if wait and applied.after.availability is Availability.DRAIN:
-                drains.wait_drained(client, name, timeout=timeout, lease=lease)
             view = node_readiness.wait_ready(client, name, timeout=timeout, conditions=conditions)
         else:
             view = client.get_node(name)

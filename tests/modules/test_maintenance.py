@@ -7,7 +7,9 @@ import json
 import os
 import sys
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
+from datetime import timedelta
 from pathlib import Path
 from typing import Any
 
@@ -183,7 +185,8 @@ def remove(playbook: Play, tmp_path: Path) -> Callable[[], PlayResult]:
     hosts = {"m3": {"ansible_connection": "ssh", "ansible_ssh_executable": str(off)}}
     inventory = tmp_path / "hosts.json"
     inventory.write_text(json.dumps({"warren_managers": {"hosts": hosts}}))
-    given = json.dumps({"warren_reset_confirm": "yes", "maintain_lease_timeout": 0})
+    timeouts = {"maintain_lease_timeout": 0, "maintain_drain_timeout": 30}
+    given = json.dumps({"warren_reset_confirm": "yes", **timeouts})
     flags = ("-i", str(inventory), "-e", given, "--limit", "m3")
     return lambda: playbook("remove-node.yml", *flags)
 
@@ -192,6 +195,23 @@ def test_a_node_whose_host_is_off_is_removed(
     remove: Callable[[], PlayResult], manager: InMemoryManager
 ) -> None:
     played = remove()
+
+    assert played.code == 0, played.output
+    assert sorted(manager.state.nodes) == ["m1", "m2"]
+
+
+def test_a_node_that_goes_down_during_its_drain_is_removed(
+    remove: Callable[[], PlayResult], manager: InMemoryManager, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("warren.core.cluster.nodes.RESTART_GRACE_PERIOD", timedelta())
+    manager.put(ServiceSpec(name="web", image="web:1", replicas=3))
+    manager.hosts.stop_tasks = False
+
+    with ThreadPoolExecutor() as pool:
+        removal = pool.submit(remove)
+        wait_until(lambda: Availability.DRAIN in availabilities(manager))
+        manager.disconnect("m3")
+    played = removal.result()
 
     assert played.code == 0, played.output
     assert sorted(manager.state.nodes) == ["m1", "m2"]
