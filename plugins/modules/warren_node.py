@@ -104,8 +104,8 @@ options:
     version_added: 0.2.0
   wait_drained:
     description:
-      - With O(availability=drain), whether to wait until the node has no tasks. Unlike O(wait), this
-        also succeeds if the node is down or goes down.
+      - With O(availability=drain), whether to wait until the node has no tasks. Unlike O(wait),
+        this also succeeds if the node is down or goes down.
     type: bool
     default: false
     version_added: 0.2.0
