@@ -99,8 +99,8 @@ async def test_what_the_log_holds_is_known_to_a_member_that_was_not_met_yet(
     again = [engines.make(number, version=2) for number in (1, 2)]
     for member in again:
         await member.start(RecordingStateMachine())
-    await wait_status(lambda: again[0].status().leader is not None, again[0])
-    leader = again[0] if again[0].status().leader == address(1) else again[1]
+    await wait_status(lambda: any(each.status().is_leader for each in again), *again)
+    leader = next(each for each in again if each.status().is_leader)
 
     assert await leader.propose(b"newer", TIMEOUT, version=2) == b"2:newer"
 
