@@ -15,7 +15,7 @@ from warren.store.store import Store
 from warren.testing.builders import a_cluster, a_node
 
 from tests.contract.support.log_engines import Engines
-from tests.contract.support.log_members import wait_status, write_until_trimmed
+from tests.contract.support.log_members import wait_elected, wait_status, write_until_trimmed
 from tests.contract.support.raft_members import (
     RecordingStateMachine,
     address,
@@ -99,8 +99,7 @@ async def test_what_the_log_holds_is_known_to_a_member_that_was_not_met_yet(
     again = [engines.make(number, version=2) for number in (1, 2)]
     for member in again:
         await member.start(RecordingStateMachine())
-    await wait_status(lambda: any(each.status().is_leader for each in again), *again)
-    leader = next(each for each in again if each.status().is_leader)
+    leader = await wait_elected(*again)
 
     assert await leader.propose(b"newer", TIMEOUT, version=2) == b"2:newer"
 

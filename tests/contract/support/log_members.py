@@ -41,6 +41,12 @@ async def wait_leader(log: ReplicatedLog, leader: str) -> None:
     await wait_status(lambda: log.status().leader == leader, log)
 
 
+async def wait_elected(*logs: ReplicatedLog) -> ReplicatedLog:
+    """Returns the member that knows that it leads. Another member may learn that earlier."""
+    await wait_status(lambda: any(log.status().is_leader for log in logs), *logs)
+    return next(log for log in logs if log.status().is_leader)
+
+
 async def wait_for(condition: Callable[[], bool]) -> None:
     async with asyncio.timeout(20):
         while not condition():  # noqa: ASYNC110 - files tell nobody when they appear
@@ -81,9 +87,7 @@ class ThreeMembers:
         return next(log for log in self.logs.values() if log.status().is_leader)
 
     async def wait_leader(self) -> ReplicatedLog:
-        logs = self.logs.values()
-        await wait_status(lambda: any(log.status().is_leader for log in logs), *logs)
-        return self.leader()
+        return await wait_elected(*self.logs.values())
 
 
 async def write_until_trimmed(
