@@ -460,4 +460,26 @@ options:
       - Defaults to V(false) when the service is created.
     type: bool
     version_added: 0.2.0
+  depends_on:
+    description:
+      - Services that must be up before this service's tasks start.
+      - The whole value is replaced, not merged.
+    type: list
+    elements: dict
+    version_added: 0.2.0
+    suboptions:
+      service:
+        description:
+          - Name of the service to wait for.
+        type: str
+      condition:
+        description:
+          - 'What to wait for: a running task, a healthy task, or a successful run
+            of a job.'
+        type: str
+        choices:
+          - service_started
+          - service_healthy
+          - service_completed_successfully
+        default: service_started
 """

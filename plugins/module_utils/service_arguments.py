@@ -48,4 +48,5 @@ SERVICE_ARGUMENTS: dict[str, dict[str, Any]] = {
     "routes": {"type": "list", "elements": "dict"},
     "aliases": {"type": "list", "elements": "str"},
     "open_ports": {"type": "bool"},
+    "depends_on": {"type": "list", "elements": "dict"},
 }

@@ -24,6 +24,7 @@ from warren.core.cluster.failure_detector import FailureDetector
 from warren.core.placement import rebalancing
 from warren.core.reconcile import Decision, Reconciliation, reconcile
 from warren.core.rollouts import contexts, rollout, starts
+from warren.model.features import ALL_FEATURES
 from warren.model.nodes import (
     Availability,
     Node,
@@ -406,7 +407,9 @@ class Simulation:
                 roles=(NodeRole.WORKER,),
                 labels={"zone": self.random.choice(["north", "south"])},
             ),
-            description=NodeDescription(cpus=4, memory=Bytes(4 * GIB), volume_drivers=("local",)),
+            description=NodeDescription(
+                cpus=4, memory=Bytes(4 * GIB), volume_drivers=("local",), features=ALL_FEATURES
+            ),
             mesh=NodeMesh(public_key=f"key {number}", endpoint="", address=address, subnet=subnet),
             status=NodeStatus(since=self.now),
             joined_at=self.now,

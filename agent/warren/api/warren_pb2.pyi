@@ -268,6 +268,25 @@ PROXY_PROTOCOL_V1: ProxyProtocol.ValueType  # 2
 PROXY_PROTOCOL_V2: ProxyProtocol.ValueType  # 3
 Global___ProxyProtocol: _TypeAlias = ProxyProtocol  # noqa: Y015
 
+class _DependencyCondition:
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
+
+class _DependencyConditionEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_DependencyCondition.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
+    DEPENDENCY_CONDITION_UNSPECIFIED: _DependencyCondition.ValueType  # 0
+    DEPENDENCY_CONDITION_SERVICE_STARTED: _DependencyCondition.ValueType  # 1
+    DEPENDENCY_CONDITION_SERVICE_HEALTHY: _DependencyCondition.ValueType  # 2
+    DEPENDENCY_CONDITION_SERVICE_COMPLETED_SUCCESSFULLY: _DependencyCondition.ValueType  # 3
+
+class DependencyCondition(_DependencyCondition, metaclass=_DependencyConditionEnumTypeWrapper): ...
+
+DEPENDENCY_CONDITION_UNSPECIFIED: DependencyCondition.ValueType  # 0
+DEPENDENCY_CONDITION_SERVICE_STARTED: DependencyCondition.ValueType  # 1
+DEPENDENCY_CONDITION_SERVICE_HEALTHY: DependencyCondition.ValueType  # 2
+DEPENDENCY_CONDITION_SERVICE_COMPLETED_SUCCESSFULLY: DependencyCondition.ValueType  # 3
+Global___DependencyCondition: _TypeAlias = DependencyCondition  # noqa: Y015
+
 class _RunState:
     ValueType = _typing.NewType("ValueType", _builtins.int)
     V: _TypeAlias = ValueType  # noqa: Y015
@@ -1641,6 +1660,28 @@ class Hsts(_message.Message):
 Global___Hsts: _TypeAlias = Hsts  # noqa: Y015
 
 @_typing.final
+class Dependency(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SERVICE_FIELD_NUMBER: _builtins.int
+    CONDITION_FIELD_NUMBER: _builtins.int
+    service: _builtins.str
+    condition: Global___DependencyCondition.ValueType
+    def __init__(
+        self,
+        *,
+        service: _builtins.str = ...,
+        condition: Global___DependencyCondition.ValueType = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["condition", b"condition", "service", b"service"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___Dependency: _TypeAlias = Dependency  # noqa: Y015
+
+@_typing.final
 class TaskTemplate(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -1936,6 +1977,7 @@ class ServiceSpec(_message.Message):
     RESOLVE_FIELD_NUMBER: _builtins.int
     ALIASES_FIELD_NUMBER: _builtins.int
     OPEN_PORTS_FIELD_NUMBER: _builtins.int
+    DEPENDS_ON_FIELD_NUMBER: _builtins.int
     image: _builtins.str
     user: _builtins.str
     working_dir: _builtins.str
@@ -2003,6 +2045,8 @@ class ServiceSpec(_message.Message):
     def routes(self) -> _containers.RepeatedCompositeFieldContainer[Global___Route]: ...
     @_builtins.property
     def aliases(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def depends_on(self) -> _containers.RepeatedCompositeFieldContainer[Global___Dependency]: ...
     def __init__(
         self,
         *,
@@ -2049,10 +2093,11 @@ class ServiceSpec(_message.Message):
         resolve: _builtins.bool = ...,
         aliases: _abc.Iterable[_builtins.str] | None = ...,
         open_ports: _builtins.bool = ...,
+        depends_on: _abc.Iterable[Global___Dependency] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_health", b"_health", "_job", b"_job", "_registry_auth", b"_registry_auth", "_update", b"_update", "drain_delay", b"drain_delay", "health", b"health", "job", b"job", "placement", b"placement", "registry_auth", b"registry_auth", "resources", b"resources", "restart", b"restart", "security", b"security", "stop_grace_period", b"stop_grace_period", "update", b"update"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_health", b"_health", "_job", b"_job", "_registry_auth", b"_registry_auth", "_update", b"_update", "affinity", b"affinity", "aliases", b"aliases", "allow_from", b"allow_from", "architectures", b"architectures", "args", b"args", "command", b"command", "configs", b"configs", "drain_delay", b"drain_delay", "env", b"env", "extra_hosts", b"extra_hosts", "health", b"health", "hostname", b"hostname", "hostname_aliases", b"hostname_aliases", "image", b"image", "init", b"init", "job", b"job", "labels", b"labels", "mode", b"mode", "mounts", b"mounts", "name", b"name", "oom_score_adj", b"oom_score_adj", "open_ports", b"open_ports", "placement", b"placement", "ports", b"ports", "preempts", b"preempts", "priority", b"priority", "pull", b"pull", "registry_auth", b"registry_auth", "registry_secret", b"registry_secret", "replicas", b"replicas", "resolve", b"resolve", "resources", b"resources", "restart", b"restart", "routes", b"routes", "secrets", b"secrets", "security", b"security", "shm_size", b"shm_size", "stack", b"stack", "stop_grace_period", b"stop_grace_period", "stop_signal", b"stop_signal", "update", b"update", "user", b"user", "working_dir", b"working_dir"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_health", b"_health", "_job", b"_job", "_registry_auth", b"_registry_auth", "_update", b"_update", "affinity", b"affinity", "aliases", b"aliases", "allow_from", b"allow_from", "architectures", b"architectures", "args", b"args", "command", b"command", "configs", b"configs", "depends_on", b"depends_on", "drain_delay", b"drain_delay", "env", b"env", "extra_hosts", b"extra_hosts", "health", b"health", "hostname", b"hostname", "hostname_aliases", b"hostname_aliases", "image", b"image", "init", b"init", "job", b"job", "labels", b"labels", "mode", b"mode", "mounts", b"mounts", "name", b"name", "oom_score_adj", b"oom_score_adj", "open_ports", b"open_ports", "placement", b"placement", "ports", b"ports", "preempts", b"preempts", "priority", b"priority", "pull", b"pull", "registry_auth", b"registry_auth", "registry_secret", b"registry_secret", "replicas", b"replicas", "resolve", b"resolve", "resources", b"resources", "restart", b"restart", "routes", b"routes", "secrets", b"secrets", "security", b"security", "shm_size", b"shm_size", "stack", b"stack", "stop_grace_period", b"stop_grace_period", "stop_signal", b"stop_signal", "update", b"update", "user", b"user", "working_dir", b"working_dir"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__health: _TypeAlias = _typing.Literal["health"]  # noqa: Y015
     _WhichOneofArgType__health: _TypeAlias = _typing.Literal["_health", b"_health"]  # noqa: Y015
@@ -2871,6 +2916,7 @@ class SecretReference(_message.Message):
     VERSION_FIELD_NUMBER: _builtins.int
     FOLLOW_FIELD_NUMBER: _builtins.int
     PINNED_FIELD_NUMBER: _builtins.int
+    ENV_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     target: _builtins.str
     uid: _builtins.int
@@ -2879,6 +2925,7 @@ class SecretReference(_message.Message):
     version: _builtins.int
     follow: _builtins.bool
     pinned: _builtins.int
+    env: _builtins.str
     def __init__(
         self,
         *,
@@ -2890,10 +2937,11 @@ class SecretReference(_message.Message):
         version: _builtins.int = ...,
         follow: _builtins.bool = ...,
         pinned: _builtins.int = ...,
+        env: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["follow", b"follow", "gid", b"gid", "mode", b"mode", "name", b"name", "pinned", b"pinned", "target", b"target", "uid", b"uid", "version", b"version"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["env", b"env", "follow", b"follow", "gid", b"gid", "mode", b"mode", "name", b"name", "pinned", b"pinned", "target", b"target", "uid", b"uid", "version", b"version"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -3863,6 +3911,7 @@ class NodeDescription(_message.Message):
     BIND_PATHS_FIELD_NUMBER: _builtins.int
     ALLOWS_FIELD_NUMBER: _builtins.int
     HOST_RUNTIME_FIELD_NUMBER: _builtins.int
+    FEATURES_FIELD_NUMBER: _builtins.int
     address: _builtins.str
     cpus: _builtins.float
     memory: _builtins.int
@@ -3880,6 +3929,8 @@ class NodeDescription(_message.Message):
     def allows(self) -> Global___Allowances: ...
     @_builtins.property
     def host_runtime(self) -> Global___HostRuntime: ...
+    @_builtins.property
+    def features(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -3896,10 +3947,11 @@ class NodeDescription(_message.Message):
         bind_paths: _abc.Iterable[_builtins.str] | None = ...,
         allows: Global___Allowances | None = ...,
         host_runtime: Global___HostRuntime | None = ...,
+        features: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["allows", b"allows", "host_runtime", b"host_runtime"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["address", b"address", "allows", b"allows", "architecture", b"architecture", "bind_paths", b"bind_paths", "cpus", b"cpus", "host_runtime", b"host_runtime", "kernel", b"kernel", "memory", b"memory", "mtu", b"mtu", "os", b"os", "runtime", b"runtime", "volume_drivers", b"volume_drivers", "warren", b"warren"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["address", b"address", "allows", b"allows", "architecture", b"architecture", "bind_paths", b"bind_paths", "cpus", b"cpus", "features", b"features", "host_runtime", b"host_runtime", "kernel", b"kernel", "memory", b"memory", "mtu", b"mtu", "os", b"os", "runtime", b"runtime", "volume_drivers", b"volume_drivers", "warren", b"warren"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

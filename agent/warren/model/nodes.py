@@ -95,6 +95,8 @@ class NodeDescription:
     """The other privileges that the host allows tasks. Devices are listed only if they exist."""
     host_runtime: HostRuntime = HostRuntime()
     """The system or portable runtime. The worker also reports changes during a session."""
+    features: tuple[str, ...] = ()
+    """The task features that the agent supports (`model/features.py`). Older agents report none."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -11,7 +11,7 @@ from datetime import datetime
 from enum import Enum
 from typing import Annotated
 
-from warren.model.constraints import DNS_LABEL, ONE_LINE, Pattern, Range
+from warren.model.constraints import DNS_LABEL, ONE_LINE, VARIABLE, OrNothing, Pattern, Range
 from warren.model.provenance import Provenance
 
 VALUE_BYTES_MAX = 500 * 1024
@@ -56,6 +56,8 @@ class SecretReference:
     The leader sets it when the spec or a new version of the secret is stored. User input is
     ignored.
     """
+    env: Annotated[str, OrNothing(VARIABLE)] = ""
+    """The environment variable that receives the value. There is then no file without `target`."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

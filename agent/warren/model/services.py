@@ -37,6 +37,7 @@ from warren.model.constraints import (
     Range,
     Signal,
 )
+from warren.model.dependencies import Dependency
 from warren.model.field_docs import FieldDoc
 from warren.model.jobs import Calendar, JobPolicy, RunState
 from warren.model.provenance import Provenance
@@ -354,6 +355,10 @@ class ServiceSpec(TaskTemplate):
             since="0.2.0",
         ),
     ] = False
+    depends_on: Annotated[
+        tuple[Dependency, ...],
+        FieldDoc("services that must be up before this service's tasks start", since="0.2.0"),
+    ] = ()
 
     def __post_init__(self) -> None:
         if self.job is None and self.mode is ServiceMode.JOB:

@@ -170,6 +170,9 @@ FIELDS_SINCE: Mapping[tuple[type, str], int] = {
     (CertificateOrder, "directory"): 6,
     (Rollout, "policy_overridden"): 6,
     (Provenance, "declared_keys"): 6,
+    (NodeDescription, "features"): 6,
+    (SecretReference, "env"): 6,
+    (ServiceSpec, "depends_on"): 6,
 }
 """The version of each field added after its type. It applies only to non-default values."""
 VALUES_SINCE: Mapping[Enum, int] = {RouteTls.PASSTHROUGH: 6, RouteProtocol.HTTPS: 6}

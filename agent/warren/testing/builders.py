@@ -16,6 +16,7 @@ from warren.model.accesses import Access, AccessRole
 from warren.model.certificates import Certificate, CertificateFacts
 from warren.model.clusters import Cluster, ClusterSpec, JoinToken
 from warren.model.conditions import ConditionState, NodeCondition, Subsystem
+from warren.model.features import ALL_FEATURES
 from warren.model.host_runtimes import HostRuntime, RuntimeName
 from warren.model.jobs import Calendar, JobPolicy, RunState
 from warren.model.leases import Lease
@@ -124,6 +125,7 @@ def a_node(
     message: str = "",
     edge: bool = False,
     silent_since: datetime | None = None,
+    features: tuple[str, ...] = ALL_FEATURES,
 ) -> Node:
     """Builds a ready worker with 4 CPUs and 4 GiB. Its ID is its name; `number` sets addresses."""
     digits = "".join(character for character in name if character.isdigit())
@@ -144,6 +146,7 @@ def a_node(
             bind_paths=bind_paths,
             allows=allows or Allowances(),
             host_runtime=host_runtime or HostRuntime(),
+            features=features,
         ),
         mesh=NodeMesh(
             public_key=a_mesh_key(name),

@@ -15,6 +15,7 @@ from warren.core.placement import (
     architectures,
     condition_filters,
     constraint_filters,
+    feature_filters,
     loads,
     permissions,
     volume_filters,
@@ -299,9 +300,10 @@ def resource_filters(template: TaskTemplate) -> tuple[Filter, ...]:
 
 
 def node_filters(template: TaskTemplate, state: ClusterState) -> tuple[Filter, ...]:
-    """Returns the static filters plus those for the node's volumes and permissions."""
+    """Returns the static filters plus those for the node's agent, volumes and permissions."""
     return (
         *static_filters(template),
+        *feature_filters.filters_for(template),
         *volume_filters.node_filters(state, template),
         *permissions.required_permissions(template),
     )

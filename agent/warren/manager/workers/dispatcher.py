@@ -19,7 +19,7 @@ from warren.api import convert, status, warren_pb2
 from warren.core.cluster import heartbeats, nodes
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext, cluster_of
-from warren.manager.workers import conditions, host_runtimes, mesh_keys
+from warren.manager.workers import conditions, descriptions, mesh_keys
 from warren.manager.workers.liveness import NodeLiveness
 from warren.manager.workers.publisher import AssignmentPublisher
 from warren.manager.workers.reports import StatusBatcher
@@ -51,7 +51,10 @@ logger = logging.getLogger(__name__)
 HELLO_TIMEOUT = timedelta(seconds=10)
 _DOWNGRADES: tuple[Callable[[NodeDescription], NodeDescription], ...] = (
     lambda node: replace(
-        node, allows=replace(node.allows, apparmor_profiles=()), host_runtime=HostRuntime()
+        node,
+        allows=replace(node.allows, apparmor_profiles=()),
+        host_runtime=HostRuntime(),
+        features=(),
     ),
     lambda node: replace(node, allows=Allowances()),
     lambda node: replace(node, volume_drivers=(), bind_paths=()),
@@ -112,7 +115,7 @@ class Dispatcher:
         session.copies_files = hello.copies_files
         session.is_incremental, session.term = hello.incremental, self._context.store.status.term
         session.resume_index, session.resume_token = hello.resume_index, hello.resume_token
-        session.host_runtime = convert.from_message(hello.description.host_runtime, HostRuntime)
+        session.description = convert.from_message(hello.description, NodeDescription)
         session.conditions = conditions.read(hello.conditions)
         # Conditions are stored before the node counts as ready, or it could get tasks too early.
         await conditions.save(self._context.store, session)
@@ -135,7 +138,7 @@ class Dispatcher:
             asyncio.create_task(_write(session, write)),
             asyncio.create_task(self._assign(session)),
             asyncio.create_task(conditions.run_saver(self._context.store, session)),
-            asyncio.create_task(host_runtimes.run_saver(self._context.store, session)),
+            asyncio.create_task(descriptions.run_saver(self._context.store, session)),
             asyncio.create_task(session.wait_replaced()),
         ]
         try:
@@ -166,7 +169,7 @@ class Dispatcher:
     async def _propose_compatible(self, commands: list[Command]) -> None:
         """Proposes the commands, dropping fields that older managers do not know.
 
-        A newer worker must be able to connect. The dropped fields are stored when it reconnects.
+        A newer worker must be able to connect. `descriptions.py` stores the dropped fields later.
         """
         for downgrade in _DOWNGRADES:
             try:
@@ -298,8 +301,9 @@ def _record_report(session: Session, kind: str, message: warren_pb2.WorkerMessag
             session.conditions = conditions.read(message.conditions.conditions)
             session.conditions_changed.set()
         case "host_runtime":
-            session.host_runtime = convert.from_message(message.host_runtime, HostRuntime)
-            session.host_runtime_changed.set()
+            runtime = convert.from_message(message.host_runtime, HostRuntime)
+            session.description = replace(session.description, host_runtime=runtime)
+            session.description_changed.set()
         case "edge":
             session.edge = convert.from_message(message.edge, EdgeReport)
         case "ca_followed":

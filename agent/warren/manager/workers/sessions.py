@@ -16,8 +16,8 @@ from warren.api import convert, warren_pb2
 from warren.model.conditions import NodeCondition
 from warren.model.edges import EdgeReport
 from warren.model.errors import DeadlineExceeded, FailedPrecondition, Unavailable, WarrenError
-from warren.model.host_runtimes import HostRuntime
 from warren.model.images import ImageFindings
+from warren.model.nodes import NodeDescription
 from warren.model.services import PullPolicy, RegistryAuth, TaskTemplate
 from warren.model.volumes import Volume
 
@@ -90,9 +90,9 @@ class Session:
         self.conditions: tuple[NodeCondition, ...] = ()
         """The conditions that the worker last reported. Older releases report none."""
         self.conditions_changed = asyncio.Event()
-        self.host_runtime = HostRuntime()
-        """The runtime that the worker last reported."""
-        self.host_runtime_changed = asyncio.Event()
+        self.description = NodeDescription()
+        """The description in Hello, with the changes that the worker has reported since."""
+        self.description_changed = asyncio.Event()
         self._outbox: deque[Outgoing] = deque()
         self._wake = asyncio.Event()
         self._replaced = asyncio.Event()

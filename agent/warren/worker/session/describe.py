@@ -8,6 +8,7 @@ from pathlib import Path
 import warren
 from warren.drivers.ports import Mesh, Runtime
 from warren.model.errors import WarrenError
+from warren.model.features import ALL_FEATURES
 from warren.model.nodes import NodeDescription
 from warren.model.services import Bytes
 
@@ -28,6 +29,7 @@ async def describe(
         runtime=await _runtime_version(runtime),
         warren=warren.__version__,
         mtu=await _mtu(mesh),
+        features=ALL_FEATURES,
     )
 
 

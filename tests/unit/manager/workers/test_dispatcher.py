@@ -10,7 +10,7 @@ import pytest
 from warren.api import convert, warren_pb2
 from warren.core import assignment
 from warren.core.cluster.nodes import RESTART_GRACE_PERIOD
-from warren.manager.workers import host_runtimes
+from warren.manager.workers import descriptions
 from warren.manager.workers.dispatcher import Dispatcher
 from warren.manager.workers.liveness import NodeLiveness
 from warren.manager.workers.reports import StatusBatcher
@@ -188,13 +188,15 @@ async def wait_runtime(manager: RunningManager, expected: HostRuntime) -> None:
             await store.changes.wait_newer(store.changes.count)
 
 
-async def test_the_runtime_is_stored_once_all_managers_are_upgraded_and_on_each_change(
+async def test_newer_fields_are_stored_once_all_managers_are_upgraded_and_on_each_change(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     soon = timedelta(milliseconds=10)
-    monkeypatch.setattr(host_runtimes, "BACKOFF", Backoff(first=soon, longest=soon))
+    monkeypatch.setattr(descriptions, "BACKOFF", Backoff(first=soon, longest=soon))
     refreshed = a_portable_runtime(at(60))
-    description = NodeDescription(address="127.0.0.1", cpus=2.0, host_runtime=a_portable_runtime())
+    description = NodeDescription(
+        address="127.0.0.1", cpus=2.0, host_runtime=a_portable_runtime(), features=("sidecars",)
+    )
     async with running_manager() as manager:
         manager.log.known_version = 5
         worker = ScriptedWorker(manager, node_id(manager))
@@ -210,7 +212,7 @@ async def test_the_runtime_is_stored_once_all_managers_are_upgraded_and_on_each_
         worker.leave()
         await worker.session
 
-    assert while_mixed == replace(description, host_runtime=HostRuntime())
+    assert while_mixed == replace(description, host_runtime=HostRuntime(), features=())
     assert last == replace(description, host_runtime=refreshed)
 
 

@@ -1,0 +1,31 @@
+"""Defines the task features that only some versions of the agent support.
+
+An agent ignores template fields that it does not know, so it would run such a task incorrectly.
+Each worker therefore reports its features in `NodeDescription.features`, and the scheduler places
+a task only on a node that has all of `required_features`.
+"""
+
+from collections.abc import Iterator
+from enum import Enum
+
+from warren.model.services import TaskTemplate
+
+
+class Feature(Enum):
+    """A feature of the agent. Nodes report the value, so it must never change."""
+
+    SECRET_VARIABLES = "secrets as environment variables"
+
+
+ALL_FEATURES = tuple(sorted(each.value for each in Feature))
+"""The features of this version, as its workers report them."""
+
+
+def required_features(template: TaskTemplate) -> tuple[Feature, ...]:
+    """Returns the features that an agent needs to run tasks of the template."""
+    return tuple(dict.fromkeys(_iter_features(template)))
+
+
+def _iter_features(template: TaskTemplate) -> Iterator[Feature]:
+    if any(each.env for each in template.secrets):
+        yield Feature.SECRET_VARIABLES
