@@ -134,6 +134,174 @@ options:
     type: list
     elements: str
     version_added: 0.2.0
+  sidecars:
+    description:
+      - Additional containers of each task, which start in this order before the
+        service's own container and share its address.
+      - The whole value is replaced, not merged.
+    type: list
+    elements: dict
+    version_added: 0.2.0
+    suboptions:
+      name:
+        description:
+          - Name of the container, unique within the service.
+        type: str
+      image:
+        description:
+          - Container image.
+        type: str
+      once:
+        description:
+          - Run as an init container, which must exit with 0 before the next one
+            starts.
+        type: bool
+        default: false
+      timeout:
+        description:
+          - Time after which an init container is stopped as failed; 0s means no
+            limit.
+        type: str
+        default: 0s
+      command:
+        description:
+          - Replacement for the image's entrypoint.
+        type: list
+        elements: str
+      args:
+        description:
+          - Replacement for the image's command.
+        type: list
+        elements: str
+      env:
+        description:
+          - Environment variables.
+        type: dict
+      user:
+        description:
+          - User, or user:group, to run as.
+        type: str
+      working_dir:
+        description:
+          - Working directory.
+        type: str
+      resources:
+        description:
+          - Limits and reservations, as in a service.
+        type: dict
+      health:
+        description:
+          - Health check, as in a service; the next container starts when it passes.
+        type: dict
+      secrets:
+        description:
+          - Secrets, as in a service.
+        type: list
+        elements: dict
+      configs:
+        description:
+          - Configs, as in a service.
+        type: list
+        elements: dict
+      mounts:
+        description:
+          - Mounts, as in a service; containers share each tmpfs that has the same
+            source.
+        type: list
+        elements: dict
+      security:
+        description:
+          - Security settings, as in a service.
+        type: dict
+        suboptions:
+          hardened:
+            description:
+              - 'Apply hardening that suits most services: a read-only root file
+                system and minimal capabilities.'
+            type: bool
+            default: false
+          read_only:
+            description:
+              - Make the root file system read-only, so that tasks can write only
+                to their mounts.
+            type: bool
+          no_new_privileges:
+            description:
+              - Prevent programs such as sudo from gaining privileges; enabled unless
+                set to false.
+            type: bool
+          capabilities:
+            description:
+              - Capabilities to add to or drop from the tasks' processes.
+            type: dict
+            suboptions:
+              add:
+                description:
+                  - Capabilities to add to the defaults, such as NET_ADMIN.
+                type: list
+                elements: str
+              drop:
+                description:
+                  - Default capabilities to remove; ALL leaves only those in add.
+                type: list
+                elements: str
+          seccomp:
+            description:
+              - 'Seccomp profile: default, unconfined, or the name of a config.'
+            type: str
+          sysctls:
+            description:
+              - Kernel parameters to set in the task's own namespaces.
+            type: dict
+          ulimits:
+            description:
+              - 'Per-process resource limits, such as nofile: 65536, or 1024:4096
+                for soft and hard.'
+            type: dict
+          devices:
+            description:
+              - Devices of the node to expose to tasks.
+            type: list
+            elements: dict
+            suboptions:
+              path:
+                description:
+                  - Path of the device on the node.
+                type: str
+              target:
+                description:
+                  - Path of the device in the container; defaults to the path on
+                    the node.
+                type: str
+              read_only:
+                description:
+                  - Prevent tasks from writing to the device.
+                type: bool
+                default: false
+          privileged:
+            description:
+              - Give tasks the privileges of root on their node.
+            type: bool
+            default: false
+          apparmor:
+            description:
+              - 'Name of the AppArmor profile: default, unconfined, or one that
+                is loaded on the node.'
+            type: str
+      stop_signal:
+        description:
+          - Stop signal, instead of the image's.
+        type: str
+      registry_secret:
+        description:
+          - Secret for pulling the image; defaults to the service's if the registry
+            is the same.
+        type: str
+      architectures:
+        description:
+          - CPU architectures of the image; by default read from the registry.
+        type: list
+        elements: str
   resolve:
     description:
       - Resolve the image's tag to a digest at each apply, and run that digest.

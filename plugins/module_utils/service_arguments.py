@@ -34,6 +34,7 @@ SERVICE_ARGUMENTS: dict[str, dict[str, Any]] = {
     "architectures": {"type": "list", "elements": "str"},
     "stack": {"type": "str"},
     "hostname_aliases": {"type": "list", "elements": "str"},
+    "sidecars": {"type": "list", "elements": "dict"},
     "mode": {"type": "str", "choices": ["replicated", "global", "job"]},
     "replicas": {"type": "int"},
     "ports": {"type": "list", "elements": "dict"},

@@ -41,11 +41,16 @@ from warren.model.dependencies import Dependency
 from warren.model.field_docs import FieldDoc
 from warren.model.jobs import Calendar, JobPolicy, RunState
 from warren.model.provenance import Provenance
+from warren.model.resources import ResourceLimits as ResourceLimits
+from warren.model.resources import ResourceReservations as ResourceReservations
+from warren.model.resources import Resources as Resources
 from warren.model.rollouts import Rollout, UpdatePolicy
 from warren.model.routes import Route
 from warren.model.secrets import ConfigReference as ConfigReference
 from warren.model.secrets import SecretReference as SecretReference
 from warren.model.security import Security
+from warren.model.sidecars import ARCHITECTURE as ARCHITECTURE
+from warren.model.sidecars import Sidecar
 from warren.model.units import Bytes as Bytes
 from warren.model.volumes import MountSpec as MountSpec
 
@@ -53,7 +58,6 @@ Secret = NewType("Secret", str)
 """A string that is never displayed. Reads return `(hidden)` instead."""
 
 HIDDEN = "(hidden)"
-ARCHITECTURE = Pattern(r"[a-z0-9_]+", "an image architecture, such as amd64")
 _SECRET_NAME = Pattern(rf"({DNS_LABEL.regex})?", "a secret name")
 
 
@@ -111,31 +115,6 @@ class Affinity(Enum):
 
     NONE = "none"
     SOURCE = "source"
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class ResourceLimits:
-    """The maximum resources that a task may use. Zero means no limit."""
-
-    memory: Bytes = Bytes(0)
-    cpus: Annotated[float, Range(0, 1024)] = 0.0
-    pids: Annotated[int, Range(0, 4_194_304)] = 0
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class ResourceReservations:
-    """The resources that the scheduler reserves for a task on its node."""
-
-    memory: Bytes = Bytes(0)
-    cpus: Annotated[float, Range(0, 1024)] = 0.0
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Resources:
-    """The limits and reservations of a task. A reservation must not exceed its limit."""
-
-    limits: ResourceLimits = ResourceLimits()
-    reservations: ResourceReservations = ResourceReservations()
 
 
 class RestartCondition(Enum):
@@ -288,6 +267,14 @@ class TaskTemplate:
     hostname_aliases: Annotated[
         tuple[Annotated[str, HOST_NAME], ...],
         FieldDoc("additional names that each task resolves to its own address", since="0.2.0"),
+    ] = ()
+    sidecars: Annotated[
+        tuple[Sidecar, ...],
+        FieldDoc(
+            "additional containers of each task, which start in this order before the service's "
+            "own container and share its address",
+            since="0.2.0",
+        ),
     ] = ()
 
 

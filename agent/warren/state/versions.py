@@ -156,6 +156,8 @@ FIELDS_SINCE: Mapping[tuple[type, str], int] = {
     (ClusterState, "audit"): 5,
     (ServiceSpec, "hostname_aliases"): 6,
     (TaskTemplate, "hostname_aliases"): 6,
+    (ServiceSpec, "sidecars"): 6,
+    (TaskTemplate, "sidecars"): 6,
     (Security, "apparmor"): 6,
     (Allowances, "apparmor_profiles"): 6,
     (NodeDescription, "host_runtime"): 6,

@@ -1,0 +1,77 @@
+"""Presents each container of a task as a template of its own.
+
+Code that reads an image, secrets, configs, mounts, resources or security settings works on one such
+view, and so applies to sidecars as it does to the service's own container. A view has no sidecars.
+It takes the fields that `Sidecar` has from the sidecar, and the others from the service.
+"""
+
+from collections.abc import Callable
+from dataclasses import fields, replace
+from typing import Any, TypeVar
+
+from warren.model import registries
+from warren.model.services import TaskTemplate
+from warren.model.sidecars import Sidecar
+
+T = TypeVar("T", bound=TaskTemplate)
+
+MAIN = ""
+"""The container name that stands for the service's own container."""
+_SHARED_FIELDS = tuple(
+    {each.name for each in fields(Sidecar)} & {each.name for each in fields(TaskTemplate)}
+)
+_NOT_INHERITED: dict[str, Any] = {"sidecars": (), "init": False, "registry_auth": None}
+"""The values that a sidecar has regardless of the service's.
+
+With `init`, containers would share a PID namespace, and could read each other's secrets.
+"""
+
+
+def containers_of(template: T) -> tuple[T, ...]:
+    """Returns a view of the service's own container, followed by one of each sidecar."""
+    if not template.sidecars:
+        return (template,)
+    return (main_of(template), *(view_of(template, each) for each in template.sidecars))
+
+
+def by_name(template: T) -> dict[str, T]:
+    """Returns the view of each container by name. The service's own is named `MAIN`."""
+    names = (MAIN, *(each.name for each in template.sidecars))
+    return dict(zip(names, containers_of(template), strict=True))
+
+
+def by_path(template: T, path: str) -> dict[str, T]:
+    """Returns the view of each container by its path in a manifest, given the service's path."""
+    paths = (path, *(f"{path}.sidecars[{index}]" for index in range(len(template.sidecars))))
+    return dict(zip(paths, containers_of(template), strict=True))
+
+
+def main_of(template: T) -> T:
+    """Returns the view of the service's own container."""
+    return replace(template, sidecars=()) if template.sidecars else template
+
+
+def view_of(template: T, sidecar: Sidecar) -> T:
+    """Returns the view of a sidecar."""
+    values = {name: getattr(sidecar, name) for name in _SHARED_FIELDS}
+    # A password must not be sent to a registry that it was not given for.
+    is_same_registry = template.registry_secret and (
+        registries.registry_of(sidecar.image) == registries.registry_of(template.image)
+    )
+    if is_same_registry and not sidecar.registry_secret:
+        values["registry_secret"] = template.registry_secret
+    return replace(template, **values, **_NOT_INHERITED)
+
+
+def map_containers(template: T, change: Callable[[str, T], T]) -> T:
+    """Returns the template with `change(name, view)` applied to each container."""
+    if not template.sidecars:
+        return change(MAIN, template)
+    main = change(MAIN, main_of(template))
+    sidecars = []
+    for sidecar in template.sidecars:
+        before = view_of(template, sidecar)
+        after = change(sidecar.name, before)
+        changed = (name for name in _SHARED_FIELDS if getattr(before, name) != getattr(after, name))
+        sidecars.append(replace(sidecar, **{name: getattr(after, name) for name in changed}))
+    return replace(main, sidecars=tuple(sidecars))
