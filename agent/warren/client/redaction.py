@@ -45,6 +45,7 @@ vip vip_network volume_drivers voter waiting waiting_for waits_for warnings warr
 with working_dir capacity extra_task_networks network network_warnings networks used
 alarms endpoints engine error etcd manager prefix quota_bytes store
 features depends_on
+sidecars once
 """
 SHOWN = frozenset(_SHOWN.split())
 """The allowlist of keys whose values are shown. Nested keys are checked again."""

@@ -16,7 +16,7 @@ from warren.core.jobs import views as job_views
 from warren.core.placement import eligibility, slots
 from warren.core.rollouts import failures, views
 from warren.core.traffic import drain, network_policy, vips
-from warren.model import units
+from warren.model import containers, units
 from warren.model.nodes import Availability, HeldPort, Node, NodeState
 from warren.model.pem import certificates_in
 from warren.model.services import Bytes, Service
@@ -333,7 +333,7 @@ def node_view(
 ) -> NodeView:
     """Returns the view of a node with its reserved resources, which include stopping tasks."""
     live = [task for task in state.tasks_on(node.id) if not task.status.state.terminal]
-    reserved = [task.template.resources.reservations for task in live]
+    reserved = [containers.reservations(task.template) for task in live]
     return NodeView(
         node=node,
         leader=node.id == leader_id,

@@ -10,8 +10,11 @@ from dataclasses import fields, replace
 from typing import Any, TypeVar
 
 from warren.model import registries
+from warren.model.resources import ResourceReservations
 from warren.model.services import TaskTemplate
 from warren.model.sidecars import Sidecar
+from warren.model.units import Bytes
+from warren.model.volumes import MountSpec
 
 T = TypeVar("T", bound=TaskTemplate)
 
@@ -75,3 +78,39 @@ def map_containers(template: T, change: Callable[[str, T], T]) -> T:
         changed = (name for name in _SHARED_FIELDS if getattr(before, name) != getattr(after, name))
         sidecars.append(replace(sidecar, **{name: getattr(after, name) for name in changed}))
     return replace(main, sidecars=tuple(sidecars))
+
+
+def all_images(template: TaskTemplate) -> tuple[str, ...]:
+    """Returns the distinct images of all containers, the service's own first."""
+    return tuple(dict.fromkeys((template.image, *(each.image for each in template.sidecars))))
+
+
+def all_mounts(template: TaskTemplate) -> tuple[MountSpec, ...]:
+    """Returns the mounts of all containers."""
+    if not template.sidecars:
+        return template.mounts
+    return (*template.mounts, *(mount for each in template.sidecars for mount in each.mounts))
+
+
+def reservations(template: TaskTemplate) -> ResourceReservations:
+    """Returns the most memory and CPU that the task's containers reserve at any one time.
+
+    An init container runs only together with the sidecars before it.
+    """
+    own = template.resources.reservations
+    if not template.sidecars:
+        return own
+    return replace(
+        own,
+        memory=Bytes(int(_peak(template, lambda reserved: reserved.memory))),
+        cpus=round(_peak(template, lambda reserved: reserved.cpus), 6),
+    )
+
+
+def _peak(template: TaskTemplate, amount: Callable[[ResourceReservations], float]) -> float:
+    running = peak = 0.0
+    for sidecar in template.sidecars:
+        total = running + amount(sidecar.resources.reservations)
+        peak = max(peak, total)
+        running = running if sidecar.once else total
+    return max(peak, running + amount(template.resources.reservations))

@@ -8,6 +8,7 @@ a task only on a node that has all of `required_features`.
 from collections.abc import Iterator
 from enum import Enum
 
+from warren.model import containers
 from warren.model.services import TaskTemplate
 
 
@@ -15,6 +16,7 @@ class Feature(Enum):
     """A feature of the agent. Nodes report the value, so it must never change."""
 
     SECRET_VARIABLES = "secrets as environment variables"
+    SIDECARS = "sidecars"
 
 
 ALL_FEATURES = tuple(sorted(each.value for each in Feature))
@@ -23,7 +25,10 @@ ALL_FEATURES = tuple(sorted(each.value for each in Feature))
 
 def required_features(template: TaskTemplate) -> tuple[Feature, ...]:
     """Returns the features that an agent needs to run tasks of the template."""
-    return tuple(dict.fromkeys(_iter_features(template)))
+    found = [each for view in containers.containers_of(template) for each in _iter_features(view)]
+    if template.sidecars:
+        found.append(Feature.SIDECARS)
+    return tuple(dict.fromkeys(found))
 
 
 def _iter_features(template: TaskTemplate) -> Iterator[Feature]:

@@ -10,6 +10,7 @@ from functools import lru_cache
 from ipaddress import IPv4Address, IPv4Network
 from itertools import pairwise
 
+from warren.model import containers
 from warren.model.nodes import Availability, NodeRole, NodeState
 from warren.model.rollouts import UpdateOrder
 from warren.model.secrets import FileKind
@@ -212,7 +213,7 @@ def _volumes(state: ClusterState) -> Iterator[str]:
             yield f"service {name} mounts volume {gone}, which does not exist"
     writers: defaultdict[str, set[str]] = defaultdict(set)
     for task in state.tasks.values():
-        if task.template.mounts and task.node_id and not task.status.state.terminal:
+        if containers.all_mounts(task.template) and task.node_id and not task.status.state.terminal:
             yield from _volumes_of(state, task)
             for name in mounts.writable_volumes(task.template):
                 writers[name].add(task.id)

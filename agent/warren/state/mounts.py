@@ -14,6 +14,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
+from warren.model import containers
 from warren.model.services import TaskTemplate
 from warren.model.tasks import Task, TaskState
 from warren.model.volumes import MountKind, MountSpec, Volume
@@ -22,10 +23,12 @@ from warren.state.cluster import ClusterState
 
 
 def volume_mounts(template: TaskTemplate) -> tuple[MountSpec, ...]:
-    """Returns the template's mounts of type volume."""
-    if not template.mounts:
+    """Returns the mounts of type volume of all the template's containers."""
+    if not (template.mounts or template.sidecars):
         return ()
-    return tuple(mount for mount in template.mounts if mount.type is MountKind.VOLUME)
+    return tuple(
+        mount for mount in containers.all_mounts(template) if mount.type is MountKind.VOLUME
+    )
 
 
 def writable_volumes(template: TaskTemplate) -> frozenset[str]:
@@ -76,7 +79,7 @@ def uses(state: ClusterState) -> VolumeUses:
             for mount in volume_mounts(template):
                 services[mount.source].add(service.spec.name)
     for task in state.tasks.values():
-        if not task.template.mounts or task.status.state.terminal:
+        if not containers.all_mounts(task.template) or task.status.state.terminal:
             continue
         for mount in volume_mounts(task.template):
             services[mount.source].add(task.service)
@@ -91,7 +94,11 @@ def uses(state: ClusterState) -> VolumeUses:
 def live_tasks(state: ClusterState, name: str) -> Iterator[Task]:
     """Yields the live tasks that mount the volume."""
     for task in state.tasks.values():
-        if task.template.mounts and not task.status.state.terminal and _mounts(task.template, name):
+        if (
+            containers.all_mounts(task.template)
+            and not task.status.state.terminal
+            and _mounts(task.template, name)
+        ):
             yield task
 
 
@@ -139,7 +146,7 @@ def bindings(state: ClusterState, template: TaskTemplate) -> tuple[VolumeBinding
 
 def placement_error(state: ClusterState, task: Task, node_id: str) -> str:
     """Returns the reason why the task's volumes rule out this node, or an empty string."""
-    if not task.template.mounts:
+    if not containers.all_mounts(task.template):
         return ""
     gone = missing(state, task.template)
     if gone:

@@ -30,13 +30,19 @@ def stored(state: ClusterState, kind: FileKind) -> Mapping[str, Versioned]:
 
 
 def of_kind(template: TaskTemplate, kind: FileKind) -> tuple[Reference, ...]:
-    """Returns the template's references to secrets or to configs, depending on `kind`."""
-    return template.secrets if kind is FileKind.SECRET else template.configs
+    """Returns the template's references to secrets or to configs, depending on `kind`.
+
+    This includes the references of its sidecars.
+    """
+    found: tuple[Reference, ...] = template.secrets if kind is FileKind.SECRET else template.configs
+    for each in template.sidecars:
+        found += each.secrets if kind is FileKind.SECRET else each.configs
+    return found
 
 
 def all_of(template: TaskTemplate) -> tuple[Reference, ...]:
     """Returns the template's references to secrets, followed by those to configs."""
-    return (*template.secrets, *template.configs)
+    return (*of_kind(template, FileKind.SECRET), *of_kind(template, FileKind.CONFIG))
 
 
 def key_of(reference: Reference) -> FileKey:
@@ -47,17 +53,24 @@ def key_of(reference: Reference) -> FileKey:
 
 def keys_of(template: TaskTemplate) -> frozenset[FileKey]:
     """Returns the keys of all versions that a task with this template receives as files."""
-    if not template.secrets and not template.configs:
+    if not (template.secrets or template.configs or template.sidecars):
         return frozenset()
     return frozenset(map(key_of, all_of(template)))
 
 
-def pull_key(state: ClusterState, template: TaskTemplate) -> FileKey | None:
-    """Returns the key of the latest version of the template's registry secret, if any."""
-    name = template.registry_secret
-    if not name or name not in state.secrets:
-        return None
-    return FileKey(kind=FileKind.SECRET, name=name, number=state.secrets[name].newest.number)
+def pull_secrets(template: TaskTemplate) -> tuple[str, ...]:
+    """Returns the names of the registry secrets of all containers."""
+    if not template.sidecars:
+        return (template.registry_secret,) if template.registry_secret else ()
+    names = (template.registry_secret, *(each.registry_secret for each in template.sidecars))
+    return tuple(filter(None, names))
+
+
+def pull_keys(state: ClusterState, template: TaskTemplate) -> tuple[FileKey, ...]:
+    """Returns the keys of the latest versions of the template's registry secrets."""
+    return tuple(
+        _newest_key(state, name) for name in pull_secrets(template) if name in state.secrets
+    )
 
 
 def follows(reference: Reference, name: str) -> bool:
@@ -80,9 +93,9 @@ def version(state: ClusterState, key: FileKey) -> object | None:
 
 def missing(state: ClusterState, template: TaskTemplate) -> str:
     """Describes the template's first missing secret or config, or returns an empty string."""
-    name = template.registry_secret
-    if name and name not in state.secrets:
-        return f"secret {name}"
+    for name in pull_secrets(template):
+        if name not in state.secrets:
+            return f"secret {name}"
     keys = map(key_of, all_of(template))
     return next((str(key) for key in keys if version(state, key) is None), "")
 
@@ -129,7 +142,7 @@ def uses(state: ClusterState) -> FileUses:
     for task in _live_tasks(state):
         # The tasks of a service mostly have the same references, which are resolved only once.
         template = task.template
-        references = task.service, template.registry_secret, template.secrets, template.configs
+        references = task.service, pull_secrets(template), all_of(template)
         if references in visited:
             continue
         visited.add(references)
@@ -165,15 +178,15 @@ def versions_in_use(state: ClusterState, kind: FileKind, name: str) -> frozenset
 
 
 def _refers(template: TaskTemplate, kind: FileKind, name: str) -> bool:
-    if kind is FileKind.SECRET and template.registry_secret == name:
+    if kind is FileKind.SECRET and name in pull_secrets(template):
         return True
     return any(reference.name == name for reference in of_kind(template, kind))
 
 
 def _all_keys(state: ClusterState, template: TaskTemplate) -> frozenset[FileKey]:
-    pulled_with = pull_key(state, template)
+    pulled_with = pull_keys(state, template)
     keys = keys_of(template)
-    return keys if pulled_with is None else keys | {pulled_with}
+    return keys.union(pulled_with) if pulled_with else keys
 
 
 def active_templates(service: Service) -> Iterator[TaskTemplate]:

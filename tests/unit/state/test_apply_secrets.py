@@ -270,8 +270,8 @@ def test_a_pull_secret_is_not_removed_and_its_new_version_changes_no_service() -
     after = applied(state, put(2))
 
     assert after.services["web"] == service
-    assert references.pull_key(after, service.spec) == FileKey(
-        kind=FileKind.SECRET, name="db", number=2
+    assert references.pull_keys(after, service.spec) == (
+        FileKey(kind=FileKind.SECRET, name="db", number=2),
     )
     refusal = "FailedPrecondition: secret db is used by service web"
     assert refused(after, c.RemoveSecret(name="db")) == refusal

@@ -57,17 +57,26 @@ class SupportsArchitecture:
 
 
 def filters_for(template: TaskTemplate) -> tuple[SupportsArchitecture, ...]:
-    """Returns the filter, or nothing if the architectures are unknown or `node.arch` is
+    """Returns a filter for each image with known architectures, or none if `node.arch` is
     constrained.
     """
     decided = any(
         text.strip().startswith(_ARCH_PROPERTY) for text in template.placement.constraints
     )
-    return (
-        (SupportsArchitecture(template.architectures),)
-        if template.architectures and not decided
-        else ()
-    )
+    return () if decided else tuple(map(SupportsArchitecture, of(template)))
+
+
+def of(template: TaskTemplate) -> tuple[tuple[str, ...], ...]:
+    """Returns the architectures of each container's image, without unknown and repeated ones."""
+    found = (template.architectures, *(each.architectures for each in template.sidecars))
+    return tuple(dict.fromkeys(filter(None, found)))
+
+
+def can_run_together(template: TaskTemplate) -> bool:
+    """Returns whether any kind of CPU passes all of the template's filters."""
+    needed = [set(each.architectures) for each in filters_for(template)]
+    cpus = [_COMPATIBLE.get(name, (name,)) for names in needed for name in names]
+    return not needed or any(all(names.intersection(runs) for names in needed) for runs in cpus)
 
 
 def _compatible_architectures(node: Node) -> tuple[str, ...]:

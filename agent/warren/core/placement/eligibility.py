@@ -20,7 +20,7 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 from ipaddress import IPv4Address, IPv4Network
 
-from warren.core.placement import filters
+from warren.core.placement import architectures, filters
 from warren.model.nodes import Availability, Node, NodeRole
 from warren.model.services import Service, TaskTemplate
 from warren.model.tasks import Task
@@ -200,7 +200,7 @@ def _matching_nodes(state: ClusterState, template: TaskTemplate) -> frozenset[st
     """Returns the IDs of the nodes that are eligible for the template, treating paused ones as
     active.
     """
-    requirements = template.placement.constraints, template.architectures
+    requirements = template.placement.constraints, architectures.of(template)
     known = state.cache.newest(_EligibilityCache)
     found = known.matching.get(requirements) or _NodeSet()
     if found.nodes is state.nodes:

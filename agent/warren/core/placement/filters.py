@@ -22,7 +22,7 @@ from warren.core.placement import (
 )
 from warren.core.placement.explanations import format_rejections
 from warren.core.placement.loads import HostPort, Load, host_ports, millicpus
-from warren.model import units
+from warren.model import containers, units
 from warren.model.nodes import Availability, Node, NodeRole, NodeState
 from warren.model.services import Port, TaskTemplate
 from warren.model.tasks import DesiredState, Task
@@ -85,13 +85,13 @@ class NodeInfo:
         self.count(task.service, task.revision, -1, wanted=task.desired is DesiredState.RUNNING)
 
     def _reserve(self, task: Task, ports: Sequence[Port], sign: int) -> None:
-        reserved = task.template.resources.reservations
+        reserved = containers.reservations(task.template)
         self.memory += sign * reserved.memory
         self.millicpus += sign * millicpus(reserved.cpus)
         for port in host_ports(ports) if ports else ():
             self.host_ports[port] = self.host_ports.get(port, 0) + sign
         self.tasks += sign * task.wanted
-        if task.template.mounts:
+        if containers.all_mounts(task.template):
             for name in mounts.writable_volumes(task.template):
                 self.writers[name] = self.writers.get(name, 0) + sign
 
@@ -293,7 +293,7 @@ def dynamic_filters(
 
 def resource_filters(template: TaskTemplate) -> tuple[Filter, ...]:
     """Returns the filters for the task's memory and CPU reservations."""
-    reserved = template.resources.reservations
+    reserved = containers.reservations(template)
     memory = (FreeMemory(reserved.memory),) if reserved.memory else ()
     cpus = (FreeCpus(reserved.cpus),) if reserved.cpus else ()
     return (*memory, *cpus)

@@ -8,6 +8,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from itertools import islice
 
+from warren.model import containers
 from warren.model.records import replace
 from warren.model.services import Port, PortMode, Protocol, Service
 from warren.model.tasks import DesiredState, Task, TaskState
@@ -98,7 +99,7 @@ def advance(before: Loads, state: ClusterState) -> Loads:
                     if part[-1]:
                         wanted.add(part, sign)
                     spreads.add(each.service, (part[0], each.revision, part[-1]), sign)
-        if writers or (task is not None and task.template.mounts):
+        if writers or (task is not None and containers.all_mounts(task.template)):
             writers = _update_writers(writers, was, task)
         waits = task is not None and is_pending(task)
         if waits or task_id in before.pending:
@@ -123,7 +124,7 @@ _Writers = Mapping[str, Mapping[str, bool]]
 def _update_writers(writers: _Writers, was: Task | None, task: Task | None) -> _Writers:
     """Returns the volume writers after a change to one task. Few tasks have volumes."""
     for each, is_added in ((was, False), (task, True)):
-        if each is None or not each.template.mounts or not is_placed(each):
+        if each is None or not containers.all_mounts(each.template) or not is_placed(each):
             continue
         for name in mounts.writable_volumes(each.template):
             others = {key: on for key, on in writers.get(name, {}).items() if key != each.id}
@@ -257,7 +258,7 @@ class _HostPortsCache(dict[str, tuple[HostPort, ...]]):
 def _footprint(task: Task | None, ports: _HostPortsCache) -> _Footprint | None:
     if task is None or not is_placed(task):
         return None
-    reserved = task.template.resources.reservations
+    reserved = containers.reservations(task.template)
     cpus = millicpus(reserved.cpus) if reserved.cpus else 0
     wanted = task.desired is DesiredState.RUNNING
     return task.node_id, reserved.memory, cpus, ports[task.service], wanted

@@ -10,7 +10,7 @@ from enum import Enum
 
 from warren.core.placement.explanations import format_rejections
 from warren.core.placement.volume_filters import VolumeTarget, is_below
-from warren.model import capabilities, sysctls
+from warren.model import capabilities, containers, sysctls
 from warren.model.security import DEFAULT, UNCONFINED, Allowances
 from warren.model.services import TaskTemplate
 
@@ -82,7 +82,8 @@ class HasPermission:
 
 def required_permissions(template: TaskTemplate) -> tuple[HasPermission, ...]:
     """Returns all permissions that tasks of the template require from a node's owner."""
-    return tuple(dict.fromkeys(_iter_permissions(template)))
+    views = containers.containers_of(template)
+    return tuple(dict.fromkeys(each for view in views for each in _iter_permissions(view)))
 
 
 def _iter_permissions(template: TaskTemplate) -> Iterator[HasPermission]:

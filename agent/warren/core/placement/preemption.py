@@ -23,6 +23,7 @@ from heapq import heapify, heappop, heapreplace
 from warren.core import amounts, names
 from warren.core.placement import eligibility, filters, loads
 from warren.core.placement.filters import NodeInfo
+from warren.model import containers
 from warren.model.services import Port, Priority, RestartCondition
 from warren.model.tasks import DesiredState, Preemption, Task, TaskState
 from warren.state import mounts
@@ -203,7 +204,7 @@ class Preemptor:
         """Returns a sort key that orders victims by lowest priority, then by largest
         reservation.
         """
-        reserved = task.template.resources.reservations
+        reserved = containers.reservations(task.template)
         return priority_level(self.state, task.service), -reserved.memory, -reserved.cpus, task.id
 
     def _budget_of(self, name: str) -> int:

@@ -21,6 +21,7 @@ from heapq import heappop, heappush
 
 from warren.core.placement import eligibility, filters, loads, preferences, slots, volume_filters
 from warren.core.placement.filters import NodeInfo
+from warren.model import containers
 from warren.model.nodes import Availability, Node, NodeState
 from warren.model.rollouts import UpdateOrder
 from warren.model.services import Service
@@ -288,7 +289,7 @@ class _Layout:
         for task in sorted(tasks, key=lambda task: task.slot):
             by_node.setdefault(task.node_id, []).append(task)
         usage = tuple(self._nodes.values())
-        reserved = template.resources.reservations
+        reserved = containers.reservations(template)
         places = volume_filters.node_filters(state, template)
         suited = eligibility.eligible_nodes(state, template)
         return _MovableService(

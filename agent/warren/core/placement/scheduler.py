@@ -23,6 +23,7 @@ from warren.core.decisions import Decision, Steps, earliest
 from warren.core.index import TasksByService
 from warren.core.placement import (
     affinity_filters,
+    architectures,
     condition_filters,
     eligibility,
     filters,
@@ -32,6 +33,7 @@ from warren.core.placement import (
     preferences,
     volume_filters,
 )
+from warren.model import containers
 from warren.model.nodes import Availability, Node, NodeRole, NodeState
 from warren.model.services import MountSpec, TaskTemplate
 from warren.model.tasks import Task
@@ -242,7 +244,7 @@ class _RequirementsCache:
         """Returns the nodes that pass all filters whose result does not depend on other tasks."""
         permitted = permissions.required_permissions(template)
         constraints = template.placement.constraints
-        key = constraints, template.architectures, template.mounts, permitted
+        key = constraints, architectures.of(template), containers.all_mounts(template), permitted
         if key not in self._suitable:
             candidate = eligibility.eligible_nodes(self._state, template)
             found = tuple([each for each in self._nodes if each.node.id in candidate])

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from typing import Protocol as TypingProtocol
 
 from warren.core.placement.explanations import format_rejections
+from warren.model import containers
 from warren.model.nodes import Node
 from warren.model.services import TaskTemplate
 from warren.model.volumes import LOCAL, MountKind
@@ -98,7 +99,7 @@ def node_filters(
     state: ClusterState, template: TaskTemplate
 ) -> tuple[OnVolumeNode | HasDriver | AllowsBind, ...]:
     """Returns the mount filters that do not depend on the node's other tasks."""
-    if not template.mounts:
+    if not containers.all_mounts(template):
         return ()
     names = dict.fromkeys([LOCAL])  # An agent without the local driver does not support mounts.
     for mount in mounts.volume_mounts(template):
@@ -106,7 +107,9 @@ def node_filters(
         if volume is not None:
             names[volume.spec.driver] = None
     ties = dict.fromkeys(mounts.bindings(state, template))
-    binds = (mount.source for mount in template.mounts if mount.type is MountKind.BIND)
+    binds = (
+        mount.source for mount in containers.all_mounts(template) if mount.type is MountKind.BIND
+    )
     return (
         *(OnVolumeNode(tie) for tie in ties),
         *(HasDriver(name) for name in names),
@@ -116,7 +119,7 @@ def node_filters(
 
 def writer_filters(state: ClusterState, template: TaskTemplate) -> tuple[HasNoWriter, ...]:
     """Returns the filters that limit each unshared volume to one writer."""
-    if not template.mounts:
+    if not containers.all_mounts(template):
         return ()
     return tuple(
         HasNoWriter(name)

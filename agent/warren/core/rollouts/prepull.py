@@ -11,6 +11,7 @@ from dataclasses import dataclass
 
 from warren.core.placement.headroom import Headroom
 from warren.core.rollouts import desired_revisions
+from warren.model import containers
 from warren.model.rollouts import RolloutPhase, RolloutState, UpdateOrder
 from warren.model.services import PullPolicy, Service
 from warren.state.cluster import ClusterState
@@ -36,7 +37,7 @@ def is_needed(state: ClusterState, service: Service) -> bool:
     if rollout.phase is not RolloutPhase.REPLACE or rollout.batches:
         return False
     before = desired_revisions.template_for(service, rollout.from_revision)
-    if before is None or before.image == service.spec.image:
+    if before is None or containers.all_images(before) == containers.all_images(service.spec):
         return False
     if service.spec.pull is PullPolicy.NEVER:
         return False

@@ -7,6 +7,7 @@ new stack. Such a dry run is planned as if they existed, and reports what is mis
 from collections.abc import Iterable
 from datetime import datetime
 
+from warren.model import containers
 from warren.model.records import replace
 from warren.model.secrets import (
     ConfigSpec,
@@ -39,7 +40,7 @@ def assume_dependencies(
         if references.version(state, key) is None:
             state = _with_file(state, key, now)
             missing.append(f"{key.kind.value} {key.name}")
-    for mount in spec.mounts:
+    for mount in containers.all_mounts(spec):
         if mount.type is MountKind.VOLUME and mount.source and mount.source not in state.volumes:
             driver = _SHARED_DRIVER if spec.is_global else LOCAL
             volume = Volume(
@@ -74,8 +75,8 @@ def assume_services(
 def _keys(state: ClusterState, spec: ServiceSpec) -> tuple[FileKey, ...]:
     """Returns the versions that the spec refers to, assuming version 1 of a missing object."""
     named = [(references.key_of(each), each.version) for each in references.all_of(spec)]
-    if spec.registry_secret:
-        named.append((FileKey(kind=FileKind.SECRET, name=spec.registry_secret, number=0), 0))
+    for name in references.pull_secrets(spec):
+        named.append((FileKey(kind=FileKind.SECRET, name=name, number=0), 0))
     for name in (name for route in spec.routes for name in routes.secrets_of(route)):
         named.append((FileKey(kind=FileKind.SECRET, name=name, number=0), 0))
     return tuple(

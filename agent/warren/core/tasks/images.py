@@ -8,6 +8,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 
+from warren.model import containers
 from warren.model.image_names import full_name, repository_of
 from warren.model.images import DiskSpace, HostImage
 from warren.model.nodes import ImagePruning
@@ -127,8 +128,10 @@ def needed_by_cluster(state: ClusterState) -> Mapping[str, str]:
         if service.removing:
             continue
         for revision in service.revisions:
-            found[full_name(revision.template.image)] = f"revision {revision.number} of {name}"
-        found[full_name(service.spec.image)] = f"service {name}"
+            for image in containers.all_images(revision.template):
+                found[full_name(image)] = f"revision {revision.number} of {name}"
+        for image in containers.all_images(service.spec):
+            found[full_name(image)] = f"service {name}"
     return found
 
 

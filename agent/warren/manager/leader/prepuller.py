@@ -18,6 +18,7 @@ from warren.manager.context import ManagerContext
 from warren.manager.workers.liveness import NodeLiveness
 from warren.manager.workers.sessions import Session, Sessions
 from warren.manager.workers.task_files import SecretDecryptor
+from warren.model import containers
 from warren.model.backoff import Backoff
 from warren.model.errors import FailedPrecondition, WarrenError
 from warren.model.rollouts import RolloutState
@@ -88,14 +89,18 @@ class ImagePrepuller:
 
     async def _pull_all(self, state: ClusterState, service: Service) -> PrepullStatus | None:
         sessions = await self._target_sessions(state, service)
-        auth, semaphore = (
-            self._decryptor.credentials(state, service.spec),
-            asyncio.Semaphore(CONCURRENT_PULLS),
-        )
+        images = {
+            view.image: (view, self._decryptor.credentials(state, view))
+            for view in containers.containers_of(service.spec)
+        }
+        semaphore = asyncio.Semaphore(CONCURRENT_PULLS)
 
         async def pull(session: Session) -> str:
             async with semaphore:
-                return await self._pull(session, service.spec, auth)
+                for view, auth in images.values():
+                    if problem := await self._pull(session, view, auth):
+                        return problem
+                return ""
 
         problems = [problem for problem in await asyncio.gather(*map(pull, sessions)) if problem]
         tolerated = service.spec.policy.max_failure_ratio * len(sessions)

@@ -137,8 +137,8 @@ class SentFiles:
         self._tasks, self._secrets, self._was_locked = tasks, state.secrets, is_locked
         templates = [t.template for t in tasks.values() if not t.status.state.terminal]
         keys = frozenset[FileKey]().union(*map(references.keys_of, templates))
-        pulls = {references.pull_key(state, template) for template in templates} - {None}
-        keys = keys.union(filter(None, pulls))
+        pulls = {key for template in templates for key in references.pull_keys(state, template)}
+        keys |= pulls
         keys |= {
             FileKey(kind=FileKind.SECRET, name=name, number=number)
             for name, number in served.items()

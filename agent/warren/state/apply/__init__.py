@@ -11,6 +11,7 @@ existing one does. This includes text that is stored in the state, such as a tas
 from collections.abc import Iterator
 from typing import Any, assert_never
 
+from warren.model import containers
 from warren.model.records import replace
 from warren.model.tasks import Task
 from warren.state import audit, maps, provenances
@@ -239,7 +240,7 @@ def _assigns_task_with_mounts(draft: maps.Draft[Task], command: c.TaskCommand) -
     if not isinstance(command, c.AssignTask):
         return False
     task = draft.get(command.task_id)
-    return task is not None and bool(task.template.mounts)
+    return task is not None and bool(containers.all_mounts(task.template))
 
 
 def _bind_volumes(state: ClusterState, command: c.AssignTask) -> ClusterState:

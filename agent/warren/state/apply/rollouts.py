@@ -9,6 +9,7 @@ These invariants hold:
 from collections.abc import Iterable
 from dataclasses import replace
 
+from warren.model import containers
 from warren.model.rollouts import Rollout, RolloutPhase, RolloutState, Strategy, UpdatePolicy
 from warren.model.services import Revision, Service, template_of, with_template
 from warren.state import commands as c
@@ -148,7 +149,8 @@ def _inherited_override(before: Service, command: c.StartRollout) -> UpdatePolic
     live = before.live_rollout
     if live is None or not live.policy_overridden or live.backwards or live.switched:
         return None
-    is_same_image = command.spec.image == before.spec.image and not command.rollback
+    images = containers.all_images(command.spec)
+    is_same_image = images == containers.all_images(before.spec) and not command.rollback
     return live.policy if is_same_image and command.spec.update == before.spec.update else None
 
 

@@ -8,6 +8,7 @@ These invariants hold:
 
 from typing import TypeVar
 
+from warren.model import containers
 from warren.model.records import replace
 from warren.model.secrets import (
     ConfigReference,
@@ -153,6 +154,10 @@ def require_references(state: ClusterState, template: TaskTemplate) -> None:
 
 def pinned_to(spec: ServiceSpec, key: FileKey) -> ServiceSpec:
     """Returns the spec with each reference that follows the latest version pinned to `key`."""
+    return containers.map_containers(spec, lambda _, view: _container_pinned_to(view, key))
+
+
+def _container_pinned_to(spec: ServiceSpec, key: FileKey) -> ServiceSpec:
     if key.kind is FileKind.SECRET:
         return replace(spec, secrets=tuple(_repinned(each, key) for each in spec.secrets))
     return replace(spec, configs=tuple(_repinned(each, key) for each in spec.configs))

@@ -5,6 +5,7 @@ exists, and a volume in use cannot be removed. A volume with data on a node is r
 so that its record is deleted only after its data.
 """
 
+from warren.model import containers
 from warren.model.nodes import Node
 from warren.model.records import replace
 from warren.model.services import TaskTemplate
@@ -109,7 +110,7 @@ def require_mounts(state: ClusterState, template: TaskTemplate) -> None:
 
 def bind_to_node(state: ClusterState, task: Task, node: Node) -> ClusterState:
     """Binds the task's volumes to its node. Rejects the command if they cannot be used there."""
-    if not task.template.mounts:
+    if not containers.all_mounts(task.template):
         return state
     why = mounts.placement_error(state, task, node.id)
     if why:

@@ -15,6 +15,7 @@ from datetime import datetime, timedelta
 from warren.core.tasks import images as image_policy
 from warren.core.tasks.images import ImageReferences, KnownImage
 from warren.drivers.ports import DiskSpace, ImageStore
+from warren.model import containers
 from warren.model.errors import WarrenError
 from warren.model.image_names import full_name
 from warren.model.nodes import ImagePruning
@@ -158,7 +159,11 @@ class Pruner:
         tasks = tuple(assigned or ())
         active = (task for task in tasks if not task.status.state.terminal)
         needs = ImageReferences(
-            tasks={full_name(task.template.image): task.name for task in active},
+            tasks={
+                full_name(image): task.name
+                for task in active
+                for image in containers.all_images(task.template)
+            },
             pulls=self._images.pulls(),
             cluster=None if assigned is None else cluster,
             task_names={task.id: task.name for task in tasks},
