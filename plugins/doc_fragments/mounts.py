@@ -41,7 +41,9 @@ options:
         description: Maximum size of a tmpfs, for example V(64MiB). Defaults to half of the memory.
         type: str
       mode:
-        description: Permissions of a tmpfs, as a quoted octal string. Defaults to V(1777).
+        description:
+          - Permissions of a tmpfs or of a new per-slot volume, as a quoted octal string. Defaults
+            to V(1777) for a tmpfs, and to V(0755) for a volume.
         type: str
       from_image:
         description:
@@ -49,4 +51,19 @@ options:
             O(mounts[].target), including the owner and mode of that directory.
         type: bool
         default: false
+      per_slot:
+        description:
+          - Whether each slot has a volume of its own, named C(<source>-<slot>). Requires
+            O(stateful=true).
+          - Warren creates a volume that does not exist, and deletes it only on request.
+        type: bool
+        default: false
+      uid:
+        description: User ID that owns a new per-slot volume.
+        type: int
+        default: 0
+      gid:
+        description: Group ID that owns a new per-slot volume.
+        type: int
+        default: 0
 """

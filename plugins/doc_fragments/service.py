@@ -302,6 +302,19 @@ options:
           - CPU architectures of the image; by default read from the registry.
         type: list
         elements: str
+  stateful:
+    description:
+      - Give each slot a stable identity, with one task at a time, DNS names that
+        resolve before the task is healthy, and per-slot volumes.
+      - Defaults to V(false) when the service is created.
+    type: bool
+    version_added: 0.2.0
+  placeholders:
+    description:
+      - Replace placeholders such as $(WARREN_SLOT) in command, args, env and hostname.
+      - Defaults to V(false) when the service is created.
+    type: bool
+    version_added: 0.2.0
   resolve:
     description:
       - Resolve the image's tag to a digest at each apply, and run that digest.
@@ -650,4 +663,14 @@ options:
           - service_healthy
           - service_completed_successfully
         default: service_started
+  slot_order:
+    description:
+      - Whether slots start all at once, or each when the lower ones are ready;
+        ordered also scales down one slot at a time.
+      - Defaults to V(parallel) when the service is created.
+    type: str
+    choices:
+      - parallel
+      - ordered
+    version_added: 0.2.0
 """

@@ -35,6 +35,8 @@ SERVICE_ARGUMENTS: dict[str, dict[str, Any]] = {
     "stack": {"type": "str"},
     "hostname_aliases": {"type": "list", "elements": "str"},
     "sidecars": {"type": "list", "elements": "dict"},
+    "stateful": {"type": "bool"},
+    "placeholders": {"type": "bool"},
     "mode": {"type": "str", "choices": ["replicated", "global", "job"]},
     "replicas": {"type": "int"},
     "ports": {"type": "list", "elements": "dict"},
@@ -50,4 +52,5 @@ SERVICE_ARGUMENTS: dict[str, dict[str, Any]] = {
     "aliases": {"type": "list", "elements": "str"},
     "open_ports": {"type": "bool"},
     "depends_on": {"type": "list", "elements": "dict"},
+    "slot_order": {"type": "str", "choices": ["parallel", "ordered"]},
 }

@@ -287,6 +287,23 @@ DEPENDENCY_CONDITION_SERVICE_HEALTHY: DependencyCondition.ValueType  # 2
 DEPENDENCY_CONDITION_SERVICE_COMPLETED_SUCCESSFULLY: DependencyCondition.ValueType  # 3
 Global___DependencyCondition: _TypeAlias = DependencyCondition  # noqa: Y015
 
+class _SlotOrder:
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
+
+class _SlotOrderEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_SlotOrder.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
+    SLOT_ORDER_UNSPECIFIED: _SlotOrder.ValueType  # 0
+    SLOT_ORDER_PARALLEL: _SlotOrder.ValueType  # 1
+    SLOT_ORDER_ORDERED: _SlotOrder.ValueType  # 2
+
+class SlotOrder(_SlotOrder, metaclass=_SlotOrderEnumTypeWrapper): ...
+
+SLOT_ORDER_UNSPECIFIED: SlotOrder.ValueType  # 0
+SLOT_ORDER_PARALLEL: SlotOrder.ValueType  # 1
+SLOT_ORDER_ORDERED: SlotOrder.ValueType  # 2
+Global___SlotOrder: _TypeAlias = SlotOrder  # noqa: Y015
+
 class _RunState:
     ValueType = _typing.NewType("ValueType", _builtins.int)
     V: _TypeAlias = ValueType  # noqa: Y015
@@ -1844,6 +1861,8 @@ class TaskTemplate(_message.Message):
     DRAIN_DELAY_FIELD_NUMBER: _builtins.int
     HEALTH_FIELD_NUMBER: _builtins.int
     STACK_FIELD_NUMBER: _builtins.int
+    STATEFUL_FIELD_NUMBER: _builtins.int
+    PLACEHOLDERS_FIELD_NUMBER: _builtins.int
     SECRETS_FIELD_NUMBER: _builtins.int
     CONFIGS_FIELD_NUMBER: _builtins.int
     REGISTRY_SECRET_FIELD_NUMBER: _builtins.int
@@ -1863,6 +1882,8 @@ class TaskTemplate(_message.Message):
     pull: Global___PullPolicy.ValueType
     stop_signal: _builtins.str
     stack: _builtins.str
+    stateful: _builtins.bool
+    placeholders: _builtins.bool
     registry_secret: _builtins.str
     shm_size: _builtins.int
     oom_score_adj: _builtins.int
@@ -1923,6 +1944,8 @@ class TaskTemplate(_message.Message):
         drain_delay: _duration_pb2.Duration | None = ...,
         health: Global___HealthCheck | None = ...,
         stack: _builtins.str = ...,
+        stateful: _builtins.bool = ...,
+        placeholders: _builtins.bool = ...,
         secrets: _abc.Iterable[Global___SecretReference] | None = ...,
         configs: _abc.Iterable[Global___ConfigReference] | None = ...,
         registry_secret: _builtins.str = ...,
@@ -1939,7 +1962,7 @@ class TaskTemplate(_message.Message):
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_health", b"_health", "_registry_auth", b"_registry_auth", "drain_delay", b"drain_delay", "health", b"health", "placement", b"placement", "registry_auth", b"registry_auth", "resources", b"resources", "restart", b"restart", "security", b"security", "stop_grace_period", b"stop_grace_period"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_health", b"_health", "_registry_auth", b"_registry_auth", "architectures", b"architectures", "args", b"args", "command", b"command", "configs", b"configs", "drain_delay", b"drain_delay", "env", b"env", "extra_hosts", b"extra_hosts", "health", b"health", "hostname", b"hostname", "hostname_aliases", b"hostname_aliases", "image", b"image", "init", b"init", "mounts", b"mounts", "oom_score_adj", b"oom_score_adj", "placement", b"placement", "pull", b"pull", "registry_auth", b"registry_auth", "registry_secret", b"registry_secret", "resources", b"resources", "restart", b"restart", "secrets", b"secrets", "security", b"security", "shm_size", b"shm_size", "sidecars", b"sidecars", "stack", b"stack", "stop_grace_period", b"stop_grace_period", "stop_signal", b"stop_signal", "user", b"user", "working_dir", b"working_dir"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_health", b"_health", "_registry_auth", b"_registry_auth", "architectures", b"architectures", "args", b"args", "command", b"command", "configs", b"configs", "drain_delay", b"drain_delay", "env", b"env", "extra_hosts", b"extra_hosts", "health", b"health", "hostname", b"hostname", "hostname_aliases", b"hostname_aliases", "image", b"image", "init", b"init", "mounts", b"mounts", "oom_score_adj", b"oom_score_adj", "placeholders", b"placeholders", "placement", b"placement", "pull", b"pull", "registry_auth", b"registry_auth", "registry_secret", b"registry_secret", "resources", b"resources", "restart", b"restart", "secrets", b"secrets", "security", b"security", "shm_size", b"shm_size", "sidecars", b"sidecars", "stack", b"stack", "stateful", b"stateful", "stop_grace_period", b"stop_grace_period", "stop_signal", b"stop_signal", "user", b"user", "working_dir", b"working_dir"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__health: _TypeAlias = _typing.Literal["health"]  # noqa: Y015
     _WhichOneofArgType__health: _TypeAlias = _typing.Literal["_health", b"_health"]  # noqa: Y015
@@ -2057,6 +2080,8 @@ class ServiceSpec(_message.Message):
     DRAIN_DELAY_FIELD_NUMBER: _builtins.int
     HEALTH_FIELD_NUMBER: _builtins.int
     STACK_FIELD_NUMBER: _builtins.int
+    STATEFUL_FIELD_NUMBER: _builtins.int
+    PLACEHOLDERS_FIELD_NUMBER: _builtins.int
     SECRETS_FIELD_NUMBER: _builtins.int
     CONFIGS_FIELD_NUMBER: _builtins.int
     REGISTRY_SECRET_FIELD_NUMBER: _builtins.int
@@ -2086,12 +2111,15 @@ class ServiceSpec(_message.Message):
     ALIASES_FIELD_NUMBER: _builtins.int
     OPEN_PORTS_FIELD_NUMBER: _builtins.int
     DEPENDS_ON_FIELD_NUMBER: _builtins.int
+    SLOT_ORDER_FIELD_NUMBER: _builtins.int
     image: _builtins.str
     user: _builtins.str
     working_dir: _builtins.str
     pull: Global___PullPolicy.ValueType
     stop_signal: _builtins.str
     stack: _builtins.str
+    stateful: _builtins.bool
+    placeholders: _builtins.bool
     registry_secret: _builtins.str
     shm_size: _builtins.int
     oom_score_adj: _builtins.int
@@ -2105,6 +2133,7 @@ class ServiceSpec(_message.Message):
     preempts: _builtins.bool
     resolve: _builtins.bool
     open_ports: _builtins.bool
+    slot_order: Global___SlotOrder.ValueType
     @_builtins.property
     def command(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
@@ -2176,6 +2205,8 @@ class ServiceSpec(_message.Message):
         drain_delay: _duration_pb2.Duration | None = ...,
         health: Global___HealthCheck | None = ...,
         stack: _builtins.str = ...,
+        stateful: _builtins.bool = ...,
+        placeholders: _builtins.bool = ...,
         secrets: _abc.Iterable[Global___SecretReference] | None = ...,
         configs: _abc.Iterable[Global___ConfigReference] | None = ...,
         registry_secret: _builtins.str = ...,
@@ -2205,10 +2236,11 @@ class ServiceSpec(_message.Message):
         aliases: _abc.Iterable[_builtins.str] | None = ...,
         open_ports: _builtins.bool = ...,
         depends_on: _abc.Iterable[Global___Dependency] | None = ...,
+        slot_order: Global___SlotOrder.ValueType = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_health", b"_health", "_job", b"_job", "_registry_auth", b"_registry_auth", "_update", b"_update", "drain_delay", b"drain_delay", "health", b"health", "job", b"job", "placement", b"placement", "registry_auth", b"registry_auth", "resources", b"resources", "restart", b"restart", "security", b"security", "stop_grace_period", b"stop_grace_period", "update", b"update"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_health", b"_health", "_job", b"_job", "_registry_auth", b"_registry_auth", "_update", b"_update", "affinity", b"affinity", "aliases", b"aliases", "allow_from", b"allow_from", "architectures", b"architectures", "args", b"args", "command", b"command", "configs", b"configs", "depends_on", b"depends_on", "drain_delay", b"drain_delay", "env", b"env", "extra_hosts", b"extra_hosts", "health", b"health", "hostname", b"hostname", "hostname_aliases", b"hostname_aliases", "image", b"image", "init", b"init", "job", b"job", "labels", b"labels", "mode", b"mode", "mounts", b"mounts", "name", b"name", "oom_score_adj", b"oom_score_adj", "open_ports", b"open_ports", "placement", b"placement", "ports", b"ports", "preempts", b"preempts", "priority", b"priority", "pull", b"pull", "registry_auth", b"registry_auth", "registry_secret", b"registry_secret", "replicas", b"replicas", "resolve", b"resolve", "resources", b"resources", "restart", b"restart", "routes", b"routes", "secrets", b"secrets", "security", b"security", "shm_size", b"shm_size", "sidecars", b"sidecars", "stack", b"stack", "stop_grace_period", b"stop_grace_period", "stop_signal", b"stop_signal", "update", b"update", "user", b"user", "working_dir", b"working_dir"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_health", b"_health", "_job", b"_job", "_registry_auth", b"_registry_auth", "_update", b"_update", "affinity", b"affinity", "aliases", b"aliases", "allow_from", b"allow_from", "architectures", b"architectures", "args", b"args", "command", b"command", "configs", b"configs", "depends_on", b"depends_on", "drain_delay", b"drain_delay", "env", b"env", "extra_hosts", b"extra_hosts", "health", b"health", "hostname", b"hostname", "hostname_aliases", b"hostname_aliases", "image", b"image", "init", b"init", "job", b"job", "labels", b"labels", "mode", b"mode", "mounts", b"mounts", "name", b"name", "oom_score_adj", b"oom_score_adj", "open_ports", b"open_ports", "placeholders", b"placeholders", "placement", b"placement", "ports", b"ports", "preempts", b"preempts", "priority", b"priority", "pull", b"pull", "registry_auth", b"registry_auth", "registry_secret", b"registry_secret", "replicas", b"replicas", "resolve", b"resolve", "resources", b"resources", "restart", b"restart", "routes", b"routes", "secrets", b"secrets", "security", b"security", "shm_size", b"shm_size", "sidecars", b"sidecars", "slot_order", b"slot_order", "stack", b"stack", "stateful", b"stateful", "stop_grace_period", b"stop_grace_period", "stop_signal", b"stop_signal", "update", b"update", "user", b"user", "working_dir", b"working_dir"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__health: _TypeAlias = _typing.Literal["health"]  # noqa: Y015
     _WhichOneofArgType__health: _TypeAlias = _typing.Literal["_health", b"_health"]  # noqa: Y015
@@ -3534,6 +3566,9 @@ class MountSpec(_message.Message):
     SIZE_FIELD_NUMBER: _builtins.int
     MODE_FIELD_NUMBER: _builtins.int
     FROM_IMAGE_FIELD_NUMBER: _builtins.int
+    PER_SLOT_FIELD_NUMBER: _builtins.int
+    UID_FIELD_NUMBER: _builtins.int
+    GID_FIELD_NUMBER: _builtins.int
     type: Global___MountKind.ValueType
     source: _builtins.str
     target: _builtins.str
@@ -3541,6 +3576,9 @@ class MountSpec(_message.Message):
     size: _builtins.int
     mode: _builtins.str
     from_image: _builtins.bool
+    per_slot: _builtins.bool
+    uid: _builtins.int
+    gid: _builtins.int
     def __init__(
         self,
         *,
@@ -3551,10 +3589,13 @@ class MountSpec(_message.Message):
         size: _builtins.int = ...,
         mode: _builtins.str = ...,
         from_image: _builtins.bool = ...,
+        per_slot: _builtins.bool = ...,
+        uid: _builtins.int = ...,
+        gid: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["from_image", b"from_image", "mode", b"mode", "read_only", b"read_only", "size", b"size", "source", b"source", "target", b"target", "type", b"type"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["from_image", b"from_image", "gid", b"gid", "mode", b"mode", "per_slot", b"per_slot", "read_only", b"read_only", "size", b"size", "source", b"source", "target", b"target", "type", b"type", "uid", b"uid"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -13390,6 +13431,34 @@ class Endpoint(_message.Message):
 Global___Endpoint: _TypeAlias = Endpoint  # noqa: Y015
 
 @_typing.final
+class SlotHolder(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SLOT_FIELD_NUMBER: _builtins.int
+    TASK_ID_FIELD_NUMBER: _builtins.int
+    ADDRESS_FIELD_NUMBER: _builtins.int
+    HOST_NAME_FIELD_NUMBER: _builtins.int
+    slot: _builtins.int
+    task_id: _builtins.str
+    address: _builtins.str
+    host_name: _builtins.str
+    def __init__(
+        self,
+        *,
+        slot: _builtins.int = ...,
+        task_id: _builtins.str = ...,
+        address: _builtins.str = ...,
+        host_name: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["address", b"address", "host_name", b"host_name", "slot", b"slot", "task_id", b"task_id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___SlotHolder: _TypeAlias = SlotHolder  # noqa: Y015
+
+@_typing.final
 class PinnedSources(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -13478,6 +13547,7 @@ class ServiceTraffic(_message.Message):
     STACK_FIELD_NUMBER: _builtins.int
     ALIASES_FIELD_NUMBER: _builtins.int
     OPEN_PORTS_FIELD_NUMBER: _builtins.int
+    HOLDERS_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     vip: _builtins.str
     affinity: Global___Affinity.ValueType
@@ -13499,6 +13569,8 @@ class ServiceTraffic(_message.Message):
     def starting(self) -> _containers.RepeatedCompositeFieldContainer[Global___Endpoint]: ...
     @_builtins.property
     def aliases(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def holders(self) -> _containers.RepeatedCompositeFieldContainer[Global___SlotHolder]: ...
     def __init__(
         self,
         *,
@@ -13516,10 +13588,11 @@ class ServiceTraffic(_message.Message):
         stack: _builtins.str = ...,
         aliases: _abc.Iterable[_builtins.str] | None = ...,
         open_ports: _builtins.bool = ...,
+        holders: _abc.Iterable[Global___SlotHolder] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_pin", b"_pin", "pin", b"pin"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_pin", b"_pin", "affinity", b"affinity", "aliases", b"aliases", "allow_from", b"allow_from", "divided", b"divided", "draining", b"draining", "endpoints", b"endpoints", "name", b"name", "new_revision", b"new_revision", "open_ports", b"open_ports", "pin", b"pin", "ports", b"ports", "stack", b"stack", "starting", b"starting", "vip", b"vip"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_pin", b"_pin", "affinity", b"affinity", "aliases", b"aliases", "allow_from", b"allow_from", "divided", b"divided", "draining", b"draining", "endpoints", b"endpoints", "holders", b"holders", "name", b"name", "new_revision", b"new_revision", "open_ports", b"open_ports", "pin", b"pin", "ports", b"ports", "stack", b"stack", "starting", b"starting", "vip", b"vip"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__pin: _TypeAlias = _typing.Literal["pin"]  # noqa: Y015
     _WhichOneofArgType__pin: _TypeAlias = _typing.Literal["_pin", b"_pin"]  # noqa: Y015

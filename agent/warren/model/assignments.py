@@ -65,6 +65,17 @@ class Endpoint:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class SlotHolder:
+    """The task that holds a slot of a stateful service, whether or not it is ready."""
+
+    slot: int
+    task_id: str
+    address: str = ""
+    """The task's address, or empty while it has none."""
+    host_name: str = ""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class PinnedSources:
     """The clients that a rollout sends to its new tasks.
 
@@ -122,6 +133,8 @@ class ServiceTraffic:
     """The `aliases` of the service's spec."""
     open_ports: bool = False
     """True if the virtual IP forwards every port to the tasks."""
+    holders: tuple[SlotHolder, ...] = ()
+    """The placed, live tasks of a stateful service, sorted by slot. They have DNS names."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

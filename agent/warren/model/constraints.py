@@ -178,6 +178,21 @@ class OrNothing:
 
 
 @dataclass(frozen=True, slots=True)
+class WithPlaceholders:
+    """Accepts text that `other` accepts if each `$(NAME)` in it stands for a digit.
+
+    `core/specs/stateful_specs.py` checks the names and the expanded text.
+    """
+
+    other: "Constraint"
+
+    def check(self, value: object) -> str | None:
+        assert isinstance(value, str)
+        is_valid = self.other.check(re.sub(r"\$\([\w.]+\)", "1", value)) is None
+        return None if is_valid else self.other.check(value)
+
+
+@dataclass(frozen=True, slots=True)
 class ImageName:
     """Requires an image reference. The registry, tag and digest are optional."""
 
@@ -360,6 +375,7 @@ Constraint = (
     | Alias
     | NameServer
     | OrNothing
+    | WithPlaceholders
     | ImageName
     | Account
     | Signal

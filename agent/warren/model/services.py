@@ -36,6 +36,7 @@ from warren.model.constraints import (
     Pattern,
     Range,
     Signal,
+    WithPlaceholders,
 )
 from warren.model.dependencies import Dependency
 from warren.model.field_docs import FieldDoc
@@ -44,7 +45,7 @@ from warren.model.provenance import Provenance
 from warren.model.resources import ResourceLimits as ResourceLimits
 from warren.model.resources import ResourceReservations as ResourceReservations
 from warren.model.resources import Resources as Resources
-from warren.model.rollouts import Rollout, UpdatePolicy
+from warren.model.rollouts import Rollout, Strategy, UpdateOrder, UpdatePolicy
 from warren.model.routes import Route
 from warren.model.secrets import ConfigReference as ConfigReference
 from warren.model.secrets import SecretReference as SecretReference
@@ -104,6 +105,16 @@ class Priority(Enum):
     LOW = "low"
     NORMAL = "normal"
     HIGH = "high"
+
+
+class SlotOrder(Enum):
+    """The order in which scaling starts and stops a service's slots.
+
+    With ORDERED, a slot starts when all lower ones are ready, and stops when all higher ones have.
+    """
+
+    PARALLEL = "parallel"
+    ORDERED = "ordered"
 
 
 class Affinity(Enum):
@@ -235,7 +246,7 @@ class TaskTemplate:
     ] = False
     hostname: Annotated[
         str,
-        OrNothing(DNS_LABEL),
+        OrNothing(WithPlaceholders(DNS_LABEL)),
         FieldDoc("host name of the tasks, instead of the task name such as web.1", since="0.2.0"),
     ] = ""
     extra_hosts: Annotated[
@@ -276,6 +287,21 @@ class TaskTemplate:
             since="0.2.0",
         ),
     ] = ()
+    stateful: Annotated[
+        bool,
+        FieldDoc(
+            "give each slot a stable identity, with one task at a time, DNS names that resolve "
+            "before the task is healthy, and per-slot volumes",
+            since="0.2.0",
+        ),
+    ] = False
+    placeholders: Annotated[
+        bool,
+        FieldDoc(
+            "replace placeholders such as $(WARREN_SLOT) in command, args, env and hostname",
+            since="0.2.0",
+        ),
+    ] = False
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -346,6 +372,14 @@ class ServiceSpec(TaskTemplate):
         tuple[Dependency, ...],
         FieldDoc("services that must be up before this service's tasks start", since="0.2.0"),
     ] = ()
+    slot_order: Annotated[
+        SlotOrder,
+        FieldDoc(
+            "whether slots start all at once, or each when the lower ones are ready; ordered also "
+            "scales down one slot at a time",
+            since="0.2.0",
+        ),
+    ] = SlotOrder.PARALLEL
 
     def __post_init__(self) -> None:
         if self.job is None and self.mode is ServiceMode.JOB:
@@ -371,7 +405,10 @@ class ServiceSpec(TaskTemplate):
     @property
     def policy(self) -> UpdatePolicy:
         """The effective update policy for the next rollout."""
-        return self.update or UpdatePolicy()
+        policy = self.update or UpdatePolicy()
+        if self.stateful:  # A slot never has two tasks.
+            return replace(policy, strategy=Strategy.ROLLING, order=UpdateOrder.STOP_FIRST)
+        return policy
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

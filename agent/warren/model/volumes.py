@@ -46,11 +46,19 @@ class MountSpec:
     size: Bytes = Bytes(0)
     """The size limit of a tmpfs, or 0 for the kernel's default of half the node's memory."""
     mode: Annotated[str, Pattern(rf"({_MODE})?", 'a file mode in quotes, such as "1777"')] = ""
-    """The file mode of a tmpfs, or empty for 1777."""
+    """The file mode of a tmpfs, or of a new per-slot volume. Empty means 1777 or 0755."""
     from_image: bool = False
     """True to initialize an empty local volume from the image's `target`, with its owner and
     mode.
     """
+    per_slot: bool = False
+    """True if slot N mounts the volume `<source>-<N>`, which is created if it does not exist.
+
+    A task's own template has the resolved mount instead (`model/slot_templates.py`).
+    """
+    uid: Annotated[int, Range(0, _ID_MAX)] = 0
+    """The owner that a per-slot volume is created with."""
+    gid: Annotated[int, Range(0, _ID_MAX)] = 0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
