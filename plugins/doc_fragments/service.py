@@ -673,4 +673,79 @@ options:
       - parallel
       - ordered
     version_added: 0.2.0
+  autoscale:
+    description:
+      - Adjust the number of replicas to the load, between min and max.
+      - The whole value is replaced, not merged.
+    type: dict
+    version_added: 0.2.0
+    suboptions:
+      min:
+        description:
+          - Lowest number of replicas.
+          - Must be between V(1) and V(10000).
+        type: int
+        default: 1
+      max:
+        description:
+          - Highest number of replicas; required.
+          - Must be between V(1) and V(10000).
+        type: int
+      cpu_percent:
+        description:
+          - Target CPU usage of each task, as a percentage of its reservation, or
+            of its limit if it has no reservation; 0 means no target.
+          - Must be between V(0) and V(10000).
+        type: int
+        default: 0
+      memory_percent:
+        description:
+          - Target memory usage of each task, as a percentage of its reservation,
+            or of its limit if it has no reservation; 0 means no target.
+          - Must be between V(0) and V(10000).
+        type: int
+        default: 0
+      requests_per_second:
+        description:
+          - Target rate of requests through the ingress for each task; 0 means no
+            target.
+          - Must be between V(0) and V(1000000).
+        type: float
+        default: 0.0
+      prometheus:
+        description:
+          - Target for the value of a Prometheus query.
+        type: dict
+        suboptions:
+          url:
+            description:
+              - URL of the Prometheus server, which the managers must be able to
+                reach.
+            type: str
+          query:
+            description:
+              - Query that returns one value for the whole service, such as a queue
+                length.
+            type: str
+          target:
+            description:
+              - Share of the query's value that each task should handle.
+            type: float
+      tolerance:
+        description:
+          - Fraction by which a metric may differ from its target without causing
+            a step.
+          - Must be between V(0) and V(0.5).
+        type: float
+        default: 0.1
+      scale_up_window:
+        description:
+          - How long the load must stay high before tasks are added.
+        type: str
+        default: 4s
+      scale_down_window:
+        description:
+          - How long the load must stay low before tasks are removed.
+        type: str
+        default: 5m
 """

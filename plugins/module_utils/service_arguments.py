@@ -53,4 +53,5 @@ SERVICE_ARGUMENTS: dict[str, dict[str, Any]] = {
     "open_ports": {"type": "bool"},
     "depends_on": {"type": "list", "elements": "dict"},
     "slot_order": {"type": "str", "choices": ["parallel", "ordered"]},
+    "autoscale": {"type": "dict"},
 }

@@ -829,6 +829,9 @@ class _EventKindEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_EventKind.V
     EVENT_KIND_NODE_CONDITION_FAILING: _EventKind.ValueType  # 460
     EVENT_KIND_NODE_CONDITION_RECOVERED: _EventKind.ValueType  # 461
     EVENT_KIND_NODE_SILENT: _EventKind.ValueType  # 462
+    EVENT_KIND_SERVICE_SCALED: _EventKind.ValueType  # 730
+    EVENT_KIND_AUTOSCALE_FAILING: _EventKind.ValueType  # 731
+    EVENT_KIND_AUTOSCALE_RECOVERED: _EventKind.ValueType  # 732
 
 class EventKind(_EventKind, metaclass=_EventKindEnumTypeWrapper): ...
 
@@ -870,6 +873,9 @@ EVENT_KIND_ROUTE_PROBLEM: EventKind.ValueType  # 450
 EVENT_KIND_NODE_CONDITION_FAILING: EventKind.ValueType  # 460
 EVENT_KIND_NODE_CONDITION_RECOVERED: EventKind.ValueType  # 461
 EVENT_KIND_NODE_SILENT: EventKind.ValueType  # 462
+EVENT_KIND_SERVICE_SCALED: EventKind.ValueType  # 730
+EVENT_KIND_AUTOSCALE_FAILING: EventKind.ValueType  # 731
+EVENT_KIND_AUTOSCALE_RECOVERED: EventKind.ValueType  # 732
 Global___EventKind: _TypeAlias = EventKind  # noqa: Y015
 
 @_typing.final
@@ -1802,6 +1808,79 @@ class Sidecar(_message.Message):
 Global___Sidecar: _TypeAlias = Sidecar  # noqa: Y015
 
 @_typing.final
+class PrometheusTarget(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    URL_FIELD_NUMBER: _builtins.int
+    QUERY_FIELD_NUMBER: _builtins.int
+    TARGET_FIELD_NUMBER: _builtins.int
+    url: _builtins.str
+    query: _builtins.str
+    target: _builtins.float
+    def __init__(
+        self,
+        *,
+        url: _builtins.str = ...,
+        query: _builtins.str = ...,
+        target: _builtins.float = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["query", b"query", "target", b"target", "url", b"url"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___PrometheusTarget: _TypeAlias = PrometheusTarget  # noqa: Y015
+
+@_typing.final
+class AutoscalePolicy(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    MIN_FIELD_NUMBER: _builtins.int
+    MAX_FIELD_NUMBER: _builtins.int
+    CPU_PERCENT_FIELD_NUMBER: _builtins.int
+    MEMORY_PERCENT_FIELD_NUMBER: _builtins.int
+    REQUESTS_PER_SECOND_FIELD_NUMBER: _builtins.int
+    PROMETHEUS_FIELD_NUMBER: _builtins.int
+    TOLERANCE_FIELD_NUMBER: _builtins.int
+    SCALE_UP_WINDOW_FIELD_NUMBER: _builtins.int
+    SCALE_DOWN_WINDOW_FIELD_NUMBER: _builtins.int
+    min: _builtins.int
+    max: _builtins.int
+    cpu_percent: _builtins.int
+    memory_percent: _builtins.int
+    requests_per_second: _builtins.float
+    tolerance: _builtins.float
+    @_builtins.property
+    def prometheus(self) -> Global___PrometheusTarget: ...
+    @_builtins.property
+    def scale_up_window(self) -> _duration_pb2.Duration: ...
+    @_builtins.property
+    def scale_down_window(self) -> _duration_pb2.Duration: ...
+    def __init__(
+        self,
+        *,
+        min: _builtins.int = ...,
+        max: _builtins.int = ...,
+        cpu_percent: _builtins.int = ...,
+        memory_percent: _builtins.int = ...,
+        requests_per_second: _builtins.float = ...,
+        prometheus: Global___PrometheusTarget | None = ...,
+        tolerance: _builtins.float = ...,
+        scale_up_window: _duration_pb2.Duration | None = ...,
+        scale_down_window: _duration_pb2.Duration | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_prometheus", b"_prometheus", "prometheus", b"prometheus", "scale_down_window", b"scale_down_window", "scale_up_window", b"scale_up_window"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_prometheus", b"_prometheus", "cpu_percent", b"cpu_percent", "max", b"max", "memory_percent", b"memory_percent", "min", b"min", "prometheus", b"prometheus", "requests_per_second", b"requests_per_second", "scale_down_window", b"scale_down_window", "scale_up_window", b"scale_up_window", "tolerance", b"tolerance"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__prometheus: _TypeAlias = _typing.Literal["prometheus"]  # noqa: Y015
+    _WhichOneofArgType__prometheus: _TypeAlias = _typing.Literal["_prometheus", b"_prometheus"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__prometheus) -> _WhichOneofReturnType__prometheus | None: ...
+
+Global___AutoscalePolicy: _TypeAlias = AutoscalePolicy  # noqa: Y015
+
+@_typing.final
 class TaskTemplate(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -2112,6 +2191,7 @@ class ServiceSpec(_message.Message):
     OPEN_PORTS_FIELD_NUMBER: _builtins.int
     DEPENDS_ON_FIELD_NUMBER: _builtins.int
     SLOT_ORDER_FIELD_NUMBER: _builtins.int
+    AUTOSCALE_FIELD_NUMBER: _builtins.int
     image: _builtins.str
     user: _builtins.str
     working_dir: _builtins.str
@@ -2186,6 +2266,8 @@ class ServiceSpec(_message.Message):
     def aliases(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
     def depends_on(self) -> _containers.RepeatedCompositeFieldContainer[Global___Dependency]: ...
+    @_builtins.property
+    def autoscale(self) -> Global___AutoscalePolicy: ...
     def __init__(
         self,
         *,
@@ -2237,11 +2319,14 @@ class ServiceSpec(_message.Message):
         open_ports: _builtins.bool = ...,
         depends_on: _abc.Iterable[Global___Dependency] | None = ...,
         slot_order: Global___SlotOrder.ValueType = ...,
+        autoscale: Global___AutoscalePolicy | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_health", b"_health", "_job", b"_job", "_registry_auth", b"_registry_auth", "_update", b"_update", "drain_delay", b"drain_delay", "health", b"health", "job", b"job", "placement", b"placement", "registry_auth", b"registry_auth", "resources", b"resources", "restart", b"restart", "security", b"security", "stop_grace_period", b"stop_grace_period", "update", b"update"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_autoscale", b"_autoscale", "_health", b"_health", "_job", b"_job", "_registry_auth", b"_registry_auth", "_update", b"_update", "autoscale", b"autoscale", "drain_delay", b"drain_delay", "health", b"health", "job", b"job", "placement", b"placement", "registry_auth", b"registry_auth", "resources", b"resources", "restart", b"restart", "security", b"security", "stop_grace_period", b"stop_grace_period", "update", b"update"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_health", b"_health", "_job", b"_job", "_registry_auth", b"_registry_auth", "_update", b"_update", "affinity", b"affinity", "aliases", b"aliases", "allow_from", b"allow_from", "architectures", b"architectures", "args", b"args", "command", b"command", "configs", b"configs", "depends_on", b"depends_on", "drain_delay", b"drain_delay", "env", b"env", "extra_hosts", b"extra_hosts", "health", b"health", "hostname", b"hostname", "hostname_aliases", b"hostname_aliases", "image", b"image", "init", b"init", "job", b"job", "labels", b"labels", "mode", b"mode", "mounts", b"mounts", "name", b"name", "oom_score_adj", b"oom_score_adj", "open_ports", b"open_ports", "placeholders", b"placeholders", "placement", b"placement", "ports", b"ports", "preempts", b"preempts", "priority", b"priority", "pull", b"pull", "registry_auth", b"registry_auth", "registry_secret", b"registry_secret", "replicas", b"replicas", "resolve", b"resolve", "resources", b"resources", "restart", b"restart", "routes", b"routes", "secrets", b"secrets", "security", b"security", "shm_size", b"shm_size", "sidecars", b"sidecars", "slot_order", b"slot_order", "stack", b"stack", "stateful", b"stateful", "stop_grace_period", b"stop_grace_period", "stop_signal", b"stop_signal", "update", b"update", "user", b"user", "working_dir", b"working_dir"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_autoscale", b"_autoscale", "_health", b"_health", "_job", b"_job", "_registry_auth", b"_registry_auth", "_update", b"_update", "affinity", b"affinity", "aliases", b"aliases", "allow_from", b"allow_from", "architectures", b"architectures", "args", b"args", "autoscale", b"autoscale", "command", b"command", "configs", b"configs", "depends_on", b"depends_on", "drain_delay", b"drain_delay", "env", b"env", "extra_hosts", b"extra_hosts", "health", b"health", "hostname", b"hostname", "hostname_aliases", b"hostname_aliases", "image", b"image", "init", b"init", "job", b"job", "labels", b"labels", "mode", b"mode", "mounts", b"mounts", "name", b"name", "oom_score_adj", b"oom_score_adj", "open_ports", b"open_ports", "placeholders", b"placeholders", "placement", b"placement", "ports", b"ports", "preempts", b"preempts", "priority", b"priority", "pull", b"pull", "registry_auth", b"registry_auth", "registry_secret", b"registry_secret", "replicas", b"replicas", "resolve", b"resolve", "resources", b"resources", "restart", b"restart", "routes", b"routes", "secrets", b"secrets", "security", b"security", "shm_size", b"shm_size", "sidecars", b"sidecars", "slot_order", b"slot_order", "stack", b"stack", "stateful", b"stateful", "stop_grace_period", b"stop_grace_period", "stop_signal", b"stop_signal", "update", b"update", "user", b"user", "working_dir", b"working_dir"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__autoscale: _TypeAlias = _typing.Literal["autoscale"]  # noqa: Y015
+    _WhichOneofArgType__autoscale: _TypeAlias = _typing.Literal["_autoscale", b"_autoscale"]  # noqa: Y015
     _WhichOneofReturnType__health: _TypeAlias = _typing.Literal["health"]  # noqa: Y015
     _WhichOneofArgType__health: _TypeAlias = _typing.Literal["_health", b"_health"]  # noqa: Y015
     _WhichOneofReturnType__job: _TypeAlias = _typing.Literal["job"]  # noqa: Y015
@@ -2250,6 +2335,8 @@ class ServiceSpec(_message.Message):
     _WhichOneofArgType__registry_auth: _TypeAlias = _typing.Literal["_registry_auth", b"_registry_auth"]  # noqa: Y015
     _WhichOneofReturnType__update: _TypeAlias = _typing.Literal["update"]  # noqa: Y015
     _WhichOneofArgType__update: _TypeAlias = _typing.Literal["_update", b"_update"]  # noqa: Y015
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__autoscale) -> _WhichOneofReturnType__autoscale | None: ...
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__health) -> _WhichOneofReturnType__health | None: ...
     @_typing.overload
@@ -2315,12 +2402,15 @@ class Service(_message.Message):
     LAST_RUN_FIELD_NUMBER: _builtins.int
     CALENDAR_FIELD_NUMBER: _builtins.int
     PROVENANCE_FIELD_NUMBER: _builtins.int
+    LAST_SCALING_FIELD_NUMBER: _builtins.int
+    AUTOSCALE_PROBLEM_FIELD_NUMBER: _builtins.int
     version: _builtins.int
     revision: _builtins.int
     removing: _builtins.bool
     vip: _builtins.str
     last_revision: _builtins.int
     last_run: _builtins.int
+    autoscale_problem: _builtins.str
     @_builtins.property
     def spec(self) -> Global___ServiceSpec: ...
     @_builtins.property
@@ -2337,6 +2427,8 @@ class Service(_message.Message):
     def calendar(self) -> Global___Calendar: ...
     @_builtins.property
     def provenance(self) -> Global___Provenance: ...
+    @_builtins.property
+    def last_scaling(self) -> Global___ScalingStep: ...
     def __init__(
         self,
         *,
@@ -2354,17 +2446,23 @@ class Service(_message.Message):
         last_run: _builtins.int = ...,
         calendar: Global___Calendar | None = ...,
         provenance: Global___Provenance | None = ...,
+        last_scaling: Global___ScalingStep | None = ...,
+        autoscale_problem: _builtins.str = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_calendar", b"_calendar", "_provenance", b"_provenance", "calendar", b"calendar", "created_at", b"created_at", "provenance", b"provenance", "spec", b"spec", "updated_at", b"updated_at"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_calendar", b"_calendar", "_last_scaling", b"_last_scaling", "_provenance", b"_provenance", "calendar", b"calendar", "created_at", b"created_at", "last_scaling", b"last_scaling", "provenance", b"provenance", "spec", b"spec", "updated_at", b"updated_at"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_calendar", b"_calendar", "_provenance", b"_provenance", "calendar", b"calendar", "created_at", b"created_at", "last_revision", b"last_revision", "last_run", b"last_run", "provenance", b"provenance", "removing", b"removing", "revision", b"revision", "revisions", b"revisions", "rollouts", b"rollouts", "runs", b"runs", "spec", b"spec", "updated_at", b"updated_at", "version", b"version", "vip", b"vip"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_calendar", b"_calendar", "_last_scaling", b"_last_scaling", "_provenance", b"_provenance", "autoscale_problem", b"autoscale_problem", "calendar", b"calendar", "created_at", b"created_at", "last_revision", b"last_revision", "last_run", b"last_run", "last_scaling", b"last_scaling", "provenance", b"provenance", "removing", b"removing", "revision", b"revision", "revisions", b"revisions", "rollouts", b"rollouts", "runs", b"runs", "spec", b"spec", "updated_at", b"updated_at", "version", b"version", "vip", b"vip"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__calendar: _TypeAlias = _typing.Literal["calendar"]  # noqa: Y015
     _WhichOneofArgType__calendar: _TypeAlias = _typing.Literal["_calendar", b"_calendar"]  # noqa: Y015
+    _WhichOneofReturnType__last_scaling: _TypeAlias = _typing.Literal["last_scaling"]  # noqa: Y015
+    _WhichOneofArgType__last_scaling: _TypeAlias = _typing.Literal["_last_scaling", b"_last_scaling"]  # noqa: Y015
     _WhichOneofReturnType__provenance: _TypeAlias = _typing.Literal["provenance"]  # noqa: Y015
     _WhichOneofArgType__provenance: _TypeAlias = _typing.Literal["_provenance", b"_provenance"]  # noqa: Y015
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__calendar) -> _WhichOneofReturnType__calendar | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__last_scaling) -> _WhichOneofReturnType__last_scaling | None: ...
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__provenance) -> _WhichOneofReturnType__provenance | None: ...
 
@@ -6198,6 +6296,54 @@ class SetServiceVip(_message.Message):
 Global___SetServiceVip: _TypeAlias = SetServiceVip  # noqa: Y015
 
 @_typing.final
+class ScaleService(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NAME_FIELD_NUMBER: _builtins.int
+    EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
+    STEP_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
+    expected_version: _builtins.int
+    @_builtins.property
+    def step(self) -> Global___ScalingStep: ...
+    def __init__(
+        self,
+        *,
+        name: _builtins.str = ...,
+        expected_version: _builtins.int = ...,
+        step: Global___ScalingStep | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["step", b"step"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["expected_version", b"expected_version", "name", b"name", "step", b"step"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ScaleService: _TypeAlias = ScaleService  # noqa: Y015
+
+@_typing.final
+class SetAutoscaleProblem(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NAME_FIELD_NUMBER: _builtins.int
+    PROBLEM_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
+    problem: _builtins.str
+    def __init__(
+        self,
+        *,
+        name: _builtins.str = ...,
+        problem: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["name", b"name", "problem", b"problem"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___SetAutoscaleProblem: _TypeAlias = SetAutoscaleProblem  # noqa: Y015
+
+@_typing.final
 class SetTaskStatus(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -7301,6 +7447,8 @@ class Command(_message.Message):
     SET_EDGE_PROBLEMS_FIELD_NUMBER: _builtins.int
     SET_NODE_CONDITIONS_FIELD_NUMBER: _builtins.int
     BEGIN_STORE_MOVE_FIELD_NUMBER: _builtins.int
+    SCALE_SERVICE_FIELD_NUMBER: _builtins.int
+    SET_AUTOSCALE_PROBLEM_FIELD_NUMBER: _builtins.int
     TRANSACTION_FIELD_NUMBER: _builtins.int
     @_builtins.property
     def create_cluster(self) -> Global___CreateCluster: ...
@@ -7429,6 +7577,10 @@ class Command(_message.Message):
     @_builtins.property
     def begin_store_move(self) -> Global___BeginStoreMove: ...
     @_builtins.property
+    def scale_service(self) -> Global___ScaleService: ...
+    @_builtins.property
+    def set_autoscale_problem(self) -> Global___SetAutoscaleProblem: ...
+    @_builtins.property
     def transaction(self) -> Global___Transaction: ...
     def __init__(
         self,
@@ -7496,13 +7648,15 @@ class Command(_message.Message):
         set_edge_problems: Global___SetEdgeProblems | None = ...,
         set_node_conditions: Global___SetNodeConditions | None = ...,
         begin_store_move: Global___BeginStoreMove | None = ...,
+        scale_service: Global___ScaleService | None = ...,
+        set_autoscale_problem: Global___SetAutoscaleProblem | None = ...,
         transaction: Global___Transaction | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["add_join_token", b"add_join_token", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "batch", b"batch", "begin_store_move", b"begin_store_move", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_service", b"forget_service", "forget_volume", b"forget_volume", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_node_spec", b"put_node_spec", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "record_analysis", b"record_analysis", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_config", b"remove_config", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_edge_problems", b"set_edge_problems", "set_held_ports", b"set_held_ports", "set_image_pruning", b"set_image_pruning", "set_node_conditions", b"set_node_conditions", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_preemption", b"set_preemption", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "start_rollout", b"start_rollout", "start_run", b"start_run", "take_lease", b"take_lease", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["add_join_token", b"add_join_token", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "batch", b"batch", "begin_store_move", b"begin_store_move", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_service", b"forget_service", "forget_volume", b"forget_volume", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_node_spec", b"put_node_spec", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "record_analysis", b"record_analysis", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_config", b"remove_config", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "scale_service", b"scale_service", "set_autoscale_problem", b"set_autoscale_problem", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_edge_problems", b"set_edge_problems", "set_held_ports", b"set_held_ports", "set_image_pruning", b"set_image_pruning", "set_node_conditions", b"set_node_conditions", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_preemption", b"set_preemption", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "start_rollout", b"start_rollout", "start_run", b"start_run", "take_lease", b"take_lease", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["add_join_token", b"add_join_token", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "batch", b"batch", "begin_store_move", b"begin_store_move", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_service", b"forget_service", "forget_volume", b"forget_volume", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_node_spec", b"put_node_spec", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "record_analysis", b"record_analysis", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_config", b"remove_config", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_edge_problems", b"set_edge_problems", "set_held_ports", b"set_held_ports", "set_image_pruning", b"set_image_pruning", "set_node_conditions", b"set_node_conditions", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_preemption", b"set_preemption", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "start_rollout", b"start_rollout", "start_run", b"start_run", "take_lease", b"take_lease", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["add_join_token", b"add_join_token", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "batch", b"batch", "begin_store_move", b"begin_store_move", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_service", b"forget_service", "forget_volume", b"forget_volume", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_node_spec", b"put_node_spec", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "record_analysis", b"record_analysis", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_config", b"remove_config", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "scale_service", b"scale_service", "set_autoscale_problem", b"set_autoscale_problem", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_edge_problems", b"set_edge_problems", "set_held_ports", b"set_held_ports", "set_image_pruning", b"set_image_pruning", "set_node_conditions", b"set_node_conditions", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_preemption", b"set_preemption", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "start_rollout", b"start_rollout", "start_run", b"start_run", "take_lease", b"take_lease", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    _WhichOneofReturnType_command: _TypeAlias = _typing.Literal["create_cluster", "put_cluster_spec", "put_service", "remove_service", "forget_service", "add_node", "put_node_spec", "set_node_description", "set_node_status", "set_node_public_key", "remove_node", "create_task", "assign_task", "set_task_desired", "set_task_status", "remove_task", "add_join_token", "remove_join_token", "batch", "withdraw_task", "set_service_vip", "set_node_seen_address", "request_key_rotation", "offer_node_key", "allow_key_switch", "finish_key_rotation", "set_held_ports", "replace_task", "start_rollout", "set_rollout", "record_analysis", "set_secret_keys", "put_secret", "remove_secret", "put_config", "remove_config", "add_secret_key", "reseal_secrets", "put_volume", "remove_volume", "forget_volume", "release_volume", "lock_secret_keys", "set_image_pruning", "put_access", "remove_access", "set_ca", "set_preemption", "start_run", "set_calendar", "add_run_tasks", "end_run", "take_lease", "renew_lease", "release_lease", "put_route", "remove_route", "put_certificate", "forget_certificate", "rename_node", "set_edge_problems", "set_node_conditions", "begin_store_move", "transaction"]  # noqa: Y015
+    _WhichOneofReturnType_command: _TypeAlias = _typing.Literal["create_cluster", "put_cluster_spec", "put_service", "remove_service", "forget_service", "add_node", "put_node_spec", "set_node_description", "set_node_status", "set_node_public_key", "remove_node", "create_task", "assign_task", "set_task_desired", "set_task_status", "remove_task", "add_join_token", "remove_join_token", "batch", "withdraw_task", "set_service_vip", "set_node_seen_address", "request_key_rotation", "offer_node_key", "allow_key_switch", "finish_key_rotation", "set_held_ports", "replace_task", "start_rollout", "set_rollout", "record_analysis", "set_secret_keys", "put_secret", "remove_secret", "put_config", "remove_config", "add_secret_key", "reseal_secrets", "put_volume", "remove_volume", "forget_volume", "release_volume", "lock_secret_keys", "set_image_pruning", "put_access", "remove_access", "set_ca", "set_preemption", "start_run", "set_calendar", "add_run_tasks", "end_run", "take_lease", "renew_lease", "release_lease", "put_route", "remove_route", "put_certificate", "forget_certificate", "rename_node", "set_edge_problems", "set_node_conditions", "begin_store_move", "scale_service", "set_autoscale_problem", "transaction"]  # noqa: Y015
     _WhichOneofArgType_command: _TypeAlias = _typing.Literal["command", b"command"]  # noqa: Y015
     def WhichOneof(self, oneof_group: _WhichOneofArgType_command) -> _WhichOneofReturnType_command | None: ...
 
@@ -7579,9 +7733,94 @@ class Outcome(_message.Message):
 Global___Outcome: _TypeAlias = Outcome  # noqa: Y015
 
 @_typing.final
-class ServiceStatus(_message.Message):
+class ScalingStep(_message.Message):
     """---------------------------------------------------------------- views (model/views.py)"""
 
+    DESCRIPTOR: _descriptor.Descriptor
+
+    AT_FIELD_NUMBER: _builtins.int
+    FROM_REPLICAS_FIELD_NUMBER: _builtins.int
+    TO_REPLICAS_FIELD_NUMBER: _builtins.int
+    REASON_FIELD_NUMBER: _builtins.int
+    from_replicas: _builtins.int
+    to_replicas: _builtins.int
+    reason: _builtins.str
+    @_builtins.property
+    def at(self) -> _timestamp_pb2.Timestamp: ...
+    def __init__(
+        self,
+        *,
+        at: _timestamp_pb2.Timestamp | None = ...,
+        from_replicas: _builtins.int = ...,
+        to_replicas: _builtins.int = ...,
+        reason: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["at", b"at"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["at", b"at", "from_replicas", b"from_replicas", "reason", b"reason", "to_replicas", b"to_replicas"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ScalingStep: _TypeAlias = ScalingStep  # noqa: Y015
+
+@_typing.final
+class AutoscaleMetric(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NAME_FIELD_NUMBER: _builtins.int
+    TARGET_FIELD_NUMBER: _builtins.int
+    VALUE_FIELD_NUMBER: _builtins.int
+    PROBLEM_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
+    target: _builtins.float
+    value: _builtins.float
+    problem: _builtins.str
+    def __init__(
+        self,
+        *,
+        name: _builtins.str = ...,
+        target: _builtins.float = ...,
+        value: _builtins.float | None = ...,
+        problem: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_value", b"_value", "value", b"value"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_value", b"_value", "name", b"name", "problem", b"problem", "target", b"target", "value", b"value"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__value: _TypeAlias = _typing.Literal["value"]  # noqa: Y015
+    _WhichOneofArgType__value: _TypeAlias = _typing.Literal["_value", b"_value"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__value) -> _WhichOneofReturnType__value | None: ...
+
+Global___AutoscaleMetric: _TypeAlias = AutoscaleMetric  # noqa: Y015
+
+@_typing.final
+class AutoscaleStatus(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    METRICS_FIELD_NUMBER: _builtins.int
+    RECOMMENDED_FIELD_NUMBER: _builtins.int
+    MESSAGE_FIELD_NUMBER: _builtins.int
+    recommended: _builtins.int
+    message: _builtins.str
+    @_builtins.property
+    def metrics(self) -> _containers.RepeatedCompositeFieldContainer[Global___AutoscaleMetric]: ...
+    def __init__(
+        self,
+        *,
+        metrics: _abc.Iterable[Global___AutoscaleMetric] | None = ...,
+        recommended: _builtins.int = ...,
+        message: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["message", b"message", "metrics", b"metrics", "recommended", b"recommended"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___AutoscaleStatus: _TypeAlias = AutoscaleStatus  # noqa: Y015
+
+@_typing.final
+class ServiceStatus(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
     DESIRED_FIELD_NUMBER: _builtins.int
@@ -7636,6 +7875,7 @@ class ServiceView(_message.Message):
     TASKS_FIELD_NUMBER: _builtins.int
     NODE_NAMES_FIELD_NUMBER: _builtins.int
     ROLLOUT_FIELD_NUMBER: _builtins.int
+    AUTOSCALE_FIELD_NUMBER: _builtins.int
     @_builtins.property
     def service(self) -> Global___Service: ...
     @_builtins.property
@@ -7646,6 +7886,8 @@ class ServiceView(_message.Message):
     def node_names(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
     def rollout(self) -> Global___RolloutView: ...
+    @_builtins.property
+    def autoscale(self) -> Global___AutoscaleStatus: ...
     def __init__(
         self,
         *,
@@ -7654,13 +7896,19 @@ class ServiceView(_message.Message):
         tasks: _abc.Iterable[Global___Task] | None = ...,
         node_names: _abc.Iterable[_builtins.str] | None = ...,
         rollout: Global___RolloutView | None = ...,
+        autoscale: Global___AutoscaleStatus | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_rollout", b"_rollout", "rollout", b"rollout", "service", b"service", "status", b"status"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_autoscale", b"_autoscale", "_rollout", b"_rollout", "autoscale", b"autoscale", "rollout", b"rollout", "service", b"service", "status", b"status"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_rollout", b"_rollout", "node_names", b"node_names", "rollout", b"rollout", "service", b"service", "status", b"status", "tasks", b"tasks"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_autoscale", b"_autoscale", "_rollout", b"_rollout", "autoscale", b"autoscale", "node_names", b"node_names", "rollout", b"rollout", "service", b"service", "status", b"status", "tasks", b"tasks"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__autoscale: _TypeAlias = _typing.Literal["autoscale"]  # noqa: Y015
+    _WhichOneofArgType__autoscale: _TypeAlias = _typing.Literal["_autoscale", b"_autoscale"]  # noqa: Y015
     _WhichOneofReturnType__rollout: _TypeAlias = _typing.Literal["rollout"]  # noqa: Y015
     _WhichOneofArgType__rollout: _TypeAlias = _typing.Literal["_rollout", b"_rollout"]  # noqa: Y015
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__autoscale) -> _WhichOneofReturnType__autoscale | None: ...
+    @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__rollout) -> _WhichOneofReturnType__rollout | None: ...
 
 Global___ServiceView: _TypeAlias = ServiceView  # noqa: Y015
@@ -9217,11 +9465,32 @@ Global___HostUsage: _TypeAlias = HostUsage  # noqa: Y015
 class NodeUsage(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
+    @_typing.final
+    class RequestsEntry(_message.Message):
+        DESCRIPTOR: _descriptor.Descriptor
+
+        KEY_FIELD_NUMBER: _builtins.int
+        VALUE_FIELD_NUMBER: _builtins.int
+        key: _builtins.str
+        value: _builtins.int
+        def __init__(
+            self,
+            *,
+            key: _builtins.str = ...,
+            value: _builtins.int = ...,
+        ) -> None: ...
+        _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+        def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+        _ClearFieldArgType: _TypeAlias = _typing.Literal["key", b"key", "value", b"value"]  # noqa: Y015
+        def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+        def WhichOneof(self, oneof_group: _Never) -> None: ...
+
     NODE_FIELD_NUMBER: _builtins.int
     MEASURED_AT_FIELD_NUMBER: _builtins.int
     HOST_FIELD_NUMBER: _builtins.int
     TASKS_FIELD_NUMBER: _builtins.int
     TROUBLE_FIELD_NUMBER: _builtins.int
+    REQUESTS_FIELD_NUMBER: _builtins.int
     node: _builtins.str
     trouble: _builtins.str
     @_builtins.property
@@ -9230,6 +9499,8 @@ class NodeUsage(_message.Message):
     def host(self) -> Global___HostUsage: ...
     @_builtins.property
     def tasks(self) -> _containers.RepeatedCompositeFieldContainer[Global___TaskUsage]: ...
+    @_builtins.property
+    def requests(self) -> _containers.ScalarMap[_builtins.str, _builtins.int]: ...
     def __init__(
         self,
         *,
@@ -9238,10 +9509,11 @@ class NodeUsage(_message.Message):
         host: Global___HostUsage | None = ...,
         tasks: _abc.Iterable[Global___TaskUsage] | None = ...,
         trouble: _builtins.str = ...,
+        requests: _abc.Mapping[_builtins.str, _builtins.int] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_measured_at", b"_measured_at", "host", b"host", "measured_at", b"measured_at"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_measured_at", b"_measured_at", "host", b"host", "measured_at", b"measured_at", "node", b"node", "tasks", b"tasks", "trouble", b"trouble"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_measured_at", b"_measured_at", "host", b"host", "measured_at", b"measured_at", "node", b"node", "requests", b"requests", "tasks", b"tasks", "trouble", b"trouble"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__measured_at: _TypeAlias = _typing.Literal["measured_at"]  # noqa: Y015
     _WhichOneofArgType__measured_at: _TypeAlias = _typing.Literal["_measured_at", b"_measured_at"]  # noqa: Y015
@@ -15088,15 +15360,29 @@ class UsageCommand(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
     REQUEST_ID_FIELD_NUMBER: _builtins.int
+    SERVICES_FIELD_NUMBER: _builtins.int
+    ROUTES_FIELD_NUMBER: _builtins.int
     request_id: _builtins.int
+    @_builtins.property
+    def services(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """Workers of older releases ignore the next two fields: they report all tasks and no requests.
+        If this is not empty, only these services' tasks are measured.
+        """
+
+    @_builtins.property
+    def routes(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """The IDs of the routes whose requests are reported."""
+
     def __init__(
         self,
         *,
         request_id: _builtins.int = ...,
+        services: _abc.Iterable[_builtins.str] | None = ...,
+        routes: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["request_id", b"request_id"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["request_id", b"request_id", "routes", b"routes", "services", b"services"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -45,6 +45,9 @@ class EventKind(Enum):
     NODE_CONDITION_FAILING = "node_condition_failing"
     NODE_CONDITION_RECOVERED = "node_condition_recovered"
     NODE_SILENT = "node_silent"
+    SERVICE_SCALED = "service_scaled"
+    AUTOSCALE_FAILING = "autoscale_failing"
+    AUTOSCALE_RECOVERED = "autoscale_recovered"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -1,8 +1,8 @@
 """Defines services, with their specs, revisions and job runs.
 
-Only users write a `ServiceSpec`; the system never edits it. Changing its task template creates a
-new revision. Fields such as `replicas`, `ports` and `labels` change in place, and the mode is
-immutable.
+Only users write a `ServiceSpec`, except that `autoscale` hands `replicas` over to the autoscaler.
+Changing the task template creates a new revision. Fields such as `replicas`, `ports` and `labels`
+change in place, and the mode is immutable.
 
 The field names are the same as in manifests and in the Ansible module.
 """
@@ -14,6 +14,7 @@ from enum import Enum
 from operator import attrgetter
 from typing import Annotated, NewType
 
+from warren.model.autoscaling import AutoscalePolicy, ScalingStep
 from warren.model.checks import ExecCheck as ExecCheck
 from warren.model.checks import HealthCheck as HealthCheck
 from warren.model.checks import HttpCheck as HttpCheck
@@ -312,7 +313,7 @@ class ServiceSpec(TaskTemplate):
     mode: ServiceMode = ServiceMode.REPLICATED
     """The mode, which is immutable."""
     replicas: Annotated[int, Range(0, 10_000)] = 1
-    """The number of tasks. It is ignored if the mode is GLOBAL or JOB."""
+    """The number of tasks. It is ignored for GLOBAL and JOB. The autoscaler may write it."""
     ports: tuple[Port, ...] = ()
     affinity: Affinity = Affinity.NONE
     labels: Mapping[str, str] = field(default_factory=dict)
@@ -380,6 +381,10 @@ class ServiceSpec(TaskTemplate):
             since="0.2.0",
         ),
     ] = SlotOrder.PARALLEL
+    autoscale: Annotated[
+        AutoscalePolicy | None,
+        FieldDoc("adjust the number of replicas to the load, between min and max", since="0.2.0"),
+    ] = None
 
     def __post_init__(self) -> None:
         if self.job is None and self.mode is ServiceMode.JOB:
@@ -503,6 +508,10 @@ class Service:
     calendar: Calendar | None = None
     """The schedule status, if the service is a job with a schedule that is not paused."""
     provenance: Provenance | None = None
+    last_scaling: ScalingStep | None = None
+    """The autoscaler's latest step, which changed `spec.replicas` but not `version`."""
+    autoscale_problem: str = ""
+    """The reason why a metric has been missing for some time. Written by the autoscaler."""
 
     @property
     def rollout(self) -> Rollout | None:

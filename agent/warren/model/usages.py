@@ -1,5 +1,6 @@
 """Defines the resource usage of tasks and hosts, which is measured on request and never stored."""
 
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
 
@@ -60,3 +61,8 @@ class NodeUsage:
     tasks: tuple[TaskUsage, ...] = ()
     trouble: str = ""
     """The reason why the node did not respond."""
+    requests: Mapping[str, int] = field(default_factory=dict)
+    """The requests that the ingress has received since its last reload, by route ID.
+
+    They are reported only to the autoscaler.
+    """

@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 
+from warren.model.autoscaling import AutoscaleStatus
 from warren.model.clusters import CaPhase, ClusterSpec
 from warren.model.nodes import Node, NodeMesh, NodeRole, NodeState
 from warren.model.rollouts import Pin, Rollout, Strategy
@@ -195,6 +196,8 @@ class ServiceView:
     """
     rollout: RolloutView | None = None
     """The latest rollout, even if it has finished."""
+    autoscale: AutoscaleStatus | None = None
+    """The latest evaluation of an autoscaled service. Only the leader has one."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

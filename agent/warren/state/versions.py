@@ -40,7 +40,7 @@ from warren.model.secrets import (
     VersionedSecret,
 )
 from warren.model.security import Allowances, Security
-from warren.model.services import Placement, Revision, Run, ServiceSpec, TaskTemplate
+from warren.model.services import Placement, Revision, Run, Service, ServiceSpec, TaskTemplate
 from warren.model.tasks import Preemption, Task
 from warren.model.volumes import MountSpec, Volume
 from warren.state.cluster import ClusterState
@@ -172,6 +172,9 @@ FIELDS_SINCE: Mapping[tuple[type, str], int] = {
     (CertificateOrder, "directory"): 6,
     (Rollout, "policy_overridden"): 6,
     (Provenance, "declared_keys"): 6,
+    (ServiceSpec, "autoscale"): 6,
+    (Service, "last_scaling"): 6,
+    (Service, "autoscale_problem"): 6,
     **{(kind, "stateful"): 6 for kind in (ServiceSpec, TaskTemplate)},
     **{(kind, "placeholders"): 6 for kind in (ServiceSpec, TaskTemplate)},
     (ServiceSpec, "slot_order"): 6,

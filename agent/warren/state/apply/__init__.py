@@ -17,6 +17,7 @@ from warren.model.tasks import Task
 from warren.state import audit, maps, provenances
 from warren.state import commands as c
 from warren.state.apply import (
+    autoscaling,
     certificates,
     cluster,
     jobs,
@@ -70,6 +71,12 @@ def _apply(state: ClusterState, command: c.Command) -> ClusterState:  # noqa: C9
             return services.with_service(
                 state, rollouts.record_analysis(service, command, state.index)
             )
+        case c.ScaleService():
+            service = services.require_active(state, command.name)
+            return services.with_service(state, autoscaling.scale(service, command))
+        case c.SetAutoscaleProblem():
+            service = services.require_active(state, command.name)
+            return services.with_service(state, autoscaling.set_problem(service, command))
         case c.RemoveService():
             return services.remove(state, command)
         case c.ForgetService():

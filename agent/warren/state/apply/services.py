@@ -6,7 +6,7 @@ from warren.model.records import replace
 from warren.model.services import Service, same_template
 from warren.state import commands as c
 from warren.state import maps
-from warren.state.apply import jobs, rollouts, routes, secrets, volumes
+from warren.state.apply import autoscaling, jobs, rollouts, routes, secrets, volumes
 from warren.state.cluster import ClusterState
 from warren.state.rejections import Rejection, existing, expect_version
 
@@ -44,7 +44,7 @@ def put(state: ClusterState, command: c.PutService) -> ClusterState:
         )
     if service.spec.is_job:
         service = jobs.reset_calendar(before, service, command.now)
-    return with_service(state, service)
+    return with_service(state, autoscaling.after_user_change(before, service))
 
 
 def start_rollout(state: ClusterState, command: c.StartRollout) -> ClusterState:
@@ -57,7 +57,8 @@ def start_rollout(state: ClusterState, command: c.StartRollout) -> ClusterState:
     secrets.require_references(state, command.spec)
     volumes.require_mounts(state, command.spec)
     routes.validate_service(state, command.spec)
-    return with_service(state, rollouts.start(before, command, state.index))
+    after = rollouts.start(before, command, state.index)
+    return with_service(state, autoscaling.after_user_change(before, after))
 
 
 def remove(state: ClusterState, command: c.RemoveService) -> ClusterState:

@@ -9,6 +9,8 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from warren.model.provenance import ManifestKeys, ObjectKey
+from warren.state.commands.autoscaling import ScaleService as ScaleService
+from warren.state.commands.autoscaling import SetAutoscaleProblem as SetAutoscaleProblem
 from warren.state.commands.certificates import ForgetCertificate as ForgetCertificate
 from warren.state.commands.certificates import PutCertificate as PutCertificate
 from warren.state.commands.cluster import AddJoinToken as AddJoinToken
@@ -188,5 +190,7 @@ Command = (
     | RenameNode
     | SetEdgeProblems
     | SetNodeConditions
+    | ScaleService
+    | SetAutoscaleProblem
     | Transaction
 )
