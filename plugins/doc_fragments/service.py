@@ -93,7 +93,8 @@ options:
         suboptions:
           path:
             description:
-              - Path of the device on the node.
+              - Path of the device on the node, or of a directory of devices such
+                as /dev/dri.
             type: str
           target:
             description:
@@ -115,6 +116,12 @@ options:
           - 'Name of the AppArmor profile: default, unconfined, or one that is loaded
             on the node.'
         type: str
+      groups:
+        description:
+          - Additional groups of the tasks' processes, as numbers or as names in
+            the image.
+        type: list
+        elements: str
   architectures:
     description:
       - CPU architectures that the image is built for, such as amd64; by default
@@ -133,6 +140,16 @@ options:
       - Additional names that each task resolves to its own address.
     type: list
     elements: str
+    version_added: 0.2.0
+  network_mode:
+    description:
+      - 'Network of the tasks: cluster gives each task its own address, and host
+        uses the network of the node, if the node allows that.'
+      - Defaults to V(cluster) when the service is created.
+    type: str
+    choices:
+      - cluster
+      - host
     version_added: 0.2.0
   sidecars:
     description:
@@ -266,7 +283,8 @@ options:
             suboptions:
               path:
                 description:
-                  - Path of the device on the node.
+                  - Path of the device on the node, or of a directory of devices
+                    such as /dev/dri.
                 type: str
               target:
                 description:
@@ -288,6 +306,12 @@ options:
               - 'Name of the AppArmor profile: default, unconfined, or one that
                 is loaded on the node.'
             type: str
+          groups:
+            description:
+              - Additional groups of the tasks' processes, as numbers or as names
+                in the image.
+            type: list
+            elements: str
       stop_signal:
         description:
           - Stop signal, instead of the image's.

@@ -34,6 +34,7 @@ SERVICE_ARGUMENTS: dict[str, dict[str, Any]] = {
     "architectures": {"type": "list", "elements": "str"},
     "stack": {"type": "str"},
     "hostname_aliases": {"type": "list", "elements": "str"},
+    "network_mode": {"type": "str", "choices": ["cluster", "host"]},
     "sidecars": {"type": "list", "elements": "dict"},
     "stateful": {"type": "bool"},
     "placeholders": {"type": "bool"},

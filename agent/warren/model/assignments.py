@@ -133,6 +133,13 @@ class ServiceTraffic:
     """The `aliases` of the service's spec."""
     open_ports: bool = False
     """True if the virtual IP forwards every port to the tasks."""
+    scoped_ports: tuple[Port, ...] = ()
+    """The port ranges, and the ports that are published on one address. A range is published under
+    its own numbers.
+
+    Older agents would publish only the first port of a range, and on every address. `ports`
+    therefore has only the first target of each of these, unpublished.
+    """
     holders: tuple[SlotHolder, ...] = ()
     """The placed, live tasks of a stateful service, sorted by slot. They have DNS names."""
 

@@ -224,6 +224,19 @@ class Account:
 
 
 @dataclass(frozen=True, slots=True)
+class Group:
+    """Requires a group name or number."""
+
+    def check(self, value: object) -> str | None:
+        assert isinstance(value, str)
+        if not re.fullmatch(r"[A-Za-z0-9_][A-Za-z0-9_.$-]{0,63}", value):
+            return f"{value!r} is not a group name or number, such as video or 44"
+        if value.isdecimal() and int(value) > _ACCOUNT_MAX:
+            return f"{value} is too large for a group ID"
+        return None
+
+
+@dataclass(frozen=True, slots=True)
 class Signal:
     """Requires a signal name or number, or empty text."""
 

@@ -10,7 +10,15 @@ from dataclasses import dataclass, field
 from typing import Annotated
 
 from warren.model import ulimits
-from warren.model.constraints import DNS_LABEL, ONE_LINE, Capability, OrNothing, Pattern, Sysctl
+from warren.model.constraints import (
+    DNS_LABEL,
+    ONE_LINE,
+    Capability,
+    Group,
+    OrNothing,
+    Pattern,
+    Sysctl,
+)
 from warren.model.field_docs import FieldDoc
 
 DEFAULT, UNCONFINED = "default", "unconfined"
@@ -38,9 +46,14 @@ class Capabilities:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Device:
-    """A device of the node that is exposed in a container."""
+    """A device of the node, or a directory of devices, that is exposed in a container."""
 
-    path: Annotated[str, _DEVICE, ONE_LINE, FieldDoc("path of the device on the node")]
+    path: Annotated[
+        str,
+        _DEVICE,
+        ONE_LINE,
+        FieldDoc("path of the device on the node, or of a directory of devices such as /dev/dri"),
+    ]
     target: Annotated[
         str,
         OrNothing(_DEVICE),
@@ -100,6 +113,10 @@ class Security:
             "name of the AppArmor profile: default, unconfined, or one that is loaded on the node"
         ),
     ] = ""
+    groups: Annotated[
+        tuple[Annotated[str, Group()], ...],
+        FieldDoc("additional groups of the tasks' processes, as numbers or as names in the image"),
+    ] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -120,3 +137,5 @@ class Allowances:
     `privileged` does not imply any, because older workers report it too but would ignore a task's
     profile.
     """
+    host_network: bool = False
+    """True to allow tasks with `network_mode: host`."""

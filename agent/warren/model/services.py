@@ -79,13 +79,34 @@ class PortMode(Enum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Port:
-    """A port of the service's tasks. If `published` is 0, it is not exposed outside the cluster."""
+    """A port of the service's tasks, or a range of ports.
+
+    If `published` is 0, it is not exposed outside the cluster.
+    """
 
     target: Annotated[int, Range(1, 65535)]
     published: Annotated[int, Range(0, 65535)] = 0
     protocol: Protocol = Protocol.TCP
     mode: PortMode = PortMode.MESH
     name: Annotated[str, Pattern(r"([a-z0-9]([a-z0-9-]*[a-z0-9])?)?", "a DNS label")] = ""
+    target_end: Annotated[int, Range(0, 65535)] = 0
+    """The last port of a range that starts at `target`, or 0 for a single port. The published
+    range starts at `published` and has the same size.
+    """
+    address: Annotated[str, OrNothing(Address())] = ""
+    """The only node address on which the port is published, or empty for all but loopback."""
+
+    @property
+    def count(self) -> int:
+        """The number of ports, which is 1 unless this is a range."""
+        return max(self.target_end - self.target, 0) + 1
+
+
+class NetworkMode(Enum):
+    """CLUSTER gives each task its own network namespace; HOST uses the namespace of the node."""
+
+    CLUSTER = "cluster"
+    HOST = "host"
 
 
 class ServiceMode(Enum):
@@ -280,6 +301,14 @@ class TaskTemplate:
         tuple[Annotated[str, HOST_NAME], ...],
         FieldDoc("additional names that each task resolves to its own address", since="0.2.0"),
     ] = ()
+    network_mode: Annotated[
+        NetworkMode,
+        FieldDoc(
+            "network of the tasks: cluster gives each task its own address, and host uses the "
+            "network of the node, if the node allows that",
+            since="0.2.0",
+        ),
+    ] = NetworkMode.CLUSTER
     sidecars: Annotated[
         tuple[Sidecar, ...],
         FieldDoc(

@@ -40,7 +40,7 @@ from warren.model.secrets import (
     VersionedSecret,
 )
 from warren.model.security import Allowances, Security
-from warren.model.services import Placement, Revision, Run, Service, ServiceSpec, TaskTemplate
+from warren.model.services import Placement, Port, Revision, Run, Service, ServiceSpec, TaskTemplate
 from warren.model.tasks import Preemption, Task
 from warren.model.volumes import MountSpec, Volume
 from warren.state.cluster import ClusterState
@@ -158,6 +158,12 @@ FIELDS_SINCE: Mapping[tuple[type, str], int] = {
     (TaskTemplate, "hostname_aliases"): 6,
     (ServiceSpec, "sidecars"): 6,
     (TaskTemplate, "sidecars"): 6,
+    (ServiceSpec, "network_mode"): 6,
+    (TaskTemplate, "network_mode"): 6,
+    (Port, "target_end"): 6,
+    (Port, "address"): 6,
+    (Allowances, "host_network"): 6,
+    (Security, "groups"): 6,
     (Security, "apparmor"): 6,
     (Allowances, "apparmor_profiles"): 6,
     (NodeDescription, "host_runtime"): 6,
