@@ -229,6 +229,18 @@ options:
           cpus:
             description: Number of CPUs, such as V(0.5).
             type: float
+          gpus:
+            description:
+              Number of NVIDIA GPUs for each task, or V(all) for all GPUs of its node. This is short
+              for the entry C(nvidia.com/gpu) in O(resources.reservations.devices).
+            type: str
+            version_added: 0.2.0
+          devices:
+            description:
+              Number of devices for each task, or V(all), by CDI kind, such as C(amd.com/gpu). No
+              two tasks get the same device.
+            type: dict
+            version_added: 0.2.0
   restart:
     description:
       Restart policy, which applies when the process of a task exits. Replaces the entire current

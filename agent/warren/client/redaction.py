@@ -44,6 +44,7 @@ unfinished until up_to_date update updated_at usage user users_left users_until 
 vip vip_network volume_drivers voter waiting waiting_for waits_for warnings warren weight window
 with working_dir capacity extra_task_networks network network_warnings networks used
 alarms endpoints engine error etcd manager prefix quota_bytes store
+gpus groups withheld
 features depends_on
 sidecars once
 """

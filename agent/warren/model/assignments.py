@@ -133,6 +133,8 @@ class ServiceTraffic:
     """The `aliases` of the service's spec."""
     open_ports: bool = False
     """True if the virtual IP forwards every port to the tasks."""
+    labels: Mapping[str, str] = field(default_factory=dict)
+    """The `labels` of the service's spec, which nodes add to the metadata of its logs."""
     scoped_ports: tuple[Port, ...] = ()
     """The port ranges, and the ports that are published on one address. A range is published under
     its own numbers.

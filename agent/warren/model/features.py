@@ -17,6 +17,7 @@ class Feature(Enum):
 
     SECRET_VARIABLES = "secrets as environment variables"
     SIDECARS = "sidecars"
+    COUNTED_DEVICES = "GPUs and other counted devices"
 
 
 ALL_FEATURES = tuple(sorted(each.value for each in Feature))
@@ -34,3 +35,5 @@ def required_features(template: TaskTemplate) -> tuple[Feature, ...]:
 def _iter_features(template: TaskTemplate) -> Iterator[Feature]:
     if any(each.env for each in template.secrets):
         yield Feature.SECRET_VARIABLES
+    if template.resources.reservations.device_amounts:
+        yield Feature.COUNTED_DEVICES

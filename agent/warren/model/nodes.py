@@ -16,6 +16,7 @@ from warren.model.constraints import (
     Range,
     SocketAddress,
 )
+from warren.model.devices import NodeDevices
 from warren.model.host_runtimes import HostRuntime
 from warren.model.provenance import Provenance
 from warren.model.security import Allowances
@@ -97,6 +98,8 @@ class NodeDescription:
     """The system or portable runtime. The worker also reports changes during a session."""
     features: tuple[str, ...] = ()
     """The task features that the agent supports (`model/features.py`). Older agents report none."""
+    devices: NodeDevices = NodeDevices()
+    """The counted devices, such as GPUs. The worker also reports changes during a session."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -1,9 +1,11 @@
 """Defines the resource limits and reservations of a container."""
 
-from dataclasses import dataclass
+from collections.abc import Mapping
+from dataclasses import dataclass, field
 from typing import Annotated
 
-from warren.model.constraints import Range
+from warren.model.constraints import OrNothing, Range
+from warren.model.devices import AMOUNT, GPU_KIND, KIND
 from warren.model.units import Bytes
 
 
@@ -22,6 +24,18 @@ class ResourceReservations:
 
     memory: Bytes = Bytes(0)
     cpus: Annotated[float, Range(0, 1024)] = 0.0
+    gpus: Annotated[str, OrNothing(AMOUNT)] = ""
+    """The short form of the entry for `nvidia.com/gpu` in `devices`."""
+    devices: Mapping[Annotated[str, KIND], Annotated[str, AMOUNT]] = field(default_factory=dict)
+    """The number of devices that only this task may use, or `all`, by CDI kind."""
+
+    @property
+    def device_amounts(self) -> tuple[tuple[str, str], ...]:
+        """The kind and amount of each request in `gpus` and `devices`, sorted by kind."""
+        if not self.gpus and not self.devices:
+            return ()
+        amounts = {**self.devices, GPU_KIND: self.gpus} if self.gpus else self.devices
+        return tuple(sorted(each for each in amounts.items() if each[1] != "0"))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -307,6 +307,8 @@ class NodeView:
     """The tasks that remain on a draining node, by service."""
     conditions_stale: bool = False
     """True if the worker is not connected, or its last report of conditions is not stored yet."""
+    reserved_devices: Mapping[str, int] = field(default_factory=dict)
+    """The number of devices that tasks have reserved, by kind."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -28,6 +28,7 @@ from warren.model.jobs import Calendar, JobPolicy
 from warren.model.leases import Lease
 from warren.model.nodes import ImagePruning, Node, NodeDescription, NodeSpec, NodeStatus
 from warren.model.provenance import Provenance
+from warren.model.resources import ResourceReservations
 from warren.model.rollouts import Pin, Rollout, UpdatePolicy
 from warren.model.routes import NamedRoute, Route, RouteProtocol, RouteTls, StoredRoute
 from warren.model.secrets import (
@@ -167,6 +168,9 @@ FIELDS_SINCE: Mapping[tuple[type, str], int] = {
     (Security, "apparmor"): 6,
     (Allowances, "apparmor_profiles"): 6,
     (NodeDescription, "host_runtime"): 6,
+    (NodeDescription, "devices"): 6,
+    (ResourceReservations, "gpus"): 6,
+    (ResourceReservations, "devices"): 6,
     (Node, "conditions"): 6,
     (NodeStatus, "silent_since"): 6,
     (Calendar, "elapsed"): 6,

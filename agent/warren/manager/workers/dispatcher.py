@@ -25,6 +25,7 @@ from warren.manager.workers.publisher import AssignmentPublisher
 from warren.manager.workers.reports import StatusBatcher
 from warren.manager.workers.sessions import Session, Sessions
 from warren.model.constraints import Address
+from warren.model.devices import NodeDevices
 from warren.model.edges import EdgeReport
 from warren.model.errors import (
     FailedPrecondition,
@@ -55,6 +56,7 @@ _DOWNGRADES: tuple[Callable[[NodeDescription], NodeDescription], ...] = (
         allows=replace(node.allows, apparmor_profiles=()),
         host_runtime=HostRuntime(),
         features=(),
+        devices=NodeDevices(),
     ),
     lambda node: replace(node, allows=Allowances()),
     lambda node: replace(node, volume_drivers=(), bind_paths=()),
@@ -249,7 +251,7 @@ class Dispatcher:
                     await self._store_keys(session, message.mesh_keys)
                 case "held_ports":
                     await self._store_held_ports(session, message.held_ports)
-                case "conditions" | "host_runtime" | "edge" | "ca_followed" as kind:
+                case "conditions" | "host_runtime" | "devices" | "edge" | "ca_followed" as kind:
                     _record_report(session, kind, message)
                 case "away":
                     session.is_restarting = True
@@ -303,6 +305,10 @@ def _record_report(session: Session, kind: str, message: warren_pb2.WorkerMessag
         case "host_runtime":
             runtime = convert.from_message(message.host_runtime, HostRuntime)
             session.description = replace(session.description, host_runtime=runtime)
+            session.description_changed.set()
+        case "devices":
+            devices = convert.from_message(message.devices, NodeDevices)
+            session.description = replace(session.description, devices=devices)
             session.description_changed.set()
         case "edge":
             session.edge = convert.from_message(message.edge, EdgeReport)
