@@ -11,7 +11,7 @@ from typing import Any, TypeVar
 
 from warren.model import registries
 from warren.model.resources import ResourceReservations
-from warren.model.services import TaskTemplate
+from warren.model.services import ServiceSpec, TaskTemplate
 from warren.model.sidecars import Sidecar
 from warren.model.units import Bytes
 from warren.model.volumes import MountSpec
@@ -47,6 +47,13 @@ def by_path(template: T, path: str) -> dict[str, T]:
     """Returns the view of each container by its path in a manifest, given the service's path."""
     paths = (path, *(f"{path}.sidecars[{index}]" for index in range(len(template.sidecars))))
     return dict(zip(paths, containers_of(template), strict=True))
+
+
+def path_of(spec: ServiceSpec, container: str) -> str:
+    """Returns the path of the named container in a manifest, such as `web.sidecars[0]`."""
+    if container == MAIN:
+        return spec.name
+    return f"{spec.name}.sidecars[{[each.name for each in spec.sidecars].index(container)}]"
 
 
 def main_of(template: T) -> T:

@@ -24,6 +24,7 @@ from warren.core.specs import (
     registry_credentials,
     route_specs,
     security_specs,
+    sidecar_specs,
     stack_specs,
     update_specs,
 )
@@ -137,14 +138,16 @@ def check(spec: ServiceSpec, state: ClusterState) -> None:
         )
         raise InvalidInput(message, path=f"{spec.name}.mode")
     _check_values(before.spec if before is not None else None, spec)
-    _check_resources(spec)
+    sidecar_specs.check(spec)
     _check_ports(spec)
-    health_specs.check(spec)
-    file_references.check(spec, state)
+    for container in sidecar_specs.labeled(spec):
+        _check_resources(container)
+        health_specs.check(container)
+        file_references.check(container, state)
+        security_specs.check(container, state)
     mount_specs.check(spec, state)
     placement_specs.check(spec, state)
     registry_credentials.check(spec, state)
-    security_specs.check(spec, state)
     update_specs.check(spec, state)
     job_specs.check(spec, before.spec if before is not None else None)
     stack_specs.check(spec, state)

@@ -9,6 +9,7 @@ from dataclasses import replace
 from typing import TypeVar
 
 from warren.core.specs import placeholders
+from warren.model import containers
 from warren.model.errors import FailedPrecondition, InvalidInput
 from warren.model.secrets import (
     CONFIGS_ROOT,
@@ -48,6 +49,23 @@ def _pin_versions(
     spec: ServiceSpec, before: ServiceSpec | None, given: Collection[str], state: ClusterState
 ) -> ServiceSpec:
     """Pins every reference. References that keep their version take it from `before`."""
+    stored = containers.by_name(before) if before is not None else {}
+    in_sidecars = ("secrets", "configs") if "sidecars" in given else ()
+
+    def pin(name: str, view: ServiceSpec) -> ServiceSpec:
+        path = containers.path_of(spec, name)
+        return _pin_container(view, stored.get(name), in_sidecars if name else given, state, path)
+
+    return containers.map_containers(spec, pin)
+
+
+def _pin_container(
+    spec: ServiceSpec,
+    before: ServiceSpec | None,
+    given: Collection[str],
+    state: ClusterState,
+    path: str,
+) -> ServiceSpec:
     secrets, configs = (
         {
             reference.name: reference.pinned
@@ -59,11 +77,11 @@ def _pin_versions(
     return replace(
         spec,
         secrets=tuple(
-            _pin_reference(each, secrets, state, f"{spec.name}.secrets[{index}]")
+            _pin_reference(each, secrets, state, f"{path}.secrets[{index}]")
             for index, each in enumerate(spec.secrets)
         ),
         configs=tuple(
-            _pin_reference(each, configs, state, f"{spec.name}.configs[{index}]")
+            _pin_reference(each, configs, state, f"{path}.configs[{index}]")
             for index, each in enumerate(spec.configs)
         ),
     )
@@ -157,8 +175,12 @@ def _check_template(reference: ConfigReference, state: ClusterState, path: str) 
 def template_users(state: ClusterState, name: str) -> Iterator[str]:
     """Yields the services that render the config's newest version as a template."""
     for service in state.services.values():
-        for each in service.spec.configs:
-            if each.template and references.follows(each, name):
+        for each in references.of_kind(service.spec, FileKind.CONFIG):
+            if (
+                isinstance(each, ConfigReference)
+                and each.template
+                and references.follows(each, name)
+            ):
                 yield service.spec.name
 
 

@@ -6,10 +6,12 @@ its stored metadata, so repeating an apply is never a change. The exception is `
 the tag may now point to another digest.
 """
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from warren.core.placement.volume_filters import is_below
+from warren.core.specs import sidecar_specs
+from warren.model import containers
 from warren.model.errors import FailedPrecondition
 from warren.model.images import ImageFindings
 from warren.model.services import PullPolicy, ServiceSpec
@@ -68,6 +70,34 @@ def resolve(
     if before is not None and before.image == spec.image:
         return replace(spec, architectures=before.architectures)
     return replace(spec, architectures=findings.architectures if findings is not None else ())
+
+
+def resolve_all(
+    spec: ServiceSpec,
+    before: ServiceSpec | None,
+    given: Collection[str],
+    found: Mapping[str, ImageInspection],
+) -> ServiceSpec:
+    """Returns the spec with `resolve` applied to each container. `found` is keyed by its name."""
+    stored = containers.by_name(before) if before is not None else {}
+    in_sidecars = ("architectures",) if "sidecars" in given else ()
+
+    def resolved(name: str, view: ServiceSpec) -> ServiceSpec:
+        inspection = found.get(name, NOT_INSPECTED)
+        if name == containers.MAIN:
+            return resolve(view, stored.get(name), given, inspection)
+        labeled = replace(view, name=containers.path_of(spec, name))
+        return resolve(labeled, stored.get(name), in_sidecars, inspection)
+
+    return containers.map_containers(spec, resolved)
+
+
+def all_warnings(spec: ServiceSpec, found: Mapping[str, ImageInspection]) -> tuple[str, ...]:
+    """Returns the warnings for each container. `found` is keyed by its name."""
+    views = zip(containers.by_name(spec), sidecar_specs.labeled(spec), strict=True)
+    return tuple(
+        line for name, view in views for line in warnings(view, found.get(name, NOT_INSPECTED))
+    )
 
 
 def warnings(spec: ServiceSpec, found: ImageInspection) -> tuple[str, ...]:

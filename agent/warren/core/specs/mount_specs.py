@@ -4,8 +4,13 @@ Each error includes the field's path. Node permissions are not checked here, bec
 go. If no node allows a path, the tasks stay pending with that reason.
 """
 
+import re
+from collections.abc import Iterator
+
 from warren.core import amounts
 from warren.core.specs import file_references
+from warren.model import containers
+from warren.model.constraints import DNS_LABEL
 from warren.model.errors import FailedPrecondition, InvalidInput
 from warren.model.rollouts import Strategy, UpdateOrder
 from warren.model.services import ServiceSpec
@@ -24,10 +29,17 @@ def check(spec: ServiceSpec, state: ClusterState) -> None:
     """Raises InvalidInput for invalid mounts, or FailedPrecondition if they conflict with the
     state.
     """
+    for path, view in containers.by_path(spec, spec.name).items():
+        _check_container(view, path, has_sidecars=bool(spec.sidecars))
+    _check_volumes(spec, state)
+
+
+def _check_container(spec: ServiceSpec, owner: str, *, has_sidecars: bool) -> None:
+    """Checks the mounts of one container, whose path in the manifest is `owner`."""
     taken = {file_references.path_of(each): each.name for each in references.all_of(spec)}
     targets: dict[str, int] = {}
     for index, mount in enumerate(spec.mounts):
-        path = f"{spec.name}.mounts[{index}]"
+        path = f"{owner}.mounts[{index}]"
         if mount.target == SHARED_MEMORY:
             _check_shared_memory(spec, mount, path)
         else:
@@ -42,7 +54,19 @@ def check(spec: ServiceSpec, state: ClusterState) -> None:
             raise InvalidInput(message, path=f"{path}.target")
         targets[mount.target] = index
         _check_source(mount, path)
-    _check_volumes(spec, state)
+        if mount.type is MountKind.TMPFS and mount.source:
+            _check_shared_tmpfs(mount, f"{path}.source", has_sidecars=has_sidecars)
+
+
+def _check_shared_tmpfs(mount: MountSpec, path: str, *, has_sidecars: bool) -> None:
+    if not has_sidecars:
+        message = (
+            "is only valid for a tmpfs in a service with sidecars, which share it by this name"
+        )
+        raise InvalidInput(message, path=path)
+    if not re.fullmatch(DNS_LABEL.regex, mount.source):
+        message = f"{mount.source!r} must be a name of lowercase letters, digits and hyphens"
+        raise InvalidInput(message, path=path)
 
 
 def _check_shared_memory(spec: ServiceSpec, mount: MountSpec, path: str) -> None:
@@ -84,10 +108,7 @@ def _check_source(mount: MountSpec, path: str) -> None:
         raise InvalidInput(message, path=f"{path}.from_image")
     match mount.type:
         case MountKind.TMPFS:
-            if mount.source:
-                message = "is only valid for volume and bind mounts: a tmpfs has no source"
-                raise InvalidInput(message, path=f"{path}.source")
-            if mount.read_only:
+            if mount.read_only and not mount.source:
                 raise InvalidInput(
                     "is not valid for a tmpfs, which would stay empty", path=f"{path}.read_only"
                 )
@@ -104,10 +125,9 @@ def _check_source(mount: MountSpec, path: str) -> None:
 
 def _check_volumes(spec: ServiceSpec, state: ClusterState) -> None:
     nodes: dict[str, str] = {}
-    for index, mount in enumerate(spec.mounts):
+    for path, mount in _mounts_by_path(spec):
         if mount.type is not MountKind.VOLUME:
             continue
-        path = f"{spec.name}.mounts[{index}]"
         volume = state.volumes.get(mount.source)
         if volume is None:
             raise FailedPrecondition(f"{path}.source: there is no volume {mount.source}")
@@ -117,6 +137,12 @@ def _check_volumes(spec: ServiceSpec, state: ClusterState) -> None:
         if mounts.needs_exclusive_write(volume, spec) and not mount.read_only:
             _check_writer(spec, volume, path)
             _check_other_writers(spec, volume, state, path)
+
+
+def _mounts_by_path(spec: ServiceSpec) -> Iterator[tuple[str, MountSpec]]:
+    for owner, view in containers.by_path(spec, spec.name).items():
+        for index, mount in enumerate(view.mounts):
+            yield f"{owner}.mounts[{index}]", mount
 
 
 def _check_volume_node(spec: ServiceSpec, volume: Volume, nodes: dict[str, str], path: str) -> None:

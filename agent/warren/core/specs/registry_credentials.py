@@ -4,7 +4,8 @@ The API calls this on the leader, which decrypts the secret for the check. Error
 the secret, but never include the secret's content.
 """
 
-from warren.model import registries
+from warren.core.specs import sidecar_specs
+from warren.model import containers, registries
 from warren.model.errors import FailedPrecondition, InvalidInput
 from warren.model.services import ServiceSpec
 from warren.state.cluster import ClusterState
@@ -23,19 +24,20 @@ def check(spec: ServiceSpec, state: ClusterState) -> None:
             "with the username and password, and set registry_secret to its name"
         )
         raise InvalidInput(message, path=f"{spec.name}.registry_auth")
-    if spec.registry_secret and spec.registry_secret not in state.secrets:
-        path = f"{spec.name}.registry_secret"
-        raise FailedPrecondition(f"{path}: there is no secret {spec.registry_secret}")
+    for path, view in containers.by_path(spec, spec.name).items():
+        name = view.registry_secret
+        if name and name not in state.secrets:
+            raise FailedPrecondition(f"{path}.registry_secret: there is no secret {name}")
 
 
-def affects_pulls(before: ServiceSpec | None, after: ServiceSpec) -> bool:
-    """Returns whether the image or the registry secret changed, so the credentials must be
-    checked.
+def changed_pulls(before: ServiceSpec | None, after: ServiceSpec) -> tuple[ServiceSpec, ...]:
+    """Returns the containers whose credentials must be checked, because their image or registry
+    secret changed. Each has its path as `name`.
     """
-    if not after.registry_secret:
-        return False
-    pulls = (after.image, after.registry_secret)
-    return before is None or pulls != (before.image, before.registry_secret)
+    stored = containers.containers_of(before) if before is not None else ()
+    known = {(view.image, view.registry_secret) for view in stored}
+    views = (view for view in sidecar_specs.labeled(after) if view.registry_secret)
+    return tuple(view for view in views if (view.image, view.registry_secret) not in known)
 
 
 def check_service(spec: ServiceSpec, value: bytes) -> None:
@@ -51,9 +53,10 @@ def check_service(spec: ServiceSpec, value: bytes) -> None:
 def check_secret(state: ClusterState, name: str, value: bytes) -> None:
     """Raises InvalidInput if a service pulls with the secret and could not use this value."""
     for service in state.services.values():
-        if service.spec.registry_secret != name or service.removing:
-            continue
-        answer = registries.credentials(value, service.spec.image)
-        if isinstance(answer, str):
-            message = f"{answer} (service {service.spec.name} uses it to pull its image)"
-            raise InvalidInput(message, path=f"{name}.value")
+        for view in () if service.removing else containers.containers_of(service.spec):
+            if view.registry_secret != name:
+                continue
+            answer = registries.credentials(value, view.image)
+            if isinstance(answer, str):
+                message = f"{answer} (service {view.name} uses it to pull its image)"
+                raise InvalidInput(message, path=f"{name}.value")

@@ -7,7 +7,7 @@ go. If no node allows an option, the tasks stay pending with that reason.
 import json
 from collections.abc import Iterator
 
-from warren.model import capabilities, ulimits
+from warren.model import capabilities, containers, ulimits
 from warren.model.errors import InvalidInput
 from warren.model.secrets import ConfigVersion
 from warren.model.security import DEFAULT, UNCONFINED
@@ -69,11 +69,10 @@ def _check_profile(spec: ServiceSpec, state: ClusterState, path: str) -> None:
 def profile_users(state: ClusterState, name: str) -> Iterator[str]:
     """Yields the services that use the config's newest version as their seccomp profile."""
     for service in state.services.values():
-        spec = service.spec
-        if spec.security.seccomp == name and any(
-            references.follows(each, name) for each in spec.configs
-        ):
-            yield spec.name
+        views = containers.containers_of(service.spec)
+        configs = (each for v in views if v.security.seccomp == name for each in v.configs)
+        if any(references.follows(each, name) for each in configs):
+            yield service.spec.name
 
 
 def profile_error(data: bytes) -> str:

@@ -1,5 +1,6 @@
 """Applies, gets, lists, deletes and watches services. The decisions are made in `core`."""
 
+import asyncio
 import time
 from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -21,11 +22,12 @@ from warren.manager.context import ManagerContext
 from warren.manager.workers.convergence import ConvergenceTracker, NodeProgress
 from warren.manager.workers.image_inspector import ImageInspector
 from warren.manager.workers.task_files import NO_SECRETS, SecretDecryptor
-from warren.model import update_overrides
+from warren.model import containers, update_overrides
 from warren.model.errors import WarrenError
 from warren.model.nodes import Node
 from warren.model.rollouts import UpdatePolicy
 from warren.model.services import Service, ServiceSpec
+from warren.model.sidecars import SIDECARS_MAX
 from warren.model.views import RolloutPlan, ServiceApplied, ServiceView
 from warren.state import routes, versions
 from warren.state.apply import rollouts as apply_rollouts
@@ -86,7 +88,7 @@ class ServicesApi:
         `secrets` holds the values of secrets that the same declaration stores before the service.
         """
         given = convert.from_message(request.spec, ServiceSpec)
-        found = await self._inspect_image(given, request.fields, secrets)
+        found = await self._inspect_images(given, request.fields, secrets)
         planned_services = [convert.from_message(each, ServiceSpec) for each in request.foreseen]
         override = update_overrides.decode(request.update_override, given.name)
 
@@ -96,7 +98,7 @@ class ServicesApi:
             before = stored.spec if stored is not None else None
             merged = services.merge(before, given, request.fields)
             merged, policy = services.split_override(before, merged, override)
-            merged = image_metadata.resolve(merged, before, request.fields, found)
+            merged = image_metadata.resolve_all(merged, before, request.fields, found)
             if options.dry_run and planned_services:
                 state = assumptions.assume_services(state, planned_services, self._context.now())
             foresee = options.dry_run and request.foresee
@@ -109,30 +111,43 @@ class ServicesApi:
             services.check(after, seen)
             if policy is not None:
                 services.check(replace(after, update=policy), seen)
-            has_registry_secret = after.registry_secret in state.secrets
-            if has_registry_secret and registry_credentials.affects_pulls(before, after):
-                value = self._decryptor.newest(state, after.registry_secret)
-                registry_credentials.check_service(after, value)
+            for container in registry_credentials.changed_pulls(before, after):
+                if container.registry_secret in state.secrets:
+                    value = self._decryptor.newest(state, container.registry_secret)
+                    registry_credentials.check_service(container, value)
             known = before.routes if before else ()
             route_certificates.check(self._decryptor, state, routes.of_service(after), known)
             edit = SpecEdit(before=before, after=after, version=version)
-            warnings = (*missing, *image_metadata.warnings(after, found))
+            warnings = (*missing, *image_metadata.all_warnings(after, found))
             return self._put(seen, edit, options, warnings, policy)
 
         return decide
 
-    async def _inspect_image(
+    async def _inspect_images(
         self, given: ServiceSpec, fields: Sequence[str], secrets: Mapping[str, bytes]
-    ) -> ImageInspection:
-        """Inspects the image in its registry if needed. Invalid requests are rejected later."""
-        state = self._context.store.state
-        stored = state.services.get(given.name)
+    ) -> Mapping[str, ImageInspection]:
+        """Inspects the image of each container, by name. Invalid requests are rejected later."""
+        stored = self._context.store.state.services.get(given.name)
         before = stored.spec if stored is not None else None
         try:
-            spec = services.merge(before, given, fields)
-            if self._inspector is None or not image_metadata.needs_inspection(before, spec):
-                return image_metadata.NOT_INSPECTED
-            auth = self._decryptor.credentials(state, spec, secrets)
+            views = containers.by_name(services.merge(before, given, fields))
+        except WarrenError as error:
+            return {containers.MAIN: ImageInspection(problem=str(error))}
+        known = containers.by_name(before) if before is not None else {}
+        if len(views) > 1 + SIDECARS_MAX:
+            return {}
+        calls = [self._inspect_image(known.get(name), v, secrets) for name, v in views.items()]
+        found = await asyncio.gather(*calls) if len(calls) > 1 else [await calls[0]]
+        return dict(zip(views, found, strict=True))
+
+    async def _inspect_image(
+        self, before: ServiceSpec | None, spec: ServiceSpec, secrets: Mapping[str, bytes]
+    ) -> ImageInspection:
+        """Inspects one container's image in its registry if needed."""
+        if self._inspector is None or not image_metadata.needs_inspection(before, spec):
+            return image_metadata.NOT_INSPECTED
+        try:
+            auth = self._decryptor.credentials(self._context.store.state, spec, secrets)
         except WarrenError as error:
             return ImageInspection(problem=str(error))
         needed = image_metadata.must_resolve(spec)

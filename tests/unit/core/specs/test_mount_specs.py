@@ -95,7 +95,8 @@ def test_rejects_a_mount_where_a_config_is() -> None:
         ),
         (
             MountSpec(type=TMPFS, source="data", target="/d"),
-            "pg.mounts[0].source: is only valid for volume and bind mounts: a tmpfs has no source",
+            "pg.mounts[0].source: is only valid for a tmpfs in a service with sidecars, which "
+            "share it by this name",
         ),
         (
             MountSpec(type=TMPFS, target="/d", read_only=True),

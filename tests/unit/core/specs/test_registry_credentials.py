@@ -73,7 +73,7 @@ def test_a_password_together_with_a_secret_is_rejected() -> None:
 def test_credentials_are_checked_when_the_change_affects_pulls(
     before: ServiceSpec | None, after: ServiceSpec, speaks: bool
 ) -> None:
-    assert registry_credentials.affects_pulls(before, after) is speaks
+    assert bool(registry_credentials.changed_pulls(before, after)) is speaks
 
 
 def test_a_secret_without_credentials_for_the_image_is_rejected_for_the_service() -> None:
