@@ -487,6 +487,80 @@ MOUNT_KIND_BIND: MountKind.ValueType  # 2
 MOUNT_KIND_TMPFS: MountKind.ValueType  # 3
 Global___MountKind: _TypeAlias = MountKind  # noqa: Y015
 
+class _MovePhase:
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
+
+class _MovePhaseEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_MovePhase.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
+    MOVE_PHASE_UNSPECIFIED: _MovePhase.ValueType  # 0
+    MOVE_PHASE_COPYING: _MovePhase.ValueType  # 1
+    MOVE_PHASE_WAITING: _MovePhase.ValueType  # 2
+    MOVE_PHASE_STOPPING: _MovePhase.ValueType  # 3
+    MOVE_PHASE_FINISHING: _MovePhase.ValueType  # 4
+    MOVE_PHASE_DONE: _MovePhase.ValueType  # 5
+    MOVE_PHASE_FAILED: _MovePhase.ValueType  # 6
+    MOVE_PHASE_CANCELED: _MovePhase.ValueType  # 7
+
+class MovePhase(_MovePhase, metaclass=_MovePhaseEnumTypeWrapper):
+    """---------------------------------------------------------------- moves (model/volume_moves.py)"""
+
+MOVE_PHASE_UNSPECIFIED: MovePhase.ValueType  # 0
+MOVE_PHASE_COPYING: MovePhase.ValueType  # 1
+MOVE_PHASE_WAITING: MovePhase.ValueType  # 2
+MOVE_PHASE_STOPPING: MovePhase.ValueType  # 3
+MOVE_PHASE_FINISHING: MovePhase.ValueType  # 4
+MOVE_PHASE_DONE: MovePhase.ValueType  # 5
+MOVE_PHASE_FAILED: MovePhase.ValueType  # 6
+MOVE_PHASE_CANCELED: MovePhase.ValueType  # 7
+Global___MovePhase: _TypeAlias = MovePhase  # noqa: Y015
+
+class _TransferAction:
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
+
+class _TransferActionEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_TransferAction.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
+    TRANSFER_ACTION_UNSPECIFIED: _TransferAction.ValueType  # 0
+    TRANSFER_ACTION_MEASURE: _TransferAction.ValueType  # 1
+    TRANSFER_ACTION_SEND: _TransferAction.ValueType  # 2
+    TRANSFER_ACTION_RECEIVE: _TransferAction.ValueType  # 3
+    TRANSFER_ACTION_END: _TransferAction.ValueType  # 4
+    TRANSFER_ACTION_DISCARD: _TransferAction.ValueType  # 5
+    TRANSFER_ACTION_ADOPT: _TransferAction.ValueType  # 6
+
+class TransferAction(_TransferAction, metaclass=_TransferActionEnumTypeWrapper): ...
+
+TRANSFER_ACTION_UNSPECIFIED: TransferAction.ValueType  # 0
+TRANSFER_ACTION_MEASURE: TransferAction.ValueType  # 1
+TRANSFER_ACTION_SEND: TransferAction.ValueType  # 2
+TRANSFER_ACTION_RECEIVE: TransferAction.ValueType  # 3
+TRANSFER_ACTION_END: TransferAction.ValueType  # 4
+TRANSFER_ACTION_DISCARD: TransferAction.ValueType  # 5
+TRANSFER_ACTION_ADOPT: TransferAction.ValueType  # 6
+Global___TransferAction: _TypeAlias = TransferAction  # noqa: Y015
+
+class _TransferStage:
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
+
+class _TransferStageEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_TransferStage.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
+    TRANSFER_STAGE_UNSPECIFIED: _TransferStage.ValueType  # 0
+    TRANSFER_STAGE_RUNNING: _TransferStage.ValueType  # 1
+    TRANSFER_STAGE_COPIED: _TransferStage.ValueType  # 2
+    TRANSFER_STAGE_FROZEN: _TransferStage.ValueType  # 3
+    TRANSFER_STAGE_VERIFIED: _TransferStage.ValueType  # 4
+
+class TransferStage(_TransferStage, metaclass=_TransferStageEnumTypeWrapper): ...
+
+TRANSFER_STAGE_UNSPECIFIED: TransferStage.ValueType  # 0
+TRANSFER_STAGE_RUNNING: TransferStage.ValueType  # 1
+TRANSFER_STAGE_COPIED: TransferStage.ValueType  # 2
+TRANSFER_STAGE_FROZEN: TransferStage.ValueType  # 3
+TRANSFER_STAGE_VERIFIED: TransferStage.ValueType  # 4
+Global___TransferStage: _TypeAlias = TransferStage  # noqa: Y015
+
 class _TaskState:
     ValueType = _typing.NewType("ValueType", _builtins.int)
     V: _TypeAlias = ValueType  # noqa: Y015
@@ -846,6 +920,9 @@ class _EventKindEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_EventKind.V
     EVENT_KIND_NODE_CONDITION_FAILING: _EventKind.ValueType  # 460
     EVENT_KIND_NODE_CONDITION_RECOVERED: _EventKind.ValueType  # 461
     EVENT_KIND_NODE_SILENT: _EventKind.ValueType  # 462
+    EVENT_KIND_VOLUME_MOVING: _EventKind.ValueType  # 720
+    EVENT_KIND_VOLUME_MOVED: _EventKind.ValueType  # 721
+    EVENT_KIND_VOLUME_MOVE_FAILED: _EventKind.ValueType  # 722
     EVENT_KIND_SERVICE_SCALED: _EventKind.ValueType  # 730
     EVENT_KIND_AUTOSCALE_FAILING: _EventKind.ValueType  # 731
     EVENT_KIND_AUTOSCALE_RECOVERED: _EventKind.ValueType  # 732
@@ -890,6 +967,9 @@ EVENT_KIND_ROUTE_PROBLEM: EventKind.ValueType  # 450
 EVENT_KIND_NODE_CONDITION_FAILING: EventKind.ValueType  # 460
 EVENT_KIND_NODE_CONDITION_RECOVERED: EventKind.ValueType  # 461
 EVENT_KIND_NODE_SILENT: EventKind.ValueType  # 462
+EVENT_KIND_VOLUME_MOVING: EventKind.ValueType  # 720
+EVENT_KIND_VOLUME_MOVED: EventKind.ValueType  # 721
+EVENT_KIND_VOLUME_MOVE_FAILED: EventKind.ValueType  # 722
 EVENT_KIND_SERVICE_SCALED: EventKind.ValueType  # 730
 EVENT_KIND_AUTOSCALE_FAILING: EventKind.ValueType  # 731
 EVENT_KIND_AUTOSCALE_RECOVERED: EventKind.ValueType  # 732
@@ -3856,6 +3936,8 @@ class Volume(_message.Message):
     NODE_ID_FIELD_NUMBER: _builtins.int
     NODE_NAME_FIELD_NUMBER: _builtins.int
     REMOVING_FIELD_NUMBER: _builtins.int
+    MOVE_FIELD_NUMBER: _builtins.int
+    LEFTOVERS_FIELD_NUMBER: _builtins.int
     PROVENANCE_FIELD_NUMBER: _builtins.int
     id: _builtins.str
     version: _builtins.int
@@ -3869,6 +3951,10 @@ class Volume(_message.Message):
     @_builtins.property
     def updated_at(self) -> _timestamp_pb2.Timestamp: ...
     @_builtins.property
+    def move(self) -> Global___VolumeMove: ...
+    @_builtins.property
+    def leftovers(self) -> _containers.RepeatedCompositeFieldContainer[Global___VolumeLeftover]: ...
+    @_builtins.property
     def provenance(self) -> Global___Provenance: ...
     def __init__(
         self,
@@ -3881,14 +3967,21 @@ class Volume(_message.Message):
         node_id: _builtins.str = ...,
         node_name: _builtins.str = ...,
         removing: _builtins.bool = ...,
+        move: Global___VolumeMove | None = ...,
+        leftovers: _abc.Iterable[Global___VolumeLeftover] | None = ...,
         provenance: Global___Provenance | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_provenance", b"_provenance", "created_at", b"created_at", "provenance", b"provenance", "spec", b"spec", "updated_at", b"updated_at"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_move", b"_move", "_provenance", b"_provenance", "created_at", b"created_at", "move", b"move", "provenance", b"provenance", "spec", b"spec", "updated_at", b"updated_at"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_provenance", b"_provenance", "created_at", b"created_at", "id", b"id", "node_id", b"node_id", "node_name", b"node_name", "provenance", b"provenance", "removing", b"removing", "spec", b"spec", "updated_at", b"updated_at", "version", b"version"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_move", b"_move", "_provenance", b"_provenance", "created_at", b"created_at", "id", b"id", "leftovers", b"leftovers", "move", b"move", "node_id", b"node_id", "node_name", b"node_name", "provenance", b"provenance", "removing", b"removing", "spec", b"spec", "updated_at", b"updated_at", "version", b"version"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__move: _TypeAlias = _typing.Literal["move"]  # noqa: Y015
+    _WhichOneofArgType__move: _TypeAlias = _typing.Literal["_move", b"_move"]  # noqa: Y015
     _WhichOneofReturnType__provenance: _TypeAlias = _typing.Literal["provenance"]  # noqa: Y015
     _WhichOneofArgType__provenance: _TypeAlias = _typing.Literal["_provenance", b"_provenance"]  # noqa: Y015
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__move) -> _WhichOneofReturnType__move | None: ...
+    @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__provenance) -> _WhichOneofReturnType__provenance | None: ...
 
 Global___Volume: _TypeAlias = Volume  # noqa: Y015
@@ -3920,6 +4013,234 @@ class VolumeUsage(_message.Message):
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___VolumeUsage: _TypeAlias = VolumeUsage  # noqa: Y015
+
+@_typing.final
+class VolumeMove(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ID_FIELD_NUMBER: _builtins.int
+    COPY_ID_FIELD_NUMBER: _builtins.int
+    PHASE_FIELD_NUMBER: _builtins.int
+    SOURCE_FIELD_NUMBER: _builtins.int
+    TARGET_FIELD_NUMBER: _builtins.int
+    TARGET_ID_FIELD_NUMBER: _builtins.int
+    STARTED_AT_FIELD_NUMBER: _builtins.int
+    STOPPED_AT_FIELD_NUMBER: _builtins.int
+    ENDED_AT_FIELD_NUMBER: _builtins.int
+    COPIED_BYTES_FIELD_NUMBER: _builtins.int
+    TOTAL_BYTES_FIELD_NUMBER: _builtins.int
+    CHECKSUM_FIELD_NUMBER: _builtins.int
+    MESSAGE_FIELD_NUMBER: _builtins.int
+    DRAIN_VERSION_FIELD_NUMBER: _builtins.int
+    FAILED_TARGETS_FIELD_NUMBER: _builtins.int
+    id: _builtins.str
+    copy_id: _builtins.str
+    phase: Global___MovePhase.ValueType
+    source: _builtins.str
+    target: _builtins.str
+    target_id: _builtins.str
+    copied_bytes: _builtins.int
+    total_bytes: _builtins.int
+    checksum: _builtins.str
+    message: _builtins.str
+    drain_version: _builtins.int
+    @_builtins.property
+    def started_at(self) -> _timestamp_pb2.Timestamp: ...
+    @_builtins.property
+    def stopped_at(self) -> _timestamp_pb2.Timestamp: ...
+    @_builtins.property
+    def ended_at(self) -> _timestamp_pb2.Timestamp: ...
+    @_builtins.property
+    def failed_targets(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    def __init__(
+        self,
+        *,
+        id: _builtins.str = ...,
+        copy_id: _builtins.str = ...,
+        phase: Global___MovePhase.ValueType = ...,
+        source: _builtins.str = ...,
+        target: _builtins.str = ...,
+        target_id: _builtins.str = ...,
+        started_at: _timestamp_pb2.Timestamp | None = ...,
+        stopped_at: _timestamp_pb2.Timestamp | None = ...,
+        ended_at: _timestamp_pb2.Timestamp | None = ...,
+        copied_bytes: _builtins.int = ...,
+        total_bytes: _builtins.int = ...,
+        checksum: _builtins.str = ...,
+        message: _builtins.str = ...,
+        drain_version: _builtins.int = ...,
+        failed_targets: _abc.Iterable[_builtins.str] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_ended_at", b"_ended_at", "_stopped_at", b"_stopped_at", "ended_at", b"ended_at", "started_at", b"started_at", "stopped_at", b"stopped_at"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_ended_at", b"_ended_at", "_stopped_at", b"_stopped_at", "checksum", b"checksum", "copied_bytes", b"copied_bytes", "copy_id", b"copy_id", "drain_version", b"drain_version", "ended_at", b"ended_at", "failed_targets", b"failed_targets", "id", b"id", "message", b"message", "phase", b"phase", "source", b"source", "started_at", b"started_at", "stopped_at", b"stopped_at", "target", b"target", "target_id", b"target_id", "total_bytes", b"total_bytes"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__ended_at: _TypeAlias = _typing.Literal["ended_at"]  # noqa: Y015
+    _WhichOneofArgType__ended_at: _TypeAlias = _typing.Literal["_ended_at", b"_ended_at"]  # noqa: Y015
+    _WhichOneofReturnType__stopped_at: _TypeAlias = _typing.Literal["stopped_at"]  # noqa: Y015
+    _WhichOneofArgType__stopped_at: _TypeAlias = _typing.Literal["_stopped_at", b"_stopped_at"]  # noqa: Y015
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__ended_at) -> _WhichOneofReturnType__ended_at | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__stopped_at) -> _WhichOneofReturnType__stopped_at | None: ...
+
+Global___VolumeMove: _TypeAlias = VolumeMove  # noqa: Y015
+
+@_typing.final
+class VolumeLeftover(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ID_FIELD_NUMBER: _builtins.int
+    NODE_ID_FIELD_NUMBER: _builtins.int
+    NODE_NAME_FIELD_NUMBER: _builtins.int
+    IS_INCOMING_FIELD_NUMBER: _builtins.int
+    id: _builtins.str
+    node_id: _builtins.str
+    node_name: _builtins.str
+    is_incoming: _builtins.bool
+    def __init__(
+        self,
+        *,
+        id: _builtins.str = ...,
+        node_id: _builtins.str = ...,
+        node_name: _builtins.str = ...,
+        is_incoming: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["id", b"id", "is_incoming", b"is_incoming", "node_id", b"node_id", "node_name", b"node_name"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___VolumeLeftover: _TypeAlias = VolumeLeftover  # noqa: Y015
+
+@_typing.final
+class VolumeMovePlan(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    CHANGED_FIELD_NUMBER: _builtins.int
+    ID_FIELD_NUMBER: _builtins.int
+    SOURCE_FIELD_NUMBER: _builtins.int
+    TARGET_FIELD_NUMBER: _builtins.int
+    VOLUMES_FIELD_NUMBER: _builtins.int
+    TASKS_FIELD_NUMBER: _builtins.int
+    SIZE_FIELD_NUMBER: _builtins.int
+    changed: _builtins.bool
+    id: _builtins.str
+    source: _builtins.str
+    target: _builtins.str
+    size: _builtins.int
+    @_builtins.property
+    def volumes(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def tasks(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    def __init__(
+        self,
+        *,
+        changed: _builtins.bool = ...,
+        id: _builtins.str = ...,
+        source: _builtins.str = ...,
+        target: _builtins.str = ...,
+        volumes: _abc.Iterable[_builtins.str] | None = ...,
+        tasks: _abc.Iterable[_builtins.str] | None = ...,
+        size: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["changed", b"changed", "id", b"id", "size", b"size", "source", b"source", "target", b"target", "tasks", b"tasks", "volumes", b"volumes"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___VolumeMovePlan: _TypeAlias = VolumeMovePlan  # noqa: Y015
+
+@_typing.final
+class TransferEndpoint(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    PORT_FIELD_NUMBER: _builtins.int
+    TOKEN_FIELD_NUMBER: _builtins.int
+    port: _builtins.int
+    token: _builtins.str
+    def __init__(
+        self,
+        *,
+        port: _builtins.int = ...,
+        token: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["port", b"port", "token", b"token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___TransferEndpoint: _TypeAlias = TransferEndpoint  # noqa: Y015
+
+@_typing.final
+class TransferOrder(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ACTION_FIELD_NUMBER: _builtins.int
+    COPY_ID_FIELD_NUMBER: _builtins.int
+    PEER_ADDRESS_FIELD_NUMBER: _builtins.int
+    ENDPOINT_FIELD_NUMBER: _builtins.int
+    IS_FINAL_FIELD_NUMBER: _builtins.int
+    action: Global___TransferAction.ValueType
+    copy_id: _builtins.str
+    peer_address: _builtins.str
+    is_final: _builtins.bool
+    @_builtins.property
+    def endpoint(self) -> Global___TransferEndpoint: ...
+    def __init__(
+        self,
+        *,
+        action: Global___TransferAction.ValueType = ...,
+        copy_id: _builtins.str = ...,
+        peer_address: _builtins.str = ...,
+        endpoint: Global___TransferEndpoint | None = ...,
+        is_final: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["endpoint", b"endpoint"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["action", b"action", "copy_id", b"copy_id", "endpoint", b"endpoint", "is_final", b"is_final", "peer_address", b"peer_address"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___TransferOrder: _TypeAlias = TransferOrder  # noqa: Y015
+
+@_typing.final
+class TransferStatus(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    STAGE_FIELD_NUMBER: _builtins.int
+    ENDPOINT_FIELD_NUMBER: _builtins.int
+    COPIED_BYTES_FIELD_NUMBER: _builtins.int
+    TOTAL_BYTES_FIELD_NUMBER: _builtins.int
+    CHECKSUM_FIELD_NUMBER: _builtins.int
+    AVAILABLE_BYTES_FIELD_NUMBER: _builtins.int
+    stage: Global___TransferStage.ValueType
+    copied_bytes: _builtins.int
+    total_bytes: _builtins.int
+    checksum: _builtins.str
+    available_bytes: _builtins.int
+    @_builtins.property
+    def endpoint(self) -> Global___TransferEndpoint: ...
+    def __init__(
+        self,
+        *,
+        stage: Global___TransferStage.ValueType = ...,
+        endpoint: Global___TransferEndpoint | None = ...,
+        copied_bytes: _builtins.int = ...,
+        total_bytes: _builtins.int = ...,
+        checksum: _builtins.str = ...,
+        available_bytes: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["endpoint", b"endpoint"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["available_bytes", b"available_bytes", "checksum", b"checksum", "copied_bytes", b"copied_bytes", "endpoint", b"endpoint", "stage", b"stage", "total_bytes", b"total_bytes"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___TransferStatus: _TypeAlias = TransferStatus  # noqa: Y015
 
 @_typing.final
 class TaskStatus(_message.Message):
@@ -4421,10 +4742,12 @@ class Node(_message.Message):
     HELD_PORTS_FIELD_NUMBER: _builtins.int
     IMAGE_PRUNING_FIELD_NUMBER: _builtins.int
     DRAIN_DEADLINE_FIELD_NUMBER: _builtins.int
+    MOVES_VOLUMES_FIELD_NUMBER: _builtins.int
     PROVENANCE_FIELD_NUMBER: _builtins.int
     CONDITIONS_FIELD_NUMBER: _builtins.int
     id: _builtins.str
     version: _builtins.int
+    moves_volumes: _builtins.bool
     @_builtins.property
     def spec(self) -> Global___NodeSpec: ...
     @_builtins.property
@@ -4458,12 +4781,13 @@ class Node(_message.Message):
         held_ports: _abc.Iterable[Global___HeldPort] | None = ...,
         image_pruning: Global___ImagePruning | None = ...,
         drain_deadline: _timestamp_pb2.Timestamp | None = ...,
+        moves_volumes: _builtins.bool = ...,
         provenance: Global___Provenance | None = ...,
         conditions: _abc.Iterable[Global___NodeCondition] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_drain_deadline", b"_drain_deadline", "_image_pruning", b"_image_pruning", "_provenance", b"_provenance", "description", b"description", "drain_deadline", b"drain_deadline", "image_pruning", b"image_pruning", "joined_at", b"joined_at", "mesh", b"mesh", "provenance", b"provenance", "spec", b"spec", "status", b"status"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_drain_deadline", b"_drain_deadline", "_image_pruning", b"_image_pruning", "_provenance", b"_provenance", "conditions", b"conditions", "description", b"description", "drain_deadline", b"drain_deadline", "held_ports", b"held_ports", "id", b"id", "image_pruning", b"image_pruning", "joined_at", b"joined_at", "mesh", b"mesh", "provenance", b"provenance", "spec", b"spec", "status", b"status", "version", b"version"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_drain_deadline", b"_drain_deadline", "_image_pruning", b"_image_pruning", "_provenance", b"_provenance", "conditions", b"conditions", "description", b"description", "drain_deadline", b"drain_deadline", "held_ports", b"held_ports", "id", b"id", "image_pruning", b"image_pruning", "joined_at", b"joined_at", "mesh", b"mesh", "moves_volumes", b"moves_volumes", "provenance", b"provenance", "spec", b"spec", "status", b"status", "version", b"version"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__drain_deadline: _TypeAlias = _typing.Literal["drain_deadline"]  # noqa: Y015
     _WhichOneofArgType__drain_deadline: _TypeAlias = _typing.Literal["_drain_deadline", b"_drain_deadline"]  # noqa: Y015
@@ -5962,8 +6286,10 @@ class PutNodeSpec(_message.Message):
     EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
     LEASE_FIELD_NUMBER: _builtins.int
     DRAIN_DEADLINE_FIELD_NUMBER: _builtins.int
+    MOVES_VOLUMES_FIELD_NUMBER: _builtins.int
     node_id: _builtins.str
     expected_version: _builtins.int
+    moves_volumes: _builtins.bool
     @_builtins.property
     def spec(self) -> Global___NodeSpec: ...
     @_builtins.property
@@ -5978,10 +6304,11 @@ class PutNodeSpec(_message.Message):
         expected_version: _builtins.int = ...,
         lease: Global___LeaseClaim | None = ...,
         drain_deadline: _timestamp_pb2.Timestamp | None = ...,
+        moves_volumes: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_drain_deadline", b"_drain_deadline", "_lease", b"_lease", "drain_deadline", b"drain_deadline", "lease", b"lease", "spec", b"spec"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_drain_deadline", b"_drain_deadline", "_lease", b"_lease", "drain_deadline", b"drain_deadline", "expected_version", b"expected_version", "lease", b"lease", "node_id", b"node_id", "spec", b"spec"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_drain_deadline", b"_drain_deadline", "_lease", b"_lease", "drain_deadline", b"drain_deadline", "expected_version", b"expected_version", "lease", b"lease", "moves_volumes", b"moves_volumes", "node_id", b"node_id", "spec", b"spec"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__drain_deadline: _TypeAlias = _typing.Literal["drain_deadline"]  # noqa: Y015
     _WhichOneofArgType__drain_deadline: _TypeAlias = _typing.Literal["_drain_deadline", b"_drain_deadline"]  # noqa: Y015
@@ -7009,6 +7336,173 @@ class ForgetVolume(_message.Message):
 Global___ForgetVolume: _TypeAlias = ForgetVolume  # noqa: Y015
 
 @_typing.final
+class BeginVolumeMove(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    @_typing.final
+    class CopyIdsEntry(_message.Message):
+        DESCRIPTOR: _descriptor.Descriptor
+
+        KEY_FIELD_NUMBER: _builtins.int
+        VALUE_FIELD_NUMBER: _builtins.int
+        key: _builtins.str
+        value: _builtins.str
+        def __init__(
+            self,
+            *,
+            key: _builtins.str = ...,
+            value: _builtins.str = ...,
+        ) -> None: ...
+        _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+        def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+        _ClearFieldArgType: _TypeAlias = _typing.Literal["key", b"key", "value", b"value"]  # noqa: Y015
+        def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+        def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+    ID_FIELD_NUMBER: _builtins.int
+    NAME_FIELD_NUMBER: _builtins.int
+    COPY_IDS_FIELD_NUMBER: _builtins.int
+    SOURCE_ID_FIELD_NUMBER: _builtins.int
+    TARGET_ID_FIELD_NUMBER: _builtins.int
+    DRAIN_VERSION_FIELD_NUMBER: _builtins.int
+    FAILED_TARGETS_FIELD_NUMBER: _builtins.int
+    NOW_FIELD_NUMBER: _builtins.int
+    id: _builtins.str
+    name: _builtins.str
+    source_id: _builtins.str
+    target_id: _builtins.str
+    drain_version: _builtins.int
+    @_builtins.property
+    def copy_ids(self) -> _containers.ScalarMap[_builtins.str, _builtins.str]: ...
+    @_builtins.property
+    def failed_targets(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def now(self) -> _timestamp_pb2.Timestamp: ...
+    def __init__(
+        self,
+        *,
+        id: _builtins.str = ...,
+        name: _builtins.str = ...,
+        copy_ids: _abc.Mapping[_builtins.str, _builtins.str] | None = ...,
+        source_id: _builtins.str = ...,
+        target_id: _builtins.str = ...,
+        drain_version: _builtins.int = ...,
+        failed_targets: _abc.Iterable[_builtins.str] | None = ...,
+        now: _timestamp_pb2.Timestamp | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["now", b"now"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["copy_ids", b"copy_ids", "drain_version", b"drain_version", "failed_targets", b"failed_targets", "id", b"id", "name", b"name", "now", b"now", "source_id", b"source_id", "target_id", b"target_id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___BeginVolumeMove: _TypeAlias = BeginVolumeMove  # noqa: Y015
+
+@_typing.final
+class SetVolumeMove(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    @_typing.final
+    class ChecksumsEntry(_message.Message):
+        DESCRIPTOR: _descriptor.Descriptor
+
+        KEY_FIELD_NUMBER: _builtins.int
+        VALUE_FIELD_NUMBER: _builtins.int
+        key: _builtins.str
+        value: _builtins.str
+        def __init__(
+            self,
+            *,
+            key: _builtins.str = ...,
+            value: _builtins.str = ...,
+        ) -> None: ...
+        _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+        def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+        _ClearFieldArgType: _TypeAlias = _typing.Literal["key", b"key", "value", b"value"]  # noqa: Y015
+        def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+        def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+    ID_FIELD_NUMBER: _builtins.int
+    PHASE_FIELD_NUMBER: _builtins.int
+    MESSAGE_FIELD_NUMBER: _builtins.int
+    COPIED_BYTES_FIELD_NUMBER: _builtins.int
+    TOTAL_BYTES_FIELD_NUMBER: _builtins.int
+    CHECKSUMS_FIELD_NUMBER: _builtins.int
+    NOW_FIELD_NUMBER: _builtins.int
+    id: _builtins.str
+    phase: Global___MovePhase.ValueType
+    message: _builtins.str
+    copied_bytes: _builtins.int
+    total_bytes: _builtins.int
+    @_builtins.property
+    def checksums(self) -> _containers.ScalarMap[_builtins.str, _builtins.str]: ...
+    @_builtins.property
+    def now(self) -> _timestamp_pb2.Timestamp: ...
+    def __init__(
+        self,
+        *,
+        id: _builtins.str = ...,
+        phase: Global___MovePhase.ValueType = ...,
+        message: _builtins.str = ...,
+        copied_bytes: _builtins.int = ...,
+        total_bytes: _builtins.int = ...,
+        checksums: _abc.Mapping[_builtins.str, _builtins.str] | None = ...,
+        now: _timestamp_pb2.Timestamp | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["now", b"now"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["checksums", b"checksums", "copied_bytes", b"copied_bytes", "id", b"id", "message", b"message", "now", b"now", "phase", b"phase", "total_bytes", b"total_bytes"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___SetVolumeMove: _TypeAlias = SetVolumeMove  # noqa: Y015
+
+@_typing.final
+class CancelVolumeMove(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NAME_FIELD_NUMBER: _builtins.int
+    NOW_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
+    @_builtins.property
+    def now(self) -> _timestamp_pb2.Timestamp: ...
+    def __init__(
+        self,
+        *,
+        name: _builtins.str = ...,
+        now: _timestamp_pb2.Timestamp | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["now", b"now"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["name", b"name", "now", b"now"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___CancelVolumeMove: _TypeAlias = CancelVolumeMove  # noqa: Y015
+
+@_typing.final
+class ForgetVolumeLeftover(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NAME_FIELD_NUMBER: _builtins.int
+    ID_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
+    id: _builtins.str
+    def __init__(
+        self,
+        *,
+        name: _builtins.str = ...,
+        id: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["id", b"id", "name", b"name"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ForgetVolumeLeftover: _TypeAlias = ForgetVolumeLeftover  # noqa: Y015
+
+@_typing.final
 class ReleaseVolume(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -7543,6 +8037,10 @@ class Command(_message.Message):
     REMOVE_VOLUME_FIELD_NUMBER: _builtins.int
     FORGET_VOLUME_FIELD_NUMBER: _builtins.int
     RELEASE_VOLUME_FIELD_NUMBER: _builtins.int
+    BEGIN_VOLUME_MOVE_FIELD_NUMBER: _builtins.int
+    SET_VOLUME_MOVE_FIELD_NUMBER: _builtins.int
+    CANCEL_VOLUME_MOVE_FIELD_NUMBER: _builtins.int
+    FORGET_VOLUME_LEFTOVER_FIELD_NUMBER: _builtins.int
     LOCK_SECRET_KEYS_FIELD_NUMBER: _builtins.int
     SET_IMAGE_PRUNING_FIELD_NUMBER: _builtins.int
     PUT_ACCESS_FIELD_NUMBER: _builtins.int
@@ -7652,6 +8150,14 @@ class Command(_message.Message):
     @_builtins.property
     def release_volume(self) -> Global___ReleaseVolume: ...
     @_builtins.property
+    def begin_volume_move(self) -> Global___BeginVolumeMove: ...
+    @_builtins.property
+    def set_volume_move(self) -> Global___SetVolumeMove: ...
+    @_builtins.property
+    def cancel_volume_move(self) -> Global___CancelVolumeMove: ...
+    @_builtins.property
+    def forget_volume_leftover(self) -> Global___ForgetVolumeLeftover: ...
+    @_builtins.property
     def lock_secret_keys(self) -> Global___LockSecretKeys: ...
     @_builtins.property
     def set_image_pruning(self) -> Global___SetImagePruning: ...
@@ -7744,6 +8250,10 @@ class Command(_message.Message):
         remove_volume: Global___RemoveVolume | None = ...,
         forget_volume: Global___ForgetVolume | None = ...,
         release_volume: Global___ReleaseVolume | None = ...,
+        begin_volume_move: Global___BeginVolumeMove | None = ...,
+        set_volume_move: Global___SetVolumeMove | None = ...,
+        cancel_volume_move: Global___CancelVolumeMove | None = ...,
+        forget_volume_leftover: Global___ForgetVolumeLeftover | None = ...,
         lock_secret_keys: Global___LockSecretKeys | None = ...,
         set_image_pruning: Global___SetImagePruning | None = ...,
         put_access: Global___PutAccess | None = ...,
@@ -7769,11 +8279,11 @@ class Command(_message.Message):
         set_autoscale_problem: Global___SetAutoscaleProblem | None = ...,
         transaction: Global___Transaction | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["add_join_token", b"add_join_token", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "batch", b"batch", "begin_store_move", b"begin_store_move", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_service", b"forget_service", "forget_volume", b"forget_volume", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_node_spec", b"put_node_spec", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "record_analysis", b"record_analysis", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_config", b"remove_config", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "scale_service", b"scale_service", "set_autoscale_problem", b"set_autoscale_problem", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_edge_problems", b"set_edge_problems", "set_held_ports", b"set_held_ports", "set_image_pruning", b"set_image_pruning", "set_node_conditions", b"set_node_conditions", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_preemption", b"set_preemption", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "start_rollout", b"start_rollout", "start_run", b"start_run", "take_lease", b"take_lease", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["add_join_token", b"add_join_token", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "batch", b"batch", "begin_store_move", b"begin_store_move", "begin_volume_move", b"begin_volume_move", "cancel_volume_move", b"cancel_volume_move", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_service", b"forget_service", "forget_volume", b"forget_volume", "forget_volume_leftover", b"forget_volume_leftover", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_node_spec", b"put_node_spec", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "record_analysis", b"record_analysis", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_config", b"remove_config", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "scale_service", b"scale_service", "set_autoscale_problem", b"set_autoscale_problem", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_edge_problems", b"set_edge_problems", "set_held_ports", b"set_held_ports", "set_image_pruning", b"set_image_pruning", "set_node_conditions", b"set_node_conditions", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_preemption", b"set_preemption", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "set_volume_move", b"set_volume_move", "start_rollout", b"start_rollout", "start_run", b"start_run", "take_lease", b"take_lease", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["add_join_token", b"add_join_token", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "batch", b"batch", "begin_store_move", b"begin_store_move", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_service", b"forget_service", "forget_volume", b"forget_volume", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_node_spec", b"put_node_spec", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "record_analysis", b"record_analysis", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_config", b"remove_config", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "scale_service", b"scale_service", "set_autoscale_problem", b"set_autoscale_problem", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_edge_problems", b"set_edge_problems", "set_held_ports", b"set_held_ports", "set_image_pruning", b"set_image_pruning", "set_node_conditions", b"set_node_conditions", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_preemption", b"set_preemption", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "start_rollout", b"start_rollout", "start_run", b"start_run", "take_lease", b"take_lease", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["add_join_token", b"add_join_token", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "batch", b"batch", "begin_store_move", b"begin_store_move", "begin_volume_move", b"begin_volume_move", "cancel_volume_move", b"cancel_volume_move", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_service", b"forget_service", "forget_volume", b"forget_volume", "forget_volume_leftover", b"forget_volume_leftover", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_node_spec", b"put_node_spec", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "record_analysis", b"record_analysis", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_config", b"remove_config", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "scale_service", b"scale_service", "set_autoscale_problem", b"set_autoscale_problem", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_edge_problems", b"set_edge_problems", "set_held_ports", b"set_held_ports", "set_image_pruning", b"set_image_pruning", "set_node_conditions", b"set_node_conditions", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_preemption", b"set_preemption", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "set_volume_move", b"set_volume_move", "start_rollout", b"start_rollout", "start_run", b"start_run", "take_lease", b"take_lease", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    _WhichOneofReturnType_command: _TypeAlias = _typing.Literal["create_cluster", "put_cluster_spec", "put_service", "remove_service", "forget_service", "add_node", "put_node_spec", "set_node_description", "set_node_status", "set_node_public_key", "remove_node", "create_task", "assign_task", "set_task_desired", "set_task_status", "remove_task", "add_join_token", "remove_join_token", "batch", "withdraw_task", "set_service_vip", "set_node_seen_address", "request_key_rotation", "offer_node_key", "allow_key_switch", "finish_key_rotation", "set_held_ports", "replace_task", "start_rollout", "set_rollout", "record_analysis", "set_secret_keys", "put_secret", "remove_secret", "put_config", "remove_config", "add_secret_key", "reseal_secrets", "put_volume", "remove_volume", "forget_volume", "release_volume", "lock_secret_keys", "set_image_pruning", "put_access", "remove_access", "set_ca", "set_preemption", "start_run", "set_calendar", "add_run_tasks", "end_run", "take_lease", "renew_lease", "release_lease", "put_route", "remove_route", "put_certificate", "forget_certificate", "rename_node", "set_edge_problems", "set_node_conditions", "begin_store_move", "scale_service", "set_autoscale_problem", "transaction"]  # noqa: Y015
+    _WhichOneofReturnType_command: _TypeAlias = _typing.Literal["create_cluster", "put_cluster_spec", "put_service", "remove_service", "forget_service", "add_node", "put_node_spec", "set_node_description", "set_node_status", "set_node_public_key", "remove_node", "create_task", "assign_task", "set_task_desired", "set_task_status", "remove_task", "add_join_token", "remove_join_token", "batch", "withdraw_task", "set_service_vip", "set_node_seen_address", "request_key_rotation", "offer_node_key", "allow_key_switch", "finish_key_rotation", "set_held_ports", "replace_task", "start_rollout", "set_rollout", "record_analysis", "set_secret_keys", "put_secret", "remove_secret", "put_config", "remove_config", "add_secret_key", "reseal_secrets", "put_volume", "remove_volume", "forget_volume", "release_volume", "begin_volume_move", "set_volume_move", "cancel_volume_move", "forget_volume_leftover", "lock_secret_keys", "set_image_pruning", "put_access", "remove_access", "set_ca", "set_preemption", "start_run", "set_calendar", "add_run_tasks", "end_run", "take_lease", "renew_lease", "release_lease", "put_route", "remove_route", "put_certificate", "forget_certificate", "rename_node", "set_edge_problems", "set_node_conditions", "begin_store_move", "scale_service", "set_autoscale_problem", "transaction"]  # noqa: Y015
     _WhichOneofArgType_command: _TypeAlias = _typing.Literal["command", b"command"]  # noqa: Y015
     def WhichOneof(self, oneof_group: _WhichOneofArgType_command) -> _WhichOneofReturnType_command | None: ...
 
@@ -11173,6 +11683,79 @@ class ReleaseVolumeResponse(_message.Message):
 Global___ReleaseVolumeResponse: _TypeAlias = ReleaseVolumeResponse  # noqa: Y015
 
 @_typing.final
+class MoveVolumeRequest(_message.Message):
+    """Starts to copy a local volume to `node`, and returns at once. GetVolume reports the progress."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NAME_FIELD_NUMBER: _builtins.int
+    NODE_FIELD_NUMBER: _builtins.int
+    EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
+    DRY_RUN_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
+    node: _builtins.str
+    expected_version: _builtins.int
+    dry_run: _builtins.bool
+    def __init__(
+        self,
+        *,
+        name: _builtins.str = ...,
+        node: _builtins.str = ...,
+        expected_version: _builtins.int = ...,
+        dry_run: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "expected_version", b"expected_version", "name", b"name", "node", b"node"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___MoveVolumeRequest: _TypeAlias = MoveVolumeRequest  # noqa: Y015
+
+@_typing.final
+class CancelVolumeMoveRequest(_message.Message):
+    """Cancels the move of a volume, which then stays on its node."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NAME_FIELD_NUMBER: _builtins.int
+    DRY_RUN_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
+    dry_run: _builtins.bool
+    def __init__(
+        self,
+        *,
+        name: _builtins.str = ...,
+        dry_run: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "name", b"name"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___CancelVolumeMoveRequest: _TypeAlias = CancelVolumeMoveRequest  # noqa: Y015
+
+@_typing.final
+class CancelVolumeMoveResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    CHANGED_FIELD_NUMBER: _builtins.int
+    changed: _builtins.bool
+    def __init__(
+        self,
+        *,
+        changed: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["changed", b"changed"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___CancelVolumeMoveResponse: _TypeAlias = CancelVolumeMoveResponse  # noqa: Y015
+
+@_typing.final
 class ApplyNodeRequest(_message.Message):
     """`drain_deadline` applies to a drain: after it, tasks stop even without a replacement."""
 
@@ -11185,9 +11768,12 @@ class ApplyNodeRequest(_message.Message):
     DRY_RUN_FIELD_NUMBER: _builtins.int
     LEASE_FIELD_NUMBER: _builtins.int
     DRAIN_DEADLINE_FIELD_NUMBER: _builtins.int
+    MOVE_VOLUMES_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     expected_version: _builtins.int
     dry_run: _builtins.bool
+    move_volumes: _builtins.bool
+    """Whether the drain moves the node's local volumes. If it is not set, a drain keeps its setting."""
     @_builtins.property
     def spec(self) -> Global___NodeSpec: ...
     @_builtins.property
@@ -11206,14 +11792,20 @@ class ApplyNodeRequest(_message.Message):
         dry_run: _builtins.bool = ...,
         lease: Global___LeaseClaim | None = ...,
         drain_deadline: _duration_pb2.Duration | None = ...,
+        move_volumes: _builtins.bool | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_lease", b"_lease", "drain_deadline", b"drain_deadline", "lease", b"lease", "spec", b"spec"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_lease", b"_lease", "_move_volumes", b"_move_volumes", "drain_deadline", b"drain_deadline", "lease", b"lease", "move_volumes", b"move_volumes", "spec", b"spec"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_lease", b"_lease", "drain_deadline", b"drain_deadline", "dry_run", b"dry_run", "expected_version", b"expected_version", "fields", b"fields", "lease", b"lease", "name", b"name", "spec", b"spec"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_lease", b"_lease", "_move_volumes", b"_move_volumes", "drain_deadline", b"drain_deadline", "dry_run", b"dry_run", "expected_version", b"expected_version", "fields", b"fields", "lease", b"lease", "move_volumes", b"move_volumes", "name", b"name", "spec", b"spec"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__lease: _TypeAlias = _typing.Literal["lease"]  # noqa: Y015
     _WhichOneofArgType__lease: _TypeAlias = _typing.Literal["_lease", b"_lease"]  # noqa: Y015
+    _WhichOneofReturnType__move_volumes: _TypeAlias = _typing.Literal["move_volumes"]  # noqa: Y015
+    _WhichOneofArgType__move_volumes: _TypeAlias = _typing.Literal["_move_volumes", b"_move_volumes"]  # noqa: Y015
+    @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__lease) -> _WhichOneofReturnType__lease | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__move_volumes) -> _WhichOneofReturnType__move_volumes | None: ...
 
 Global___ApplyNodeRequest: _TypeAlias = ApplyNodeRequest  # noqa: Y015
 
@@ -11251,6 +11843,7 @@ class ApplyNodeResponse(_message.Message):
     AFTER_FIELD_NUMBER: _builtins.int
     CHANGES_FIELD_NUMBER: _builtins.int
     PINNED_FIELD_NUMBER: _builtins.int
+    MOVING_VOLUMES_FIELD_NUMBER: _builtins.int
     changed: _builtins.bool
     @_builtins.property
     def before(self) -> Global___NodeSpec: ...
@@ -11262,6 +11855,10 @@ class ApplyNodeResponse(_message.Message):
     def pinned(self) -> _containers.RepeatedCompositeFieldContainer[Global___PinnedService]:
         """For a drained node: the services whose tasks stop because no other node can run them."""
 
+    @_builtins.property
+    def moving_volumes(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """For a drained node: the volumes that the drain has yet to move."""
+
     def __init__(
         self,
         *,
@@ -11270,10 +11867,11 @@ class ApplyNodeResponse(_message.Message):
         after: Global___NodeSpec | None = ...,
         changes: _abc.Iterable[Global___Change] | None = ...,
         pinned: _abc.Iterable[Global___PinnedService] | None = ...,
+        moving_volumes: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["after", b"after", "before", b"before"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["after", b"after", "before", b"before", "changed", b"changed", "changes", b"changes", "pinned", b"pinned"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["after", b"after", "before", b"before", "changed", b"changed", "changes", b"changes", "moving_volumes", b"moving_volumes", "pinned", b"pinned"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -14898,6 +15496,32 @@ class VolumesAnswer(_message.Message):
 Global___VolumesAnswer: _TypeAlias = VolumesAnswer  # noqa: Y015
 
 @_typing.final
+class TransferAnswer(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    REQUEST_ID_FIELD_NUMBER: _builtins.int
+    STATUS_FIELD_NUMBER: _builtins.int
+    ERROR_FIELD_NUMBER: _builtins.int
+    request_id: _builtins.int
+    error: _builtins.str
+    @_builtins.property
+    def status(self) -> Global___TransferStatus: ...
+    def __init__(
+        self,
+        *,
+        request_id: _builtins.int = ...,
+        status: Global___TransferStatus | None = ...,
+        error: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["status", b"status"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["error", b"error", "request_id", b"request_id", "status", b"status"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___TransferAnswer: _TypeAlias = TransferAnswer  # noqa: Y015
+
+@_typing.final
 class ImagesAnswer(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -15068,6 +15692,7 @@ class WorkerMessage(_message.Message):
     HELD_PORTS_FIELD_NUMBER: _builtins.int
     AWAY_FIELD_NUMBER: _builtins.int
     VOLUMES_FIELD_NUMBER: _builtins.int
+    TRANSFER_FIELD_NUMBER: _builtins.int
     IMAGES_FIELD_NUMBER: _builtins.int
     CA_FOLLOWED_FIELD_NUMBER: _builtins.int
     IMAGE_EXAMINED_FIELD_NUMBER: _builtins.int
@@ -15103,6 +15728,8 @@ class WorkerMessage(_message.Message):
 
     @_builtins.property
     def volumes(self) -> Global___VolumesAnswer: ...
+    @_builtins.property
+    def transfer(self) -> Global___TransferAnswer: ...
     @_builtins.property
     def images(self) -> Global___ImagesAnswer: ...
     @_builtins.property
@@ -15141,6 +15768,7 @@ class WorkerMessage(_message.Message):
         held_ports: Global___HeldPorts | None = ...,
         away: Global___Away | None = ...,
         volumes: Global___VolumesAnswer | None = ...,
+        transfer: Global___TransferAnswer | None = ...,
         images: Global___ImagesAnswer | None = ...,
         ca_followed: Global___CaFollowed | None = ...,
         image_examined: Global___ImageExamined | None = ...,
@@ -15151,11 +15779,11 @@ class WorkerMessage(_message.Message):
         host_runtime: Global___HostRuntime | None = ...,
         devices: Global___NodeDevices | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["away", b"away", "ca_followed", b"ca_followed", "carried", b"carried", "conditions", b"conditions", "devices", b"devices", "edge", b"edge", "exec", b"exec", "heartbeat", b"heartbeat", "held_ports", b"held_ports", "hello", b"hello", "host_runtime", b"host_runtime", "image_examined", b"image_examined", "image_fetched", b"image_fetched", "images", b"images", "logs", b"logs", "measured", b"measured", "mesh_keys", b"mesh_keys", "message", b"message", "status", b"status", "usage", b"usage", "volumes", b"volumes"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["away", b"away", "ca_followed", b"ca_followed", "carried", b"carried", "conditions", b"conditions", "devices", b"devices", "edge", b"edge", "exec", b"exec", "heartbeat", b"heartbeat", "held_ports", b"held_ports", "hello", b"hello", "host_runtime", b"host_runtime", "image_examined", b"image_examined", "image_fetched", b"image_fetched", "images", b"images", "logs", b"logs", "measured", b"measured", "mesh_keys", b"mesh_keys", "message", b"message", "status", b"status", "transfer", b"transfer", "usage", b"usage", "volumes", b"volumes"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["away", b"away", "ca_followed", b"ca_followed", "carried", b"carried", "conditions", b"conditions", "devices", b"devices", "edge", b"edge", "exec", b"exec", "heartbeat", b"heartbeat", "held_ports", b"held_ports", "hello", b"hello", "host_runtime", b"host_runtime", "image_examined", b"image_examined", "image_fetched", b"image_fetched", "images", b"images", "logs", b"logs", "measured", b"measured", "mesh_keys", b"mesh_keys", "message", b"message", "status", b"status", "usage", b"usage", "volumes", b"volumes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["away", b"away", "ca_followed", b"ca_followed", "carried", b"carried", "conditions", b"conditions", "devices", b"devices", "edge", b"edge", "exec", b"exec", "heartbeat", b"heartbeat", "held_ports", b"held_ports", "hello", b"hello", "host_runtime", b"host_runtime", "image_examined", b"image_examined", "image_fetched", b"image_fetched", "images", b"images", "logs", b"logs", "measured", b"measured", "mesh_keys", b"mesh_keys", "message", b"message", "status", b"status", "transfer", b"transfer", "usage", b"usage", "volumes", b"volumes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    _WhichOneofReturnType_message: _TypeAlias = _typing.Literal["hello", "heartbeat", "status", "logs", "exec", "carried", "mesh_keys", "measured", "held_ports", "away", "volumes", "images", "ca_followed", "image_examined", "image_fetched", "edge", "usage", "conditions", "host_runtime", "devices"]  # noqa: Y015
+    _WhichOneofReturnType_message: _TypeAlias = _typing.Literal["hello", "heartbeat", "status", "logs", "exec", "carried", "mesh_keys", "measured", "held_ports", "away", "volumes", "transfer", "images", "ca_followed", "image_examined", "image_fetched", "edge", "usage", "conditions", "host_runtime", "devices"]  # noqa: Y015
     _WhichOneofArgType_message: _TypeAlias = _typing.Literal["message", b"message"]  # noqa: Y015
     def WhichOneof(self, oneof_group: _WhichOneofArgType_message) -> _WhichOneofReturnType_message | None: ...
 
@@ -15502,6 +16130,35 @@ class DeleteVolumeCommand(_message.Message):
 Global___DeleteVolumeCommand: _TypeAlias = DeleteVolumeCommand  # noqa: Y015
 
 @_typing.final
+class TransferCommand(_message.Message):
+    """Performs or checks a step of a volume's move. The response is TransferAnswer."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    REQUEST_ID_FIELD_NUMBER: _builtins.int
+    VOLUME_FIELD_NUMBER: _builtins.int
+    ORDER_FIELD_NUMBER: _builtins.int
+    request_id: _builtins.int
+    @_builtins.property
+    def volume(self) -> Global___Volume: ...
+    @_builtins.property
+    def order(self) -> Global___TransferOrder: ...
+    def __init__(
+        self,
+        *,
+        request_id: _builtins.int = ...,
+        volume: Global___Volume | None = ...,
+        order: Global___TransferOrder | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["order", b"order", "volume", b"volume"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["order", b"order", "request_id", b"request_id", "volume", b"volume"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___TransferCommand: _TypeAlias = TransferCommand  # noqa: Y015
+
+@_typing.final
 class ImagesCommand(_message.Message):
     """Lists the node's images, or removes the unused ones with `prune`. The response is ImagesAnswer."""
 
@@ -15732,6 +16389,7 @@ class ManagerMessage(_message.Message):
     FILES_FIELD_NUMBER: _builtins.int
     MEASURE_VOLUMES_FIELD_NUMBER: _builtins.int
     DELETE_VOLUME_FIELD_NUMBER: _builtins.int
+    TRANSFER_FIELD_NUMBER: _builtins.int
     IMAGES_FIELD_NUMBER: _builtins.int
     EXEC_STREAM_FIELD_NUMBER: _builtins.int
     CA_TRUST_FIELD_NUMBER: _builtins.int
@@ -15770,6 +16428,8 @@ class ManagerMessage(_message.Message):
     @_builtins.property
     def delete_volume(self) -> Global___DeleteVolumeCommand: ...
     @_builtins.property
+    def transfer(self) -> Global___TransferCommand: ...
+    @_builtins.property
     def images(self) -> Global___ImagesCommand: ...
     @_builtins.property
     def exec_stream(self) -> Global___ExecStreamCommand: ...
@@ -15796,6 +16456,7 @@ class ManagerMessage(_message.Message):
         files: Global___TaskFiles | None = ...,
         measure_volumes: Global___MeasureVolumesCommand | None = ...,
         delete_volume: Global___DeleteVolumeCommand | None = ...,
+        transfer: Global___TransferCommand | None = ...,
         images: Global___ImagesCommand | None = ...,
         exec_stream: Global___ExecStreamCommand | None = ...,
         ca_trust: Global___CaTrust | None = ...,
@@ -15804,11 +16465,11 @@ class ManagerMessage(_message.Message):
         measure_usage: Global___UsageCommand | None = ...,
         resume_token: _builtins.bytes = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["assignment", b"assignment", "ca_trust", b"ca_trust", "cancel", b"cancel", "delete_volume", b"delete_volume", "delta", b"delta", "examine_image", b"examine_image", "exec", b"exec", "exec_stream", b"exec_stream", "fetch_image", b"fetch_image", "files", b"files", "heard", b"heard", "images", b"images", "logs", b"logs", "measure", b"measure", "measure_usage", b"measure_usage", "measure_volumes", b"measure_volumes", "message", b"message"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["assignment", b"assignment", "ca_trust", b"ca_trust", "cancel", b"cancel", "delete_volume", b"delete_volume", "delta", b"delta", "examine_image", b"examine_image", "exec", b"exec", "exec_stream", b"exec_stream", "fetch_image", b"fetch_image", "files", b"files", "heard", b"heard", "images", b"images", "logs", b"logs", "measure", b"measure", "measure_usage", b"measure_usage", "measure_volumes", b"measure_volumes", "message", b"message", "transfer", b"transfer"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["assignment", b"assignment", "ca_trust", b"ca_trust", "cancel", b"cancel", "delete_volume", b"delete_volume", "delta", b"delta", "examine_image", b"examine_image", "exec", b"exec", "exec_stream", b"exec_stream", "fetch_image", b"fetch_image", "files", b"files", "heard", b"heard", "images", b"images", "logs", b"logs", "measure", b"measure", "measure_usage", b"measure_usage", "measure_volumes", b"measure_volumes", "message", b"message", "resume_token", b"resume_token"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["assignment", b"assignment", "ca_trust", b"ca_trust", "cancel", b"cancel", "delete_volume", b"delete_volume", "delta", b"delta", "examine_image", b"examine_image", "exec", b"exec", "exec_stream", b"exec_stream", "fetch_image", b"fetch_image", "files", b"files", "heard", b"heard", "images", b"images", "logs", b"logs", "measure", b"measure", "measure_usage", b"measure_usage", "measure_volumes", b"measure_volumes", "message", b"message", "resume_token", b"resume_token", "transfer", b"transfer"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    _WhichOneofReturnType_message: _TypeAlias = _typing.Literal["assignment", "heard", "logs", "exec", "cancel", "delta", "measure", "files", "measure_volumes", "delete_volume", "images", "exec_stream", "ca_trust", "examine_image", "fetch_image", "measure_usage"]  # noqa: Y015
+    _WhichOneofReturnType_message: _TypeAlias = _typing.Literal["assignment", "heard", "logs", "exec", "cancel", "delta", "measure", "files", "measure_volumes", "delete_volume", "transfer", "images", "exec_stream", "ca_trust", "examine_image", "fetch_image", "measure_usage"]  # noqa: Y015
     _WhichOneofArgType_message: _TypeAlias = _typing.Literal["message", b"message"]  # noqa: Y015
     def WhichOneof(self, oneof_group: _WhichOneofArgType_message) -> _WhichOneofReturnType_message | None: ...
 

@@ -207,6 +207,8 @@ class Node:
 
     None means no deadline. Written by users only.
     """
+    moves_volumes: bool = False
+    """True if the node's drain moves its local volumes to other nodes. Written by users only."""
     provenance: Provenance | None = None
     conditions: tuple[NodeCondition, ...] = ()
     """The condition of each subsystem. Written by the dispatcher for the worker.

@@ -1,7 +1,7 @@
 """Defines volumes, which are directories that outlive tasks, and the mounts that attach them.
 
 Only users write a `VolumeSpec`. The replicated state records where a volume is: a local volume
-stays on the node of its first use until a user releases it.
+stays on the node of its first use until it is moved or released.
 """
 
 from collections.abc import Mapping
@@ -13,6 +13,7 @@ from typing import Annotated
 from warren.model.constraints import DNS_LABEL, ONE_LINE, Pattern, Range
 from warren.model.provenance import Provenance
 from warren.model.units import Bytes
+from warren.model.volume_moves import VolumeLeftover, VolumeMove
 
 LOCAL = "local"
 """The driver for directories on one node's disk.
@@ -65,7 +66,7 @@ class MountSpec:
 class VolumeSpec:
     """The user-declared settings of a volume.
 
-    Only `labels` and `shared` can be updated. Releasing the volume changes `node`.
+    Only `labels` and `shared` can be updated. Releasing or moving the volume changes `node`.
     """
 
     name: Annotated[str, DNS_LABEL]
@@ -91,7 +92,8 @@ class Volume:
     id: str
     """The ID, which is part of the directory name.
 
-    It changes when the volume is released, so that old data is never mistaken for new data.
+    It changes when the volume is released or moved, so that old data is never mistaken for new
+    data.
     """
     version: int
     """The log index of the last change by a user, which `expected_version` is compared with."""
@@ -106,12 +108,20 @@ class Volume:
     """The name of that node, which may have left the cluster."""
     removing: bool = False
     """True while the volume's data is being deleted."""
+    move: VolumeMove | None = None
+    """The move that is in progress, or the last one."""
+    leftovers: tuple[VolumeLeftover, ...] = ()
     provenance: Provenance | None = None
 
     @property
     def is_local(self) -> bool:
         """True if the volume is a directory on one node."""
         return self.spec.driver == LOCAL
+
+    @property
+    def is_moving(self) -> bool:
+        """True while a move is in progress."""
+        return self.move is not None and self.move.live
 
     @property
     def directory(self) -> str:

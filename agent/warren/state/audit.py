@@ -26,6 +26,8 @@ _ACTIONS: Mapping[type, tuple[str, str, str]] = {
     c.RemoveSecret: ("removed", "secret", "name"),
     c.RemoveConfig: ("removed", "config", "name"),
     c.RemoveVolume: ("removed", "volume", "name"),
+    c.BeginVolumeMove: ("requested a move of", "volume", "name"),
+    c.CancelVolumeMove: ("canceled the move of", "volume", "name"),
     c.RemoveRoute: ("removed", "route", "name"),
     c.AddNode: ("joined", "node", "node.spec.name"),
     c.RenameNode: ("renamed", "node", "node_id"),

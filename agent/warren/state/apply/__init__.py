@@ -28,6 +28,7 @@ from warren.state.apply import (
     secrets,
     services,
     tasks,
+    volume_moves,
     volumes,
 )
 from warren.state.cluster import ClusterState
@@ -187,6 +188,14 @@ def _apply(state: ClusterState, command: c.Command) -> ClusterState:  # noqa: C9
             return volumes.delete(state, command)
         case c.ReleaseVolume():
             return volumes.release(state, command)
+        case c.BeginVolumeMove():
+            return volume_moves.begin(state, command)
+        case c.SetVolumeMove():
+            return volume_moves.advance(state, command)
+        case c.CancelVolumeMove():
+            return volume_moves.cancel(state, command)
+        case c.ForgetVolumeLeftover():
+            return volume_moves.forget_leftover(state, command)
         case c.StartRun():
             service = services.require_active(state, command.service)
             return services.with_service(state, jobs.start(service, command))

@@ -34,7 +34,11 @@ def put_spec(state: ClusterState, command: c.PutNodeSpec) -> ClusterState:
     if not node.spec.edge:
         routes.validate_node(state, command.spec)
     changed = replace(
-        node, spec=command.spec, version=state.index, drain_deadline=command.drain_deadline
+        node,
+        spec=command.spec,
+        version=state.index,
+        drain_deadline=command.drain_deadline,
+        moves_volumes=command.moves_volumes,
     )
     return with_node(leases.record_node(state, command.lease, changed), changed)
 

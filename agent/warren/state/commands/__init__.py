@@ -71,6 +71,10 @@ from warren.state.commands.tasks import SetTaskDesired as SetTaskDesired
 from warren.state.commands.tasks import SetTaskStatus as SetTaskStatus
 from warren.state.commands.tasks import WithdrawTask as WithdrawTask
 from warren.state.commands.versioning import since
+from warren.state.commands.volume_moves import BeginVolumeMove as BeginVolumeMove
+from warren.state.commands.volume_moves import CancelVolumeMove as CancelVolumeMove
+from warren.state.commands.volume_moves import ForgetVolumeLeftover as ForgetVolumeLeftover
+from warren.state.commands.volume_moves import SetVolumeMove as SetVolumeMove
 from warren.state.commands.volumes import ForgetVolume as ForgetVolume
 from warren.state.commands.volumes import PutVolume as PutVolume
 from warren.state.commands.volumes import ReleaseVolume as ReleaseVolume
@@ -169,6 +173,10 @@ Command = (
     | RemoveVolume
     | ForgetVolume
     | ReleaseVolume
+    | BeginVolumeMove
+    | SetVolumeMove
+    | CancelVolumeMove
+    | ForgetVolumeLeftover
     | LockSecretKeys
     | SetImagePruning
     | PutAccess

@@ -26,7 +26,7 @@ class AddNode:
     """The extra task network that contains the node's subnet, if any. It must still exist."""
 
 
-@since(1, lease=5, drain_deadline=5)
+@since(1, lease=5, drain_deadline=5, moves_volumes=6)
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PutNodeSpec:
     """Changes a node's spec. Proposed by the API."""
@@ -38,6 +38,8 @@ class PutNodeSpec:
     """The lease that the caller must still hold. A drained node is recorded in the lease."""
     drain_deadline: datetime | None = None
     """The new value of `Node.drain_deadline`."""
+    moves_volumes: bool = False
+    """The new value of `Node.moves_volumes`."""
 
 
 @since(5)
