@@ -15,7 +15,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 
-from warren.core import decisions, orchestrator, reaper
+from warren.core import decisions, dependencies, orchestrator, reaper
 from warren.core.cluster import mesh, nodes
 from warren.core.decisions import Decision, Steps, merge_decisions, truncate
 from warren.core.index import TasksByService
@@ -211,6 +211,7 @@ class _Pass:
                 state, now, inputs.applied, unreported, among, inputs.prepulls
             ),
             lambda state, among: orchestrator.decide(state, now, new_id, unreported, among, limit),
+            lambda state, among: dependencies.decide(state, now, among),
             lambda state, among: cron.decide(state, now, among, inputs.commands_version),
             lambda state, among: truncate(runs.decide(state, now, new_id, among), limit),
             lambda state, among: truncate(drain.decide(state, now, inputs.applied, among), limit),

@@ -7,10 +7,12 @@ waits until its `wake_at`, or until one of its inputs changes:
     a global service     the eligibility of any node
     an unsteady service  any service, node or volume, the capacity that any task uses, what the
                          leader knows from its sessions, or `RECHECK_AFTER` has passed
+    ... with depends_on  also the status of any task
 
 A service is steady if it has no rollout or active run, and each live task is the only one in its
-slot, has the current revision, and stays. A placed task that starts, restarts or changes its health
-does not queue a steady service, because only its worker has something to do.
+slot, has the current revision, stays, and waits for no dependency. A placed task that starts,
+restarts or changes its health does not queue a steady service, because only its worker has
+something to do.
 
 The queue compares each state with the last one that it saw. That may be a predicted state: if the
 predicted commands are never committed, the next comparison queues their services again.
@@ -59,7 +61,10 @@ class WorkQueue:
         """The tasks of the last observed state."""
         self.scheduled: Decision | None = None
         """The scheduler's last result, if it has no commands and is still valid."""
-        self._may_preempt = False
+        self._reads_status = False
+        """True if the scheduler's last result depends on the status of placed tasks."""
+        self._dependents: dict[str, None] = {}
+        """The unsteady services that have dependencies."""
         self._state = ClusterState()
         self._facts = SessionFacts()
         self._now: datetime | None = None
@@ -101,8 +106,10 @@ class WorkQueue:
         if uses_capacity or any(getattr(before, n) is not getattr(state, n) for n in shared):
             names += self._unsteady
             self.scheduled = None
-        elif self._may_preempt and before.tasks is not state.tasks:
-            self.scheduled = None  # Only running tasks are preempted.
+        elif before.tasks is not state.tasks:
+            names += self._dependents
+            if self._reads_status:
+                self.scheduled = None
         return self._queue(names)
 
     def observe_time(self, now: datetime) -> None:
@@ -139,6 +146,8 @@ class WorkQueue:
             self._awaits[name] = decision.awaits
         if not _is_steady(self._state, service, self.tasks_of(name).values()):
             self._unsteady[name] = now
+            if service.spec.depends_on:
+                self._dependents[name] = None
 
     def finish_if_converged(self, service: Service) -> bool:
         """Removes a service that clearly needs no decision from the queue, which most do.
@@ -159,7 +168,9 @@ class WorkQueue:
         """Stores a result of the scheduler that has no commands."""
         services, pending = self._state.services, loads.for_state(self._state).pending
         self.scheduled = decision
-        self._may_preempt = any(services[task.service].spec.preempts for task in pending.values())
+        specs = (services[task.service].spec for task in pending.values())
+        # Only running tasks are preempted, and only they can meet a dependency.
+        self._reads_status = any(spec.preempts or spec.depends_on for spec in specs)
 
     def postpone(self, names: Iterable[str]) -> None:
         """Moves services that had their turn to the end of the queue."""
@@ -172,6 +183,7 @@ class WorkQueue:
         found = []
         for name in dict.fromkeys(names):
             self._unsteady.pop(name, None)
+            self._dependents.pop(name, None)
             self._wake_at.pop(name, None)
             self._awaits.pop(name, None)
             if name in self._state.services:
@@ -227,6 +239,8 @@ def _is_steady(state: ClusterState, service: Service, tasks: Iterable[Task]) -> 
     live = [task for task in tasks if not task.status.state.terminal]
     if service.spec.is_job:
         return not service.live_runs and not live
+    if service.spec.depends_on and not all(task.node_id for task in live):
+        return False
     revision, leaving = service.revision, eligibility.leaving_nodes(state)
     return len({task.slot for task in live}) == len(live) and all(
         task.wanted

@@ -18,7 +18,7 @@ from datetime import datetime, timedelta
 from functools import cached_property
 from itertools import islice
 
-from warren.core import decisions, index
+from warren.core import decisions, dependencies, index
 from warren.core.decisions import Decision, Steps, earliest
 from warren.core.index import TasksByService
 from warren.core.placement import (
@@ -26,6 +26,7 @@ from warren.core.placement import (
     architectures,
     condition_filters,
     eligibility,
+    feature_filters,
     filters,
     loads,
     permissions,
@@ -88,7 +89,7 @@ def steps(
         return Decision(commands=tuple(reasons), wake_at=settled_at)
     nodes = filters.node_infos(state, _related_services(state, pending))
     waiting = preemption.hold(state, nodes)
-    needs = _RequirementsCache(state, nodes)
+    needs, gate = _RequirementsCache(state, nodes), dependencies.StartGate(state)
     commands: list[Command] = []
     unplaced: list[Task] = []
     for task in pending:
@@ -97,8 +98,8 @@ def steps(
         yield
         if is_obsolete(task):
             continue
-        if task.id in waiting:
-            commands += _set_reason([task], waiting[task.id])
+        if reason := waiting.get(task.id) or gate.reason(task):
+            commands += _set_reason([task], reason)
             continue
         place = _bound_node(task, needs) if task.node else _select_node(task, needs)
         if place is None:
@@ -242,7 +243,10 @@ class _RequirementsCache:
 
     def suitable_nodes(self, template: TaskTemplate) -> tuple[filters.NodeInfo, ...]:
         """Returns the nodes that pass all filters whose result does not depend on other tasks."""
-        permitted = permissions.required_permissions(template)
+        permitted = (
+            *permissions.required_permissions(template),
+            *feature_filters.filters_for(template),
+        )
         constraints = template.placement.constraints
         key = constraints, architectures.of(template), containers.all_mounts(template), permitted
         if key not in self._suitable:

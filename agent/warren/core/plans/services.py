@@ -12,9 +12,11 @@ from typing import TypeVar
 from warren.core import names
 from warren.core.jobs import cron
 from warren.core.placement import loads
+from warren.core.plans import dependencies
 from warren.core.plans import rollouts as rollout_plans
 from warren.core.plans.simulation import Simulation, SimulationRound, TaskCreation, TaskStop
 from warren.core.specs import (
+    dependency_specs,
     file_references,
     health_specs,
     job_specs,
@@ -147,6 +149,7 @@ def check(spec: ServiceSpec, state: ClusterState) -> None:
         security_specs.check(container, state)
     mount_specs.check(spec, state)
     placement_specs.check(spec, state)
+    dependency_specs.check(spec, state)
     registry_credentials.check(spec, state)
     update_specs.check(spec, state)
     job_specs.check(spec, before.spec if before is not None else None)
@@ -252,6 +255,7 @@ def plan(
     after, _ = apply(state, change)
     if change.spec.is_job:
         return _job_lines(after, after.services[change.spec.name], now), None
+    after = dependencies.assume_met(after, change.spec.name)
     if isinstance(change, PutService):
         return _lines(after, change.spec.name, now, new_id), None
     rollout_plan = rollout_plans.plan_rollout(after, change.spec.name, now)
@@ -265,9 +269,9 @@ def _job_lines(state: ClusterState, service: Service, now: datetime) -> tuple[st
         f"run {run.number} continues with its original spec" for run in service.live_runs
     ]
     if decision.wake_at is None:
-        return (*active_runs, f"no run starts now: {name} runs on request")
+        return (*active_runs, f"{dependencies.NO_RUN}: {name} runs on request")
     at = decision.wake_at.isoformat(sep=" ", timespec="minutes")
-    return (*active_runs, f"no run starts now: the next run of {name} is due at {at}")
+    return (*active_runs, f"{dependencies.NO_RUN}: the next run of {name} is due at {at}")
 
 
 def removal_plan(

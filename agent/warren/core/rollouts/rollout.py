@@ -1,6 +1,7 @@
 """Implements the rollout state machine. Every transition is recorded in the log.
 
     state         phase      event                                        result
+    RUNNING       the first  `depends_on` is met (`dependencies.py`)      the `before` job, if any
     RUNNING       the first  the `before` job succeeded (`hooks.py`)      its first step
     RUNNING       REPLACE    nodes have the image (`prepull.py`)          first batch
     RUNNING       REPLACE    the batch was ready for `monitor`            next batch, after `delay`
@@ -46,7 +47,15 @@ from warren.core import index, names
 from warren.core.decisions import Decision, earliest, is_in_future
 from warren.core.index import TasksByService
 from warren.core.placement import eligibility
-from warren.core.rollouts import blue_green, canary, contexts, failures, hooks, rolling
+from warren.core.rollouts import (
+    blue_green,
+    canary,
+    contexts,
+    dependencies,
+    failures,
+    hooks,
+    rolling,
+)
 from warren.core.rollouts.contexts import RolloutContext, RolloutStep
 from warren.core.rollouts.prepull import PrepullStatus
 from warren.model.rollouts import FailureAction, Rollout, RolloutPhase, RolloutState
@@ -148,6 +157,8 @@ def _step_forward(context: RolloutContext) -> RolloutStep:
     rollout = context.rollout
     if rollout.concludes:
         return _run_after_hook(context)
+    if (waiting := _wait_for_dependencies(context)) is not None:
+        return waiting
     if rollout.prepares:
         return _run_before_hook(context)
     ignores = rollout.policy.on_failure is FailureAction.CONTINUE
@@ -164,6 +175,17 @@ def _step_forward(context: RolloutContext) -> RolloutStep:
     if step.rollout == rollout and rollout.state is RolloutState.WAITING and not ignores:
         return _enforce_promote_deadline(context, step)
     if step.rollout != rollout or not step.stalls or ignores:
+        return step
+    return _enforce_progress_deadline(context, step)
+
+
+def _wait_for_dependencies(context: RolloutContext) -> RolloutStep | None:
+    """Returns the step while `depends_on` holds the rollout at its start, and otherwise None."""
+    ignores = context.rollout.policy.on_failure is FailureAction.CONTINUE
+    if not ignores and (error := dependencies.failure_reason(context)):
+        return RolloutStep(rollout=handle_failure(context.rollout, error, context.now))
+    step = dependencies.wait(context)
+    if step is None or not step.stalls or ignores:
         return step
     return _enforce_progress_deadline(context, step)
 

@@ -191,6 +191,7 @@ class DeclarationsApi:
                 tuple(pruned),
                 _provenances(state, (*keys, *to_prune)),
                 undeclared,
+                draft.state,
             ),
             summary=_summary(command),
             during_commit=lambda: _during_commit(intents),
@@ -231,7 +232,9 @@ class DeclarationsApi:
             await slicer.checkpoint()
             match part.kind:
                 case ObjectKind.SERVICE:
-                    made.services.append(await self._parts.services.to_response(response))
+                    made.services.append(
+                        await self._parts.services.to_response(response, result.after)
+                    )
                 case ObjectKind.CLUSTER:
                     made.cluster.CopyFrom(response)
                 case ObjectKind.SECRET | ObjectKind.CONFIG:
@@ -317,6 +320,7 @@ class _DeclarationResult:
     pruned: tuple[PrunedObject, ...]
     provenances: dict[str, Provenance]
     undeclared_keys: tuple[ManifestKeys, ...]
+    after: ClusterState
 
     def each(self) -> Iterator[tuple[DeclarationPart, Any]]:
         """Yields each part with its own response."""

@@ -9,7 +9,7 @@ from typing import Any
 
 from warren.api import convert, warren_pb2
 from warren.core import redaction, views
-from warren.core.plans import services
+from warren.core.plans import dependencies, services
 from warren.core.rollouts import starts
 from warren.core.specs import assumptions, file_references, image_metadata, registry_credentials
 from warren.core.specs.image_metadata import ImageInspection
@@ -30,6 +30,7 @@ from warren.model.services import Service, ServiceSpec
 from warren.model.sidecars import SIDECARS_MAX
 from warren.model.views import RolloutPlan, ServiceApplied, ServiceView
 from warren.state import routes, versions
+from warren.state.apply import apply
 from warren.state.apply import rollouts as apply_rollouts
 from warren.state.cluster import ClusterState
 from warren.state.commands import PutService, RemoveService, StartRollout
@@ -185,10 +186,18 @@ class ServicesApi:
             summary=f"service {edit.after.name} {'created' if edit.before is None else 'changed'}",
         )
 
-    async def to_response(self, applied: "ApplyResult") -> warren_pb2.ServiceApplied:
-        """Returns the full response for an applied service, including its plan and warnings."""
+    async def to_response(
+        self, applied: "ApplyResult", after: ClusterState | None = None
+    ) -> warren_pb2.ServiceApplied:
+        """Returns the full response for an applied service, including its plan and warnings.
+
+        `after` is the state that the whole change leaves, if the service is part of a declaration.
+        """
         edit, state = applied.edit, applied.state
         plan, rollout_plan = await applied.plan.get() if edit.needed else ((), None)
+        if edit.needed and (edit.after.depends_on or edit.after.is_job):
+            after = after or apply(state.fork(), applied.change)[0]
+            plan = dependencies.annotate(plan, after, edit.after.name)
         response = ServiceApplied(
             changed=applied.changed,
             before=redaction.redact(edit.before) if edit.before is not None else None,
