@@ -21,6 +21,9 @@ could not be placed otherwise, and only while `min_healthy` slots stay available
 applies to revision changes: a leaving task that cannot stop first gets its replacement first.
 Tasks on silent nodes may be dead or alive, and `min_healthy` must hold in both cases.
 
+A slot of a stateful service gets a new task only when its previous one has ended. A ready task
+stops only within `min_healthy`, and only if its successor could be placed or a drain requires it.
+
 A task that may be receiving traffic is stopped by setting it to DRAINING, and `traffic/drain.py`
 does the rest. All progress is stored in the state, so a new leader continues where the previous one
 stopped. Tasks on nodes that have not reported to this leader yet (`unreported`) do not count as
@@ -32,7 +35,7 @@ from collections.abc import Callable, Collection, Container, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 
-from warren.core import index
+from warren.core import index, slot_order, slot_volumes
 from warren.core.decisions import Decision, earliest, merge_decisions
 from warren.core.index import TasksByService
 from warren.core.placement import eligibility, pinning, slots
@@ -41,6 +44,7 @@ from warren.core.placement.slots import Slot, is_expendable, is_stable
 from warren.core.rollouts import capacity, desired_revisions
 from warren.core.rollouts.desired_revisions import DesiredRevision
 from warren.core.traffic import drain
+from warren.model import slot_templates
 from warren.model.nodes import Availability
 from warren.model.rollouts import UpdatePolicy
 from warren.model.services import Service, TaskTemplate
@@ -108,8 +112,9 @@ def decide_slots(
         now=now,
         new_id=new_id,
         unreported=unreported,
+        waiting=slot_order.waiting_slots(state, service, within, unreported),
     )
-    for task in beyond:
+    for task in slot_order.stoppable(service, beyond):
         # A rollout ignores these tasks, so they must all stop in the entry that may end it.
         if len(reconciler.commands) >= limit and service.live_rollout is None:
             break
@@ -156,6 +161,8 @@ class _SlotReconciler:
     now: datetime
     new_id: NewId
     unreported: Collection[str]
+    waiting: Container[int]
+    """The numbers of the slots that wait for a lower slot to become ready."""
     commands: list[Command] = field(default_factory=list)
     wake_ups: list[datetime | None] = field(default_factory=list)
     stopped: int = 0
@@ -204,6 +211,8 @@ class _SlotReconciler:
                 self.stop(old)
         elif fresh is not None or found.failed:
             self._wait(fresh, old)
+        elif self.service.spec.stateful:
+            self._replace_in_turn(slot, old, desired.revision)
         elif desired.stop_first and self._stops_first(slot, old, desired.revision):
             # A ready task is not stopped while no node could start its replacement.
             if not (slot.served and self.room.blocked(slot)):
@@ -212,6 +221,16 @@ class _SlotReconciler:
             if old is not None and self.room.must_stop_first(old):
                 self._stop_if_allowed(old)
             self._create(slot, desired.revision)
+
+    def _replace_in_turn(self, slot: Slot, old: Task | None, revision: int) -> None:
+        """Stops the old task of a stateful slot, or creates its successor once it has ended."""
+        if old is None:
+            if not slot.wanted and not slot.leaving:
+                self._create(slot, revision)
+        elif not old.ready:
+            self.stop(old)
+        elif self._can_stop(old) and (not self.room.obstacle(slot) or self._drain_pinning(old)):
+            self._stop_if_allowed(old)
 
     def _is_overdue(self, old: Task) -> bool:
         """Returns whether the drain deadline of the task's node has passed."""
@@ -248,16 +267,20 @@ class _SlotReconciler:
         """Stops a pinned task, because a drain does not wait for a replacement that cannot be
         placed.
         """
-        node = self.state.nodes.get(old.node_id)
-        if node is None or node.spec.availability is not Availability.DRAIN:
-            return
-        pinned = pinning.for_task(self.state, self.service, old)
+        pinned = self._drain_pinning(old)
         if pinned is None:
             return
         if pinned.by_port or self._policy.min_healthy:
             self._stop_if_allowed(old)
         else:
             self.stop(old)
+
+    def _drain_pinning(self, old: Task) -> pinning.Pinning | None:
+        """Returns why the task cannot move, if its node is being drained."""
+        node = self.state.nodes.get(old.node_id)
+        if node is None or node.spec.availability is not Availability.DRAIN:
+            return None
+        return pinning.for_task(self.state, self.service, old)
 
     def _stops_first(self, slot: Slot, old: Task | None, revision: int) -> bool:
         if old is None:
@@ -355,8 +378,14 @@ class _SlotReconciler:
 
     def _create(self, slot: Slot, revision: int) -> None:
         template = self._template(revision)
-        if template is None or not self._is_eligible(slot, template):
+        if template is None or not self._is_eligible(slot, template) or slot.number in self.waiting:
             return
+        if template.stateful:
+            state, number = self.state, slot.number
+            if slot_volumes.being_removed(state, template, number):
+                return
+            self.commands += slot_volumes.creations(state, template, number, self.now, self.new_id)
+            template = slot_templates.for_slot(template, number)
         name = self.service.spec.name
         task_id = f"{name}-{slot.number}-{self.new_id()}"
         while task_id in self.state.tasks:

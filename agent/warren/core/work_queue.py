@@ -27,7 +27,7 @@ from warren.core.decisions import Decision
 from warren.core.placement import eligibility, loads
 from warren.core.rollouts.prepull import PrepullStatus
 from warren.model.nodes import Node
-from warren.model.services import Service
+from warren.model.services import Service, SlotOrder
 from warren.model.tasks import Task
 from warren.state import maps, task_index
 from warren.state.cluster import ClusterState
@@ -240,6 +240,9 @@ def _is_steady(state: ClusterState, service: Service, tasks: Iterable[Task]) -> 
     if service.spec.is_job:
         return not service.live_runs and not live
     if service.spec.depends_on and not all(task.node_id for task in live):
+        return False
+    may_wait = service.spec.stateful or service.spec.slot_order is SlotOrder.ORDERED
+    if may_wait and len(live) < service.spec.replicas:  # An empty slot waits for something.
         return False
     revision, leaving = service.revision, eligibility.leaving_nodes(state)
     return len({task.slot for task in live}) == len(live) and all(

@@ -17,6 +17,8 @@ class Feature(Enum):
 
     SECRET_VARIABLES = "secrets as environment variables"
     SIDECARS = "sidecars"
+    STATEFUL = "stateful services"
+    PLACEHOLDERS = "placeholders"
     COUNTED_DEVICES = "GPUs and other counted devices"
 
 
@@ -35,5 +37,9 @@ def required_features(template: TaskTemplate) -> tuple[Feature, ...]:
 def _iter_features(template: TaskTemplate) -> Iterator[Feature]:
     if any(each.env for each in template.secrets):
         yield Feature.SECRET_VARIABLES
+    if template.stateful:
+        yield Feature.STATEFUL
+    if template.placeholders:
+        yield Feature.PLACEHOLDERS
     if template.resources.reservations.device_amounts:
         yield Feature.COUNTED_DEVICES

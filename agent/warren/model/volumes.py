@@ -61,6 +61,11 @@ class MountSpec:
     """The owner that a per-slot volume is created with."""
     gid: Annotated[int, Range(0, _ID_MAX)] = 0
 
+    @property
+    def has_volume_settings(self) -> bool:
+        """True if the mount specifies the owner or mode of a new per-slot volume."""
+        return bool(self.uid or self.gid or self.mode)
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class VolumeSpec:

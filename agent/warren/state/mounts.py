@@ -14,8 +14,8 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
-from warren.model import containers
-from warren.model.services import TaskTemplate
+from warren.model import containers, slot_templates
+from warren.model.services import Service, TaskTemplate
 from warren.model.tasks import Task, TaskState
 from warren.model.volumes import MountKind, MountSpec, Volume
 from warren.state import references
@@ -23,12 +23,26 @@ from warren.state.cluster import ClusterState
 
 
 def volume_mounts(template: TaskTemplate) -> tuple[MountSpec, ...]:
-    """Returns the mounts of type volume of all the template's containers."""
+    """Returns the mounts of type volume of all the template's containers, except per-slot ones."""
     if not (template.mounts or template.sidecars):
         return ()
     return tuple(
-        mount for mount in containers.all_mounts(template) if mount.type is MountKind.VOLUME
+        mount
+        for mount in containers.all_mounts(template)
+        if mount.type is MountKind.VOLUME and not mount.per_slot
     )
+
+
+def slot_volumes(template: TaskTemplate, replicas: int) -> Iterator[str]:
+    """Yields the names of the per-slot volumes of this many slots, whether or not they exist."""
+    for mount in slot_templates.per_slot_mounts(template):
+        yield from (slot_templates.volume_name(mount, slot) for slot in range(1, 1 + replicas))
+
+
+def is_slot_volume(mount: MountSpec, name: str) -> bool:
+    """Returns True if the per-slot mount gives this volume to some slot."""
+    source, _, slot = name.rpartition("-")
+    return source == mount.source and slot.isdecimal() and not slot.startswith("0")
 
 
 def writable_volumes(template: TaskTemplate) -> frozenset[str]:
@@ -49,13 +63,9 @@ def users(state: ClusterState, name: str) -> tuple[str, ...]:
     """Returns the services that need the volume.
 
     A service needs it if it is mounted by the spec, by a revision of a live rollout, or by a live
-    task.
+    task. It does not need the volume of a slot that scaling has removed.
     """
-    found = {
-        service.spec.name
-        for service in state.services.values()
-        if any(_mounts(template, name) for template in references.active_templates(service))
-    }
+    found = {each.spec.name for each in state.services.values() if name in _needed_volumes(each)}
     found |= {task.service for task in live_tasks(state, name)}
     return tuple(sorted(found))
 
@@ -75,9 +85,8 @@ def uses(state: ClusterState) -> VolumeUses:
     services: defaultdict[str, set[str]] = defaultdict(set)
     tasks: defaultdict[str, set[str]] = defaultdict(set)
     for service in state.services.values():
-        for template in references.active_templates(service):
-            for mount in volume_mounts(template):
-                services[mount.source].add(service.spec.name)
+        for name in _needed_volumes(service):
+            services[name].add(service.spec.name)
     for task in state.tasks.values():
         if not containers.all_mounts(task.template) or task.status.state.terminal:
             continue
@@ -89,6 +98,12 @@ def uses(state: ClusterState) -> VolumeUses:
         services={name: frozenset(found) for name, found in services.items()},
         tasks={name: tuple(sorted(found)) for name, found in tasks.items()},
     )
+
+
+def _needed_volumes(service: Service) -> Iterator[str]:
+    for template in references.active_templates(service):
+        yield from (mount.source for mount in volume_mounts(template))
+        yield from slot_volumes(template, service.spec.replicas)
 
 
 def live_tasks(state: ClusterState, name: str) -> Iterator[Task]:

@@ -7,10 +7,11 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 
-from warren.core.placement import affinity_filters, condition_filters, filters
+from warren.core.placement import affinity_filters, condition_filters, filters, volume_filters
 from warren.core.placement.filters import NodeInfo
 from warren.core.placement.loads import millicpus
 from warren.core.placement.slots import Slot
+from warren.model import slot_templates
 from warren.model.services import Port, Service, TaskTemplate, template_of
 from warren.model.tasks import Task, TaskState, TaskStatus
 from warren.model.units import format_bytes_short
@@ -42,6 +43,8 @@ class Headroom:
 
     def free_for(self, slot: Slot) -> bool:
         """Returns whether there is capacity for one more task in this slot."""
+        if self.service.spec.stateful:
+            return not self.obstacle(slot)
         if not slot.node:
             return self.free
         usage = self._by_name.get(slot.node)
@@ -49,12 +52,28 @@ class Headroom:
 
     def blocked(self, slot: Slot) -> str:
         """Returns an explanation if conditions block every node for the slot's new task, or ""."""
+        if self.service.spec.stateful:
+            return self.obstacle(slot)
         if not self._conditions:
             return ""
         if not slot.node:
             return self._blocked_everywhere
         usage = self._by_name.get(slot.node)
         return self._blocked_on([usage] if usage is not None else [])
+
+    def obstacle(self, slot: Slot) -> str:
+        """Returns why no node could run the slot's next task after its current one, or ""."""
+        template = slot_templates.for_slot(self._template, slot.number)
+        every = filters.filters_for(self.service.spec.name, template, self._ports, self.state)
+        # The writer that these filters would wait for is the slot's current task.
+        needs = [each for each in every if not isinstance(each, volume_filters.HasNoWriter)]
+        usage = dict(self._usage)
+        for task in slot.wanted:
+            if task.node_id in usage:
+                usage[task.node_id] = usage[task.node_id].without(task, self._ports)
+        if any(filters.passes_all(needs, each) for each in usage.values()):
+            return ""
+        return filters.explain(needs, list(usage.values()))
 
     @cached_property
     def _blocked_everywhere(self) -> str:

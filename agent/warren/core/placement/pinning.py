@@ -17,6 +17,7 @@ from operator import is_
 
 from warren.core.placement import affinity_filters, filters, loads, volume_filters
 from warren.core.placement.filters import Filter, NodeInfo
+from warren.model import slot_templates
 from warren.model.nodes import NodeRole
 from warren.model.services import Service, TaskTemplate
 from warren.model.tasks import Task
@@ -41,7 +42,9 @@ def for_task(state: ClusterState, service: Service, task: Task) -> Pinning | Non
     others = [each for each in usage.workers if each is not own]
     if _for_template(state, service, task.template, own, others) is None:
         return None
-    return _for_template(state, service, service.spec, own, others)
+    return _for_template(
+        state, service, slot_templates.for_slot(service.spec, task.slot), own, others
+    )
 
 
 @dataclass(frozen=True, slots=True)

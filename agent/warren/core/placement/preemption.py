@@ -254,7 +254,7 @@ def _victims(state: ClusterState, task: Task) -> list[Task]:
 
 def _is_preemptible(task: Task) -> bool:
     """Returns whether the task is running and a replacement could continue its work."""
-    if task.leaving or task.status.state is not TaskState.RUNNING:
+    if task.leaving or task.template.stateful or task.status.state is not TaskState.RUNNING:
         return False
     endless = task.template.restart.condition is RestartCondition.ANY
     return endless and not mounts.writable_volumes(task.template)

@@ -187,7 +187,8 @@ class _Requirements:
 class _RequirementsCache:
     """Caches requirements per service, revision and run during one decision.
 
-    The run is part of the key because the runs of a job may have different images.
+    The run is part of the key because the runs of a job may have different images. So is the
+    slot of a stateful service, which has volumes of its own.
     """
 
     def __init__(self, state: ClusterState, nodes: Sequence[filters.NodeInfo]) -> None:
@@ -204,7 +205,7 @@ class _RequirementsCache:
         """
 
     def of(self, task: Task) -> _Requirements:
-        key = (task.service, task.revision, task.run)
+        key = (task.service, task.revision, task.slot if task.template.stateful else task.run)
         if key not in self._cache:
             self._cache[key] = self._new(task)
         return self._cache[key]

@@ -9,7 +9,7 @@ from dataclasses import replace
 from datetime import datetime
 from typing import TypeVar
 
-from warren.core import names
+from warren.core import names, slot_volumes
 from warren.core.jobs import cron
 from warren.core.placement import loads
 from warren.core.plans import dependencies
@@ -28,12 +28,13 @@ from warren.core.specs import (
     security_specs,
     sidecar_specs,
     stack_specs,
+    stateful_specs,
     update_specs,
 )
 from warren.core.traffic import vips
 from warren.model import manifest, signals, units, update_overrides
 from warren.model.errors import FailedPrecondition, InvalidInput
-from warren.model.rollouts import UpdatePolicy
+from warren.model.rollouts import UpdateOrder, UpdatePolicy
 from warren.model.services import (
     HIDDEN,
     Port,
@@ -97,6 +98,9 @@ def split_override(
     if not override or spec.is_job:
         return spec, None
     policy = update_overrides.overridden(spec.policy, override, spec.name)
+    if spec.stateful and policy.order is not UpdateOrder.STOP_FIRST:
+        message = "must be stop_first: a slot of a stateful service never has two tasks"
+        raise InvalidInput(message, path=f"{spec.name}.{update_overrides.KEY}.order")
     if spec.update is not None:
         spec = replace(spec, update=update_overrides.standalone(spec.update))
     return _without_empty_update(before, spec), policy
@@ -147,6 +151,7 @@ def check(spec: ServiceSpec, state: ClusterState) -> None:
         health_specs.check(container)
         file_references.check(container, state)
         security_specs.check(container, state)
+    stateful_specs.check(spec, state)
     mount_specs.check(spec, state)
     placement_specs.check(spec, state)
     dependency_specs.check(spec, state)
@@ -256,10 +261,12 @@ def plan(
     if change.spec.is_job:
         return _job_lines(after, after.services[change.spec.name], now), None
     after = dependencies.assume_met(after, change.spec.name)
+    before = state.services.get(change.spec.name)
+    volumes = slot_volumes.plan_lines(state, before.spec if before else None, change.spec)
     if isinstance(change, PutService):
-        return _lines(after, change.spec.name, now, new_id), None
+        return (*volumes, *_lines(after, change.spec.name, now, new_id)), None
     rollout_plan = rollout_plans.plan_rollout(after, change.spec.name, now)
-    return rollout_plans.lines(rollout_plan), rollout_plan
+    return (*volumes, *rollout_plans.lines(rollout_plan)), rollout_plan
 
 
 def _job_lines(state: ClusterState, service: Service, now: datetime) -> tuple[str, ...]:
@@ -282,7 +289,8 @@ def removal_plan(
     remove = RemoveService(name=name, expected_version=0, now=now)
     if service.spec.is_job:
         return tuple(f"run {run.number}  stop" for run in service.live_runs)
-    return _lines(apply(state, remove)[0], name, now, new_id)
+    volumes = slot_volumes.plan_lines(state, service.spec, None)
+    return (*volumes, *_lines(apply(state, remove)[0], name, now, new_id))
 
 
 def _lines(

@@ -2,6 +2,7 @@
 
 A rollout always leaves `min_healthy` slots with a ready task. If the user did not set it, slots
 whose tasks cannot be placed are not counted, so a service that lost a node can still be updated.
+That does not hold for a stateful service, whose members may need each other for a quorum.
 """
 
 from collections.abc import Collection, Sequence
@@ -28,7 +29,7 @@ def min_available(policy: UpdatePolicy, slots: Sequence[Slot], room: Headroom) -
         policy = replace(policy, order=UpdateOrder.STOP_FIRST)
     least = amounts.min_healthy(policy, len(slots), exclusive=room.exclusive)
     may_empty = room.exclusive or policy.order is UpdateOrder.STOP_FIRST
-    if policy.min_healthy or not may_empty:
+    if policy.min_healthy or not may_empty or room.service.spec.stateful:
         return least
     unschedulable = sum(has_only_pending(slot) and not room.free_for(slot) for slot in slots)
     return max(0, least - unschedulable)

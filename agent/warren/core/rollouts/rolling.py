@@ -18,6 +18,7 @@ from warren.core.placement.slots import Slot, stable_at
 from warren.core.rollouts import capacity, failures, prepull
 from warren.core.rollouts.contexts import RolloutContext, RolloutStep
 from warren.model.rollouts import Rollout, RolloutState, UpdateOrder
+from warren.model.services import SlotOrder
 from warren.model.tasks import TaskState
 from warren.model.units import format_duration
 
@@ -169,6 +170,9 @@ def _choose_batch(context: RolloutContext, waiting: list[int]) -> tuple[int, ...
     most = amounts.parallelism(policy, context.replicas)
     if policy.order is UpdateOrder.START_FIRST:
         return tuple(waiting[:most])
+    spec = context.service.spec
+    if spec.stateful and spec.slot_order is SlotOrder.PARALLEL and not context.served:
+        return tuple(waiting)  # Members may become healthy only together with their peers.
     may_stop = context.served - context.min_available
     chosen: list[int] = []
     for number in waiting:

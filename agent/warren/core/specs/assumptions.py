@@ -7,7 +7,6 @@ new stack. Such a dry run is planned as if they existed, and reports what is mis
 from collections.abc import Iterable
 from datetime import datetime
 
-from warren.model import containers
 from warren.model.records import replace
 from warren.model.secrets import (
     ConfigSpec,
@@ -21,8 +20,8 @@ from warren.model.secrets import (
     WrappedKey,
 )
 from warren.model.services import Service, ServiceSpec
-from warren.model.volumes import LOCAL, MountKind, Volume, VolumeSpec
-from warren.state import maps, references, routes
+from warren.model.volumes import LOCAL, Volume, VolumeSpec
+from warren.state import maps, mounts, references, routes
 from warren.state.cluster import ClusterState
 
 _SHARED_DRIVER = "nfs"
@@ -40,8 +39,8 @@ def assume_dependencies(
         if references.version(state, key) is None:
             state = _with_file(state, key, now)
             missing.append(f"{key.kind.value} {key.name}")
-    for mount in containers.all_mounts(spec):
-        if mount.type is MountKind.VOLUME and mount.source and mount.source not in state.volumes:
+    for mount in mounts.volume_mounts(spec):
+        if mount.source and mount.source not in state.volumes:
             driver = _SHARED_DRIVER if spec.is_global else LOCAL
             volume = Volume(
                 spec=VolumeSpec(name=mount.source, driver=driver, shared=True),

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 
 from warren.core import amounts
 from warren.core.specs import file_references
-from warren.model import containers
+from warren.model import containers, slot_templates
 from warren.model.constraints import DNS_LABEL
 from warren.model.errors import FailedPrecondition, InvalidInput
 from warren.model.rollouts import Strategy, UpdateOrder
@@ -100,7 +100,7 @@ def _is_normalized(path: str) -> bool:
 def _check_source(mount: MountSpec, path: str) -> None:
     if mount.type is not MountKind.TMPFS:
         for name, given in (("size", mount.size), ("mode", mount.mode)):
-            if given:
+            if given and not (name == "mode" and mount.per_slot):
                 message = f"is only valid for type tmpfs, not {mount.type.value}"
                 raise InvalidInput(message, path=f"{path}.{name}")
     if mount.from_image and mount.type is not MountKind.VOLUME:
@@ -126,7 +126,7 @@ def _check_source(mount: MountSpec, path: str) -> None:
 def _check_volumes(spec: ServiceSpec, state: ClusterState) -> None:
     nodes: dict[str, str] = {}
     for path, mount in _mounts_by_path(spec):
-        if mount.type is not MountKind.VOLUME:
+        if mount.type is not MountKind.VOLUME or mount.per_slot:
             continue
         volume = state.volumes.get(mount.source)
         if volume is None:
@@ -187,14 +187,17 @@ def _check_other_writers(spec: ServiceSpec, volume: Volume, state: ClusterState,
     name = volume.spec.name
     for other in sorted(state.services):
         service = state.services[other]
-        if (
-            other == spec.name
-            or service.removing
-            or name not in mounts.writable_volumes(service.spec)
-        ):
+        if other == spec.name or service.removing or not _may_write(service.spec, name):
             continue
         message = f"volume {name} is not shared, and service {other} already writes to it"
         raise FailedPrecondition(f"{path}.source: {message}")
+
+
+def _may_write(spec: ServiceSpec, name: str) -> bool:
+    """Returns whether the service writes to the volume, or would after scaling up."""
+    per_slot = (each for each in slot_templates.per_slot_mounts(spec) if not each.read_only)
+    is_of_slot = any(mounts.is_slot_volume(each, name) for each in per_slot)
+    return is_of_slot or name in mounts.writable_volumes(spec)
 
 
 def check_sharing(state: ClusterState, volume: Volume) -> None:

@@ -11,7 +11,13 @@ from warren.api import convert, warren_pb2
 from warren.core import redaction, views
 from warren.core.plans import dependencies, services
 from warren.core.rollouts import starts
-from warren.core.specs import assumptions, file_references, image_metadata, registry_credentials
+from warren.core.specs import (
+    assumptions,
+    file_references,
+    image_metadata,
+    registry_credentials,
+    stateful_specs,
+)
 from warren.core.specs.image_metadata import ImageInspection
 from warren.core.specs.merging import SpecEdit
 from warren.manager import planning, time_slices
@@ -119,7 +125,11 @@ class ServicesApi:
             known = before.routes if before else ()
             route_certificates.check(self._decryptor, state, routes.of_service(after), known)
             edit = SpecEdit(before=before, after=after, version=version)
-            warnings = (*missing, *image_metadata.all_warnings(after, found))
+            warnings = (
+                *missing,
+                *image_metadata.all_warnings(after, found),
+                *stateful_specs.warnings(after),
+            )
             return self._put(seen, edit, options, warnings, policy)
 
         return decide
