@@ -24,6 +24,8 @@ def dropped_keys(state: ClusterState, declared: ManifestKeys) -> Mapping[str, An
     if not omitted or not _is_tracked(declared):
         return {}
     spec = provenances.stored(state, declared.object).spec
+    if getattr(spec, "autoscale", None) is not None:
+        omitted.discard("replicas")  # The count is the autoscaler's, and not a leftover.
     defaults = {
         each.name: each.default if each.default_factory is MISSING else each.default_factory()
         for each in fields(spec)

@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from datetime import datetime
 
 from warren.core import names, redaction
+from warren.core.autoscaling import events as autoscale_events
 from warren.core.certificates import views as certificate_views
 from warren.core.jobs import views as job_views
 from warren.core.plans import services
@@ -61,9 +62,9 @@ def leader_changed(state: ClusterState, name: str, now: datetime) -> Event:
 
 def _service_events(before: ClusterState, after: ClusterState, now: datetime) -> Iterator[Event]:
     for name in sorted(maps.changed_keys(before.services, after.services)):
-        change = _service_change(before.services.get(name), after.services.get(name))
-        if change is not None:
-            kind, message = change
+        old, new = before.services.get(name), after.services.get(name)
+        steps = autoscale_events.derive(old, new) if old and new else ()
+        for kind, message in filter(None, (_service_change(old, new), *steps)):
             yield Event(
                 index=after.index, at=now, kind=kind, message=f"{name} {message}", service=name
             )
@@ -136,6 +137,8 @@ def _service_change(old: Service | None, new: Service | None) -> tuple[EventKind
     if new.removing and not old.removing:
         return EventKind.SERVICE_REMOVING, "is being removed"
     found = services.changes(redaction.redact(old.spec), redaction.redact(new.spec))
+    if new.last_scaling not in (None, old.last_scaling):  # The step has an event of its own.
+        found = tuple(each for each in found if each.path != "replicas")
     if not found:
         return None
     parts = [_format_change(each) for each in found]

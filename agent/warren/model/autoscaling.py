@@ -109,3 +109,11 @@ class AutoscaleStatus:
     """The replica count that the metrics call for, before the stabilization windows apply."""
     message: str = ""
     """The one-line reason for the current replica count."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class QueryResult:
+    """The result of a Prometheus query: one value for each series, or the reason for a failure."""
+
+    values: tuple[float, ...] = ()
+    problem: str = ""

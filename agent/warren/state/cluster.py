@@ -89,6 +89,10 @@ class ClusterState(Cached):
         """Returns the services that have a rollout in progress, by name."""
         return self._service_index().rolling
 
+    def autoscaled(self) -> Mapping[str, Service]:
+        """Returns the autoscaled services that are not being removed, by name."""
+        return self._service_index().autoscaled
+
     def avoiding(self) -> Mapping[str, frozenset[str]]:
         """Returns, for each service, the services that list it in `placement.apart_from`."""
         return self._service_index().avoiding

@@ -20,6 +20,8 @@ class ServiceIndex:
     """The service names by virtual IP."""
     rolling: Mapping[str, Service] = field(default_factory=dict)
     """The services that have a rollout in progress, by name."""
+    autoscaled: Mapping[str, Service] = field(default_factory=dict)
+    """The autoscaled services that are not being removed, by name."""
     avoiding: Mapping[str, frozenset[str]] = field(default_factory=dict)
     """The services that list a service in `placement.apart_from`, by that service's name."""
     by_route: Mapping[str, str] = field(default_factory=dict)
@@ -35,6 +37,7 @@ def advance(before: ServiceIndex, services: Mapping[str, Service]) -> ServiceInd
     removed_vips: dict[str, str | None] = {}
     added_vips: dict[str, str | None] = {}
     rolling: dict[str, Service | None] = {}
+    autoscaled: dict[str, Service | None] = {}
     avoiding: dict[str, frozenset[str]] = {}
     ports: dict[str, frozenset[str]] = {}
     removed_routes: dict[str, str | None] = {}
@@ -45,6 +48,8 @@ def advance(before: ServiceIndex, services: Mapping[str, Service]) -> ServiceInd
         if service is not None and service.vip:
             added_vips[service.vip] = name
         rolling[name] = service if service is not None and service.live_rollout else None
+        if _is_autoscaled(service) or _is_autoscaled(old):
+            autoscaled[name] = service if _is_autoscaled(service) else None
         removed_routes |= dict.fromkeys(_routes(old))
         added_routes |= dict.fromkeys(_routes(service), name)
         for other in _apart_from(old) ^ _apart_from(service):
@@ -56,10 +61,15 @@ def advance(before: ServiceIndex, services: Mapping[str, Service]) -> ServiceInd
         services=services,
         by_vip=maps.updated(before.by_vip, removed_vips | added_vips),
         rolling=maps.updated(before.rolling, rolling),
+        autoscaled=maps.updated(before.autoscaled, autoscaled),
         avoiding=maps.updated(before.avoiding, {k: names or None for k, names in avoiding.items()}),
         by_route=maps.updated(before.by_route, removed_routes | added_routes),
         by_port=maps.updated(before.by_port, {k: names or None for k, names in ports.items()}),
     )
+
+
+def _is_autoscaled(service: Service | None) -> bool:
+    return service is not None and service.spec.autoscale is not None and not service.removing
 
 
 def _routes(service: Service | None) -> tuple[str, ...]:

@@ -178,6 +178,8 @@ BY_THE_CLUSTER = {
     "RemoveTask",
     "RenewLease",
     "ResealSecrets",
+    "ScaleService",
+    "SetAutoscaleProblem",
     "SetEdgeProblems",
     "SetHeldPorts",
     "SetImagePruning",

@@ -1,13 +1,13 @@
 """Handles MeasureUsage by querying the workers. Resource usage is not stored in the log."""
 
-from collections.abc import AsyncGenerator, Iterable
+from collections.abc import AsyncGenerator, Iterable, Sequence
 from datetime import timedelta
 
 from warren.api import warren_pb2
 from warren.manager.api import fan_out
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
-from warren.manager.workers.sessions import Sessions
+from warren.manager.workers.sessions import Session, Sessions
 from warren.model.errors import WarrenError
 from warren.model.nodes import Node
 from warren.state.cluster import ClusterState
@@ -38,19 +38,25 @@ class UsagesApi:
             yield response
 
     async def _query(self, node: Node) -> warren_pb2.NodeUsage:
-        name, session = node.spec.name, self._sessions.get(node.id)
-        if session is None:
-            return warren_pb2.NodeUsage(node=name, trouble="the node is not connected")
-        if not session.measures_usage:
-            return warren_pb2.NodeUsage(
-                node=name, trouble="the node's agent is too old for this request; upgrade it"
-            )
-        try:
-            response = await session.measure_usage(TIMEOUT)
-        except WarrenError as error:
-            return warren_pb2.NodeUsage(node=name, trouble=str(error))
-        response.node = name
+        response = await query_node(self._sessions.get(node.id))
+        response.node = node.spec.name
         return response
+
+
+async def query_node(
+    session: Session | None, services: Sequence[str] = (), routes: Sequence[str] = ()
+) -> warren_pb2.NodeUsage:
+    """Returns a node's usage without its name, or the reason why there is none."""
+    if session is None:
+        return warren_pb2.NodeUsage(trouble="the node is not connected")
+    if not session.measures_usage:
+        return warren_pb2.NodeUsage(
+            trouble="the node's agent is too old for this request; upgrade it"
+        )
+    try:
+        return await session.measure_usage(TIMEOUT, services, routes)
+    except WarrenError as error:
+        return warren_pb2.NodeUsage(trouble=str(error))
 
 
 def _nodes(state: ClusterState, services: Iterable[str]) -> list[Node]:

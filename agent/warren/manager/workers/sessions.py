@@ -228,10 +228,16 @@ class Session:
             assert isinstance(result, warren_pb2.MeshMeasured)
             return result.links
 
-    async def measure_usage(self, timeout: timedelta) -> warren_pb2.NodeUsage:
-        """Returns the resource usage of this node and its tasks."""
+    async def measure_usage(
+        self, timeout: timedelta, services: Sequence[str] = (), routes: Sequence[str] = ()
+    ) -> warren_pb2.NodeUsage:
+        """Returns the resource usage of this node and its tasks, or only of the given services and
+        routes.
+        """
         with _Request(self) as request:
-            command = warren_pb2.UsageCommand(request_id=request.id)
+            command = warren_pb2.UsageCommand(
+                request_id=request.id, services=services, routes=routes
+            )
             self.send(warren_pb2.ManagerMessage(measure_usage=command))
             result = await request.single_response(timeout)
             assert isinstance(result, warren_pb2.UsageAnswer)

@@ -1,0 +1,1 @@
+"""Decides the replica counts of autoscaled services."""
