@@ -109,6 +109,8 @@ def check(spec: ServiceSpec, state: ClusterState) -> None:
     """
     taken: dict[str, str] = {}
     for field, reference in _references_by_field(spec):
+        if not has_file(reference):
+            continue
         path = f"{spec.name}.{field}.target"
         error = _target_error(reference)
         if error:
@@ -134,6 +136,11 @@ def require(state: ClusterState, spec: ServiceSpec, what: str) -> None:
     if volume:
         message = f"{spec.name}: {what} mounts volume {volume}, which no longer exists"
         raise FailedPrecondition(message)
+
+
+def has_file(reference: Reference) -> bool:
+    """Returns False for a secret that is only an environment variable."""
+    return not (isinstance(reference, SecretReference) and reference.env and not reference.target)
 
 
 def path_of(reference: Reference) -> str:

@@ -36,7 +36,8 @@ def check(spec: ServiceSpec, state: ClusterState) -> None:
 
 def _check_container(spec: ServiceSpec, owner: str, *, has_sidecars: bool) -> None:
     """Checks the mounts of one container, whose path in the manifest is `owner`."""
-    taken = {file_references.path_of(each): each.name for each in references.all_of(spec)}
+    files = filter(file_references.has_file, references.all_of(spec))
+    taken = {file_references.path_of(each): each.name for each in files}
     targets: dict[str, int] = {}
     for index, mount in enumerate(spec.mounts):
         path = f"{owner}.mounts[{index}]"

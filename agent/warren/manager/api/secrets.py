@@ -6,7 +6,7 @@ the services that follow the secret, in the same command.
 
 from warren.api import convert, warren_pb2
 from warren.core import secrets
-from warren.core.specs import registry_credentials, route_secrets
+from warren.core.specs import registry_credentials, route_secrets, secret_variable_specs
 from warren.core.specs.merging import SpecEdit
 from warren.manager import time_slices
 from warren.manager.api import versioned_files
@@ -52,6 +52,7 @@ class SecretsApi:
             if value is not None:
                 registry_credentials.check_secret(state, after.name, value)
                 route_secrets.check_secret(state, after.name, value)
+                secret_variable_specs.check_secret(state, after.name, value)
             edit = SpecEdit(before=before, after=after, version=version)
             command = PutSecret(
                 value=self._encrypted_version(state, stored, after.name, value),

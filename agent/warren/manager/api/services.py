@@ -16,6 +16,7 @@ from warren.core.specs import (
     file_references,
     image_metadata,
     registry_credentials,
+    secret_variable_specs,
     stateful_specs,
 )
 from warren.core.specs.image_metadata import ImageInspection
@@ -122,6 +123,7 @@ class ServicesApi:
                 if container.registry_secret in state.secrets:
                     value = self._decryptor.newest(state, container.registry_secret)
                     registry_credentials.check_service(container, value)
+            secret_variable_specs.check_service(after, partial(self._decryptor.value, state))
             known = before.routes if before else ()
             route_certificates.check(self._decryptor, state, routes.of_service(after), known)
             edit = SpecEdit(before=before, after=after, version=version)

@@ -57,6 +57,16 @@ class SecretDecryptor:
         """Returns the secret's latest value. Raises FailedPrecondition if decryption fails."""
         return self.sealer(state).open(name, state.secrets[name].newest)
 
+    def value(self, state: ClusterState, key: FileKey) -> bytes | None:
+        """Returns a secret version, or None if it does not exist or cannot be decrypted now."""
+        version = references.version(state, key)
+        if not isinstance(version, SecretVersion):
+            return None
+        try:
+            return self.sealer(state).open(key.name, version)
+        except WarrenError:
+            return None
+
     def credentials(
         self, state: ClusterState, template: TaskTemplate, pending: Mapping[str, bytes] = NO_SECRETS
     ) -> RegistryAuth | None:

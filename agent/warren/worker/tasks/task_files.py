@@ -11,6 +11,7 @@ import logging
 from collections.abc import Callable, Iterable, Mapping
 
 from warren.api import convert, warren_pb2
+from warren.core import secret_variables
 from warren.core.specs import file_references, placeholders, security_specs
 from warren.core.specs.placeholders import NodeFacts
 from warren.drivers.ports import Mount, PlacedFile, TaskFiles
@@ -18,7 +19,7 @@ from warren.model import registries
 from warren.model.errors import FailedPrecondition, WarrenError
 from warren.model.secrets import ConfigReference, FileKey, FileKind, Reference, TaskFile
 from warren.model.services import RegistryAuth, TaskTemplate
-from warren.model.tasks import Task
+from warren.model.tasks import Task, TaskStatus
 from warren.state import references
 from warren.worker.notify import Notifier
 
@@ -120,8 +121,31 @@ class TaskFileStore:
 
         Raises FailedPrecondition or DriverError if a file cannot be provided as specified.
         """
-        files = [self._placed(task, each) for each in references.all_of(task.template)]
+        mounted = filter(file_references.has_file, references.all_of(task.template))
+        files = [self._placed(task, each) for each in mounted]
         return self._driver.place(task.id, files) if files else ()
+
+    def variables(self, template: TaskTemplate) -> Mapping[str, str]:
+        """Returns the environment variables that one container gets from secrets.
+
+        Raises FailedPrecondition if a value is unavailable or does not fit into a variable.
+        """
+        found = {}
+        for each in (each for each in template.secrets if each.env):
+            file = self._known[references.key_of(each)]
+            if file.error:
+                raise FailedPrecondition(file.error)
+            if error := secret_variables.value_error(each.env, file.data):
+                raise FailedPrecondition(f"{file.key} {error}")
+            found[each.env] = file.data.decode()
+        return found
+
+    def redact(self, template: TaskTemplate, status: TaskStatus) -> TaskStatus:
+        """Returns the status without the values of the task's secret variables."""
+        keys = map(references.key_of, secret_variables.references_of(template))
+        found = (self._known[key].data for key in keys if key in self._known)
+        values = [each.decode(errors="replace") for each in found]
+        return secret_variables.redact(status, values) if values else status
 
     def seccomp(self, task: Task) -> bytes:
         """Returns the task's seccomp profile, or b"" if it has none.
