@@ -4,6 +4,7 @@ The fakes in `testing/` pass the same contract tests as the real drivers. Every 
 idempotent, so a worker that crashed during a call can repeat it.
 """
 
+import socket
 from collections.abc import Mapping, Sequence
 from contextlib import AbstractAsyncContextManager
 from dataclasses import dataclass, field
@@ -24,7 +25,7 @@ from warren.model.instances import InstanceState as InstanceState
 from warren.model.nodes import HeldPort as HeldPort
 from warren.model.rollouts import Analysis
 from warren.model.secrets import FileKey, TaskFile
-from warren.model.services import HealthCheck, PullPolicy, RegistryAuth, Secret
+from warren.model.services import HealthCheck, NetworkMode, PullPolicy, RegistryAuth, Secret
 from warren.model.tasks import Task
 from warren.model.usages import Usage
 from warren.model.volumes import Volume, VolumeUsage
@@ -60,6 +61,8 @@ class StartRequest:
     """The search domain for names without a dot."""
     dns_name: str = ""
     """The DNS name of the task's own address, or an empty string if it has none."""
+    node_address: str = ""
+    """The node's mesh address, which is the address of a task in the node's network."""
     mounts: tuple[Mount, ...] = ()
     seccomp: bytes = b""
     """The service's custom seccomp profile, if its security settings specify one."""
@@ -72,7 +75,9 @@ class StartRequest:
         template = self.task.template
         taken = {"localhost", *template.extra_hosts}
         aliases = (name for name in template.hostname_aliases if name not in taken)
-        names = " ".join(dict.fromkeys((self.dns_name, self.task.host_name, *aliases))).lstrip()
+        is_on_host = template.network_mode is NetworkMode.HOST
+        own = socket.gethostname() if is_on_host else self.task.host_name
+        names = " ".join(dict.fromkeys((self.dns_name, own, *aliases))).lstrip()
         extra = sorted(template.extra_hosts.items())
         lines = (
             "127.0.0.1 localhost",
@@ -328,6 +333,8 @@ class BalancerConfig:
     extra_task_networks: tuple[str, ...] = ()
     """More networks that are treated like `task_network`. Changing them disturbs no traffic."""
     mesh_interface: str
+    mesh_network: str = ""
+    """The network of the nodes, which `allow_from` always admits."""
     gateway: str = ""
     """The address of this host on the task network. It is the source address of the host's own
     connections to virtual IPs.

@@ -21,7 +21,7 @@ from warren.model.errors import (
     ImageUnavailable,
     WarrenError,
 )
-from warren.model.services import PullPolicy, RegistryAuth, TaskTemplate
+from warren.model.services import NetworkMode, PullPolicy, RegistryAuth, TaskTemplate
 from warren.model.tasks import Task
 from warren.model.usages import Usage
 
@@ -178,7 +178,7 @@ class FakeRuntime:
             return
         self._dead.discard(instance.sandbox_id)
         address = self._used.pop(instance.sandbox_id, None)
-        if address is not None:
+        if address is not None and not instance.sandbox_id.startswith("host-"):
             self._addresses.append(address)
 
     async def execute(
@@ -243,7 +243,10 @@ class FakeRuntime:
         user, _, group = task.template.user.partition(":")
         for noun, name, known, file in (
             ("user", user, self.users, "/etc/passwd"),
-            ("group", group, self.groups, "/etc/group"),
+            *(
+                ("group", each, self.groups, "/etc/group")
+                for each in (group, *task.template.security.groups)
+            ),
         ):
             if name and not name.isdecimal() and known is not None and name not in known:
                 reason = f"{noun} {name} is not in the image's {file}"
@@ -253,6 +256,9 @@ class FakeRuntime:
         """Returns the requested sandbox if it is alive, or else a new one with an address."""
         if order.sandbox_id in self._used and order.sandbox_id not in self._dead:
             return order.sandbox_id
+        if order.task.template.network_mode is NetworkMode.HOST:
+            self._used[f"host-sandbox-{self._serial}"] = order.node_address
+            return f"host-sandbox-{self._serial}"
         if not self._addresses:
             raise DriverError("no free address in the node's task subnet")
         sandbox_id = f"sandbox-{self._serial}"

@@ -333,9 +333,12 @@ class Worker:
 
     def _dns_settings(self) -> DnsSettings:
         """Returns the DNS settings for tasks that start now."""
-        if self._assignment is None or self._drivers.traffic.resolver is None:
+        if self._assignment is None:
             return DnsSettings()
+        if self._drivers.traffic.resolver is None:
+            return DnsSettings(node_address=self._assignment.mesh.address)
         return DnsSettings(
+            node_address=self._assignment.mesh.address,
             addresses=dns.servers(self._assignment, self._member.node_id),
             domain=self._assignment.spec.dns_domain,
         )

@@ -36,6 +36,7 @@ from warren.drivers.runtime import (
     cri_pb2_grpc,
     cri_requests,
     image_files,
+    image_groups,
     image_platforms,
     registry_hosts,
     reserve,
@@ -404,6 +405,7 @@ class Containerd:
         container_id = created.container_id
         if sandbox.from_reserve:
             await reserve.set_host_name(self._open(), container_id, task.host_name)
+        await image_groups.add(self._open(), container_id, task)
         await self._image_files.fill(self._open(), container_id, order.mounts)
         await volume_owners.claim(self._open(), container_id, order.mounts)
         await runtime.StartContainer(

@@ -83,7 +83,7 @@ class InstanceReader:
             return None
         if response.status.state != cri.SANDBOX_READY:
             return None
-        self._addresses[sandbox_id] = response.status.network.ip
+        self._addresses[sandbox_id] = _address(response.status)
         return response.status
 
     async def is_shared(self, sandbox_id: str, container_id: str) -> bool:
@@ -97,7 +97,7 @@ class InstanceReader:
         if sandbox_id not in self._addresses:
             request = cri.PodSandboxStatusRequest(pod_sandbox_id=sandbox_id)
             response = await self._runtime().PodSandboxStatus(request, timeout=_CALL_TIMEOUT)
-            self._addresses[sandbox_id] = response.status.network.ip
+            self._addresses[sandbox_id] = _address(response.status)
         return self._addresses[sandbox_id]
 
     async def status(self, container_id: str) -> cri.ContainerStatus:
@@ -227,6 +227,10 @@ _STATES = {
     cri.CONTAINER_RUNNING: InstanceState.RUNNING,
     cri.CONTAINER_EXITED: InstanceState.EXITED,
 }
+
+
+def _address(status: cri.PodSandboxStatus) -> str:
+    return status.labels.get(cri_requests.ADDRESS) or status.network.ip
 
 
 def _empty_reserve_ids(

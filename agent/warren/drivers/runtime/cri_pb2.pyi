@@ -1072,6 +1072,7 @@ class LinuxContainerSecurityContext(_message.Message):
     RUN_AS_USER_FIELD_NUMBER: _builtins.int
     RUN_AS_USERNAME_FIELD_NUMBER: _builtins.int
     READONLY_ROOTFS_FIELD_NUMBER: _builtins.int
+    SUPPLEMENTAL_GROUPS_FIELD_NUMBER: _builtins.int
     NO_NEW_PRIVS_FIELD_NUMBER: _builtins.int
     RUN_AS_GROUP_FIELD_NUMBER: _builtins.int
     MASKED_PATHS_FIELD_NUMBER: _builtins.int
@@ -1088,6 +1089,8 @@ class LinuxContainerSecurityContext(_message.Message):
     def namespace_options(self) -> Global___NamespaceOption: ...
     @_builtins.property
     def run_as_user(self) -> Global___Int64Value: ...
+    @_builtins.property
+    def supplemental_groups(self) -> _containers.RepeatedScalarFieldContainer[_builtins.int]: ...
     @_builtins.property
     def run_as_group(self) -> Global___Int64Value: ...
     @_builtins.property
@@ -1107,6 +1110,7 @@ class LinuxContainerSecurityContext(_message.Message):
         run_as_user: Global___Int64Value | None = ...,
         run_as_username: _builtins.str = ...,
         readonly_rootfs: _builtins.bool = ...,
+        supplemental_groups: _abc.Iterable[_builtins.int] | None = ...,
         no_new_privs: _builtins.bool = ...,
         run_as_group: Global___Int64Value | None = ...,
         masked_paths: _abc.Iterable[_builtins.str] | None = ...,
@@ -1116,7 +1120,7 @@ class LinuxContainerSecurityContext(_message.Message):
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["apparmor", b"apparmor", "capabilities", b"capabilities", "namespace_options", b"namespace_options", "run_as_group", b"run_as_group", "run_as_user", b"run_as_user", "seccomp", b"seccomp"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["apparmor", b"apparmor", "capabilities", b"capabilities", "masked_paths", b"masked_paths", "namespace_options", b"namespace_options", "no_new_privs", b"no_new_privs", "privileged", b"privileged", "readonly_paths", b"readonly_paths", "readonly_rootfs", b"readonly_rootfs", "run_as_group", b"run_as_group", "run_as_user", b"run_as_user", "run_as_username", b"run_as_username", "seccomp", b"seccomp"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["apparmor", b"apparmor", "capabilities", b"capabilities", "masked_paths", b"masked_paths", "namespace_options", b"namespace_options", "no_new_privs", b"no_new_privs", "privileged", b"privileged", "readonly_paths", b"readonly_paths", "readonly_rootfs", b"readonly_rootfs", "run_as_group", b"run_as_group", "run_as_user", b"run_as_user", "run_as_username", b"run_as_username", "seccomp", b"seccomp", "supplemental_groups", b"supplemental_groups"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -17,7 +17,7 @@ from warren.drivers.runtime.cgroups import shares_of
 from warren.model import capabilities, stacks, ulimits
 from warren.model.errors import DriverError
 from warren.model.security import DEFAULT, UNCONFINED, Device, Security
-from warren.model.services import TaskTemplate
+from warren.model.services import NetworkMode, TaskTemplate
 
 CLUSTER = "warren.cluster"
 SERVICE = "warren.service"
@@ -26,6 +26,8 @@ ATTEMPT = "warren.attempt"
 SPEC_HASH = "warren.spec-hash"
 RESERVE = "warren.reserve"
 """The label of a sandbox that was created for the reserve. It stays after a task takes it."""
+ADDRESS = "warren.address"
+"""The label with the address of a sandbox in the node's network, for which CRI reports none."""
 
 _CPU_PERIOD_US = 100_000
 _MASKED_PATHS = (
@@ -146,7 +148,18 @@ def sandbox(request: StartRequest, host: HostFacts, *, attempt: int) -> cri.PodS
     )
     if request.dns_servers:
         config.dns_config.CopyFrom(_dns_config(request))
+    if request.task.template.network_mode is NetworkMode.HOST:
+        _join_host_network(config, request)
     return config
+
+
+def _join_host_network(config: cri.PodSandboxConfig, request: StartRequest) -> None:
+    """Shares the node's network, and therefore its host name and its network sysctls."""
+    config.hostname = ""
+    config.labels[ADDRESS] = request.node_address
+    config.linux.security_context.namespace_options.network = cri.NODE
+    for name in _SYSCTLS:
+        del config.linux.sysctls[name]
 
 
 def reserve_sandbox(name: str, host: HostFacts) -> cri.PodSandboxConfig:
@@ -176,6 +189,8 @@ def fits_reserve(request: StartRequest) -> bool:
     """
     template = request.task.template
     is_special = template.security.privileged or template.security.sysctls
+    if template.network_mode is NetworkMode.HOST:
+        return False
     return bool(request.dns_servers) and not is_special and not runtime_handler(template)
 
 
@@ -291,6 +306,7 @@ def _security(
         privileged=security.privileged,
         namespace_options=_namespaces(template),
         readonly_rootfs=security.read_only or False,
+        supplemental_groups=[int(each) for each in security.groups if each.isdecimal()],
         no_new_privs=security.no_new_privileges is not False,
         masked_paths=() if security.privileged else _MASKED_PATHS,
         readonly_paths=() if security.privileged else _READONLY_PATHS,
@@ -319,7 +335,10 @@ def _namespaces(template: TaskTemplate) -> cri.NamespaceOption:
 
     With `init`, PID 1 is the sandbox's process instead, which reaps orphaned processes.
     """
-    return cri.NamespaceOption(pid=cri.POD if template.init else cri.CONTAINER)
+    return cri.NamespaceOption(
+        network=cri.NODE if template.network_mode is NetworkMode.HOST else cri.POD,
+        pid=cri.POD if template.init else cri.CONTAINER,
+    )
 
 
 def _apparmor(security: Security, host: HostFacts) -> cri.SecurityProfile | None:

@@ -44,7 +44,7 @@ class VolumePopulator:
             return
         async with self._filling:
             empty = [mount for mount in mounts if _needs_populating(mount)]
-            layers = await _layers(channel, container_id) if empty else ()
+            layers = await layers_of_container(channel, container_id) if empty else ()
             if len(layers) == 1:
                 await _copy_all(Path(layers[0]), empty)
             elif layers:
@@ -64,7 +64,7 @@ def _needs_populating(mount: Mount) -> bool:
     return mount.from_image and mount.source.is_dir() and not any(mount.source.iterdir())
 
 
-async def _layers(channel: grpc.aio.Channel, container_id: str) -> Sequence[str]:
+async def layers_of_container(channel: grpc.aio.Channel, container_id: str) -> Sequence[str]:
     """Returns the image's layer directories, topmost first."""
     try:
         found = await snapshot_mounts(channel, container_id)

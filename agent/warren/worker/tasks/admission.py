@@ -4,6 +4,7 @@ The policy is reported to the managers and checked again before each start, beca
 does not check it and the configuration may have changed since the task was placed.
 """
 
+import os
 from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -37,6 +38,18 @@ class Admission:
     def _require_present(self, devices: Sequence[Device]) -> None:
         for device in devices:
             path = Path(device.path)
-            if not path.is_char_device() and not path.is_block_device():
+            if path.is_dir():
+                if not _contains_device(path):
+                    raise FailedPrecondition(f"{device.path} has no devices on {self._node_name}")
+            elif not path.is_char_device() and not path.is_block_device():
                 what = "is not a device" if path.exists() else "does not exist"
                 raise FailedPrecondition(f"{device.path} {what} on {self._node_name}")
+
+
+def _contains_device(directory: Path) -> bool:
+    """Returns True if a device is below the directory. The runtime skips symbolic links there."""
+    paths = (Path(parent, name) for parent, _, names in os.walk(directory) for name in names)
+    return any(
+        not path.is_symlink() and (path.is_char_device() or path.is_block_device())
+        for path in paths
+    )

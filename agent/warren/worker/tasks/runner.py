@@ -48,6 +48,8 @@ class DnsSettings:
 
     addresses: tuple[str, ...] = ()
     domain: str = ""
+    node_address: str = ""
+    """The address that the names of a task in the node's network resolve to."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -385,6 +387,7 @@ class TaskRunner:
                 StartRequest(
                     dns_servers=names.addresses,
                     dns_domain=names.domain,
+                    node_address=names.node_address,
                     dns_name=dns.name_of(task, names.domain),
                     task=task,
                     attempt=action.attempt,

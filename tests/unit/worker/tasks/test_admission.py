@@ -7,6 +7,7 @@ import pytest
 from warren.model.errors import FailedPrecondition
 from warren.model.secrets import ConfigReference, FileKey, FileKind, TaskFile
 from warren.model.security import Allowances, Device, Security
+from warren.model.services import TaskTemplate
 from warren.model.tasks import Task, TaskState
 from warren.testing.fake_runtime import FakeRuntime
 from warren.testing.fake_task_files import FakeTaskFiles
@@ -42,7 +43,13 @@ def test_a_device_must_be_allowed_and_exist() -> None:
         == "w1 does not have /dev/zero available to tasks (allow_devices)"
     )
     assert refusal("/dev/gone", "/dev/gone") == "/dev/gone does not exist on w1"
-    assert refusal("/dev/fd", "/dev/fd") == "/dev/fd is not a device on w1"
+    assert refusal("/dev/fd", "/dev/fd") == "/dev/fd has no devices on w1"
+
+
+def test_a_directory_of_devices_is_admitted() -> None:
+    template = TaskTemplate(image="web:1", security=Security(devices=(Device(path="/dev/pts"),)))
+
+    Admission("w1", Allowances(devices=("/dev/pts",))).require(template)
 
 
 @in_virtual_time
