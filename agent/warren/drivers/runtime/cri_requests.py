@@ -214,10 +214,13 @@ def _dns_config(request: StartRequest) -> cri.DNSConfig:
     own = (stacks.domain_of(stack, request.dns_domain),) if stack else ()
     # An alias may contain dots. With ndots:1, musl would never search the stack's domain for it,
     # and other resolvers would prefer a public name. Resolvers cap ndots at 15.
-    dots = 15 if stack else 1
+    # The same applies to the host names of a stateful task's peers, such as `mq.2`.
+    is_stateful = request.task.template.stateful
+    peers = (f"tasks.{request.task.service}.{request.dns_domain}",) if is_stateful else ()
+    dots = 15 if stack or is_stateful else 1
     return cri.DNSConfig(
         servers=request.dns_servers,
-        searches=(*own, request.dns_domain),
+        searches=(*own, request.dns_domain, *peers),
         # A dead DNS server is skipped after one second instead of five.
         options=(f"ndots:{dots}", "timeout:1", "attempts:3"),
     )

@@ -18,7 +18,7 @@ from typing import assert_never
 from warren.core.tasks import lifecycle
 from warren.core.traffic import dns
 from warren.drivers.ports import Mount, Prober, Runtime, StartRequest
-from warren.model import hardening
+from warren.model import hardening, placeholders
 from warren.model.backoff import Backoff
 from warren.model.errors import WarrenError
 from warren.model.instances import Instance, InstanceState
@@ -363,8 +363,9 @@ class TaskRunner:
         found again.
         """
         files, volumes = self._context.files, self._context.volumes
-        template = hardening.in_effect(action.task.template)
-        task = replace(action.task, template=template)
+        task = placeholders.expand_task(action.task, self._context.node_name)
+        template = hardening.in_effect(task.template)
+        task = replace(task, template=template)
         self._context.admission.require(template)
         try:
             async with asyncio.timeout(None) as self._interrupt:
