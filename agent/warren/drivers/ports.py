@@ -66,6 +66,8 @@ class StartRequest:
     mounts: tuple[Mount, ...] = ()
     seccomp: bytes = b""
     """The service's custom seccomp profile, if its security settings specify one."""
+    secret_env: Mapping[str, str] = field(default_factory=dict, repr=False)
+    """The variables that come from secrets. They must not get into labels, errors or logs."""
 
     def hosts(self, address: str) -> str:
         """Returns the task's `/etc/hosts` for its address, without any of the host's entries.

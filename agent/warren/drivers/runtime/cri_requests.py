@@ -242,7 +242,10 @@ def container(request: StartRequest, host: HostFacts, files: GeneratedFiles) -> 
         command=template.command,
         args=template.args,
         working_dir=template.working_dir,
-        envs=[cri.KeyValue(key=key, value=value) for key, value in template.env.items()],
+        envs=[
+            cri.KeyValue(key=key, value=value)
+            for key, value in {**template.env, **request.secret_env}.items()
+        ],
         labels=labels(request, host.cluster_id),
         annotations=_annotations(template.security),
         mounts=mounts,

@@ -236,6 +236,9 @@ class TaskRunner:
 
     def _advance(self, progress: lifecycle.TaskProgress) -> None:
         """Stores the new progress, reports it to the manager and logs status changes."""
+        if self._task is not None and progress.status != self._progress.status:
+            redacted = self._context.files.redact(self._task.template, progress.status)
+            progress = replace(progress, status=redacted)
         before, self._progress = self._progress, progress
         if not self._assigned or self._task is None:
             return
@@ -396,6 +399,7 @@ class TaskRunner:
                     node_name=self._context.node_name,
                     mounts=mounts,
                     seccomp=files.seccomp(task),
+                    secret_env=files.variables(task.template),
                     log_path=task_logs.path_of(
                         self._context.log_dir, self._task_id, action.attempt
                     ),
