@@ -16,6 +16,7 @@ from warren.core.plans import dependencies
 from warren.core.plans import rollouts as rollout_plans
 from warren.core.plans.simulation import Simulation, SimulationRound, TaskCreation, TaskStop
 from warren.core.specs import (
+    autoscale_specs,
     dependency_specs,
     file_references,
     health_specs,
@@ -77,6 +78,7 @@ def merge(before: ServiceSpec | None, spec: ServiceSpec, fields: Iterable[str]) 
             "is only valid in replicated mode: for a job, use job.completions and job.parallelism"
         )
         raise InvalidInput(message, path=f"{spec.name}.replicas")
+    merged = autoscale_specs.with_replicas(before, merged, given)
     merged = replace(merged, stop_signal=_stop_signal(before, merged))
     merged = _without_empty_update(before, merged)
     if merged.registry_secret and "registry_auth" not in given:
@@ -144,6 +146,7 @@ def check(spec: ServiceSpec, state: ClusterState) -> None:
         )
         raise InvalidInput(message, path=f"{spec.name}.mode")
     _check_values(before.spec if before is not None else None, spec)
+    autoscale_specs.check(spec, state)
     sidecar_specs.check(spec)
     _check_ports(spec)
     for container in sidecar_specs.labeled(spec):
@@ -157,6 +160,10 @@ def check(spec: ServiceSpec, state: ClusterState) -> None:
     dependency_specs.check(spec, state)
     registry_credentials.check(spec, state)
     update_specs.check(spec, state)
+    if spec.autoscale is not None:  # A rollout must also be possible with the fewest tasks.
+        fewest = replace(spec, replicas=spec.autoscale.min)
+        stateful_specs.check(fewest, state)
+        update_specs.check(fewest, state)
     job_specs.check(spec, before.spec if before is not None else None)
     stack_specs.check(spec, state)
     if before is not None and before.removing:
