@@ -21,6 +21,7 @@ POLLING_MODULES = (
     "host_runtime",
     "acme",
     "loop_monitor",
+    "autoscaler",
     "ingress_monitor",
     "isolation_monitor",
     "sync_loop",

@@ -36,7 +36,7 @@ from warren.manager.api.route_certificates import RouteCertificatesApi
 from warren.manager.api.routes import RoutesApi
 from warren.manager.api.secret_keys import SecretKeysApi
 from warren.manager.api.secrets import SecretsApi
-from warren.manager.api.services import ServicesApi
+from warren.manager.api.services import AutoscaleStatusOf, ServicesApi
 from warren.manager.api.stores import CallManager, StoresApi, call_unavailable
 from warren.manager.api.tasks import TasksApi
 from warren.manager.api.tokens import TokensApi
@@ -68,6 +68,7 @@ def api_handlers(
     gateway: Gateway | None = None,
     silence: Callable[[], Silence] = Silence,
     call_manager: CallManager = call_unavailable,
+    autoscale_status: AutoscaleStatusOf = lambda _: None,
 ) -> dict[str, RpcHandler]:
     """Returns the handlers of all services except `Dispatcher`, keyed by full method name."""
     streams = streams or StreamRelays(context, sessions)
@@ -77,7 +78,9 @@ def api_handlers(
         volumes=VolumesApi(context, sessions),
         nodes=NodesApi(context, sessions),
         cluster=ClusterApi(context, query_member, sessions.ca_followed, silence),
-        services=ServicesApi(context, convergence, ImageInspector(sessions, context.now)),
+        services=ServicesApi(
+            context, convergence, ImageInspector(sessions, context.now), autoscale_status
+        ),
         routes=RoutesApi(context, sessions),
     )
     apis = (

@@ -21,6 +21,7 @@ from warren.manager.event_log import EventLog
 from warren.manager.gateway.gateway import Gateway
 from warren.manager.handlers import api_handlers, session_handlers
 from warren.manager.leader.analysis import AnalysisLoop
+from warren.manager.leader.autoscaler import Autoscaler
 from warren.manager.leader.cluster_init import initialize_cluster
 from warren.manager.leader.demotion import remove_demoted
 from warren.manager.leader.ingress_monitor import IngressMonitor
@@ -67,6 +68,7 @@ class Manager:
         self._event_log = EventLog(context, self.gateway.on_state_change)
         streams = StreamRelays(context, sessions)
         prepuller = ImagePrepuller(context, sessions, liveness)
+        self._autoscaler = Autoscaler(context, sessions)
         handlers = api_handlers(
             context,
             sessions,
@@ -79,6 +81,7 @@ class Manager:
             self.gateway,
             lambda: liveness.silence,
             self._forwarder.call_manager,
+            autoscale_status=self._autoscaler.status_of,
         )
         self.dispatcher = Dispatcher(context, sessions, liveness, reports)
         handlers.update(session_handlers(self.dispatcher, streams))
@@ -94,6 +97,7 @@ class Manager:
             reconciler.run,
             prepuller.run,
             AnalysisLoop(context, sessions, examiner or HttpAnalysisRunner()).run,
+            self._autoscaler.run,
             reports.run,
             self.dispatcher.publisher.run,
             SecretReencryptor(context).run,
@@ -186,6 +190,7 @@ class Manager:
             ),
             silent_nodes=self._liveness.silence.count if store.status.is_leader else 0,
             loop_lag=self._loop_monitor.metric(),
+            autoscale=self._autoscaler.statuses(),
         )
         # The metrics go over all tasks, which takes too long for the event loop of a large cluster.
         return sessions + await asyncio.to_thread(measure)

@@ -4,7 +4,7 @@ The `raft_*` metrics describe the replicated log on both storage engines.
 """
 
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from datetime import datetime, timedelta
 
 from warren.api import exposition
@@ -12,6 +12,8 @@ from warren.api.exposition import Metric, Sample, counter, gauge, metric_family
 from warren.core.certificates import renewal
 from warren.core.cluster import capacity
 from warren.core.placement import eligibility
+from warren.manager import autoscale_metrics
+from warren.model.autoscaling import AutoscaleStatus
 from warren.model.conditions import ConditionState
 from warren.model.jobs import RunState
 from warren.model.nodes import NodeState
@@ -33,6 +35,7 @@ def manager_metrics(
     backup_at: datetime | None = None,
     silent_nodes: int = 0,
     loop_lag: Metric | None = None,
+    autoscale: Mapping[str, AutoscaleStatus] | None = None,
 ) -> tuple[Metric, ...]:
     """Returns all metrics of this manager."""
     is_leader = status.is_leader
@@ -109,6 +112,7 @@ def manager_metrics(
         _conditions(state),
         _runtimes(state),
         *service_metrics(state),
+        *autoscale_metrics.of_services(state, autoscale or {}),
     )
 
 

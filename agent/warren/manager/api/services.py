@@ -30,6 +30,7 @@ from warren.manager.workers.convergence import ConvergenceTracker, NodeProgress
 from warren.manager.workers.image_inspector import ImageInspector
 from warren.manager.workers.task_files import NO_SECRETS, SecretDecryptor
 from warren.model import containers, update_overrides
+from warren.model.autoscaling import AutoscaleStatus
 from warren.model.errors import WarrenError
 from warren.model.nodes import Node
 from warren.model.rollouts import UpdatePolicy
@@ -52,6 +53,8 @@ PROGRESS_INTERVAL = 0.1
 
 _ARCHITECTURES_SINCE = versions.FIELDS_SINCE[ServiceSpec, "architectures"]
 
+AutoscaleStatusOf = Callable[[str], AutoscaleStatus | None]
+"""A function that returns the latest evaluation of a service, given its name."""
 _PlanResult = tuple[tuple[str, ...], RolloutPlan | None]
 
 
@@ -76,9 +79,11 @@ class ServicesApi:
         context: ManagerContext,
         convergence: ConvergenceTracker | None = None,
         inspector: ImageInspector | None = None,
+        autoscale_status: AutoscaleStatusOf = lambda _: None,
     ) -> None:
         self._context = context
         self._inspector = inspector
+        self._autoscale_status = autoscale_status
         self._convergence = convergence
         self._decryptor = SecretDecryptor(context.keyring)
 
@@ -327,6 +332,8 @@ class ServicesApi:
             view = views.service_summary(state, name, behind)
         else:
             view = views.service_view(state, name, self._context.now(), behind)
+        if view.service.spec.autoscale is not None:
+            view = replace(view, autoscale=self._autoscale_status(name))
         if self._convergence is None or not self._context.is_leader():
             return view
         return views.with_policy_warnings(
