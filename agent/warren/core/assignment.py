@@ -13,7 +13,7 @@ from warren.core import index
 from warren.core.cluster import mesh
 from warren.core.index import TaskIndex
 from warren.core.placement import eligibility
-from warren.core.traffic import edge_tables, network_policy, pins, shares
+from warren.core.traffic import edge_tables, network_policy, pins, shares, slot_names
 from warren.core.traffic.edge_tables import EdgeTables
 from warren.model.assignments import (
     Assignment,
@@ -227,6 +227,7 @@ def _traffic(
         stack="" if service.spec.is_job else service.spec.stack,
         aliases=service.spec.aliases,
         open_ports=service.spec.open_ports,
+        holders=slot_names.holders(state, ordered) if service.spec.stateful else (),
     )
 
 

@@ -9,11 +9,11 @@ the node is silent. Otherwise their host ports would refuse connections.
 """
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
 
 from warren.core import assignment
-from warren.core.traffic import pins
+from warren.core.traffic import pins, slot_names
 from warren.model.assignments import Assignment, Endpoint, ServiceTraffic
 from warren.model.tasks import Task, TaskStatus
 from warren.state import maps
@@ -84,7 +84,7 @@ def _drains_ready_task(traffic: ServiceTraffic | None, own: Iterable[Task]) -> b
 
 
 def _with_local_endpoints(
-    traffic: ServiceTraffic, own: Iterable[Task], node_id: str, weight: int
+    traffic: ServiceTraffic, own: Collection[Task], node_id: str, weight: int
 ) -> ServiceTraffic:
     weights = {e.task_id: e.weight for e in traffic.endpoints}
     if traffic.divided:
@@ -100,7 +100,12 @@ def _with_local_endpoints(
             endpoints.append(replace(known, pinned=pins.routes_to(traffic.pin, task), new=is_new))
         elif assignment.may_have_connections(task):
             draining.append(known)
-    return replace(traffic, endpoints=_ordered(endpoints), draining=_ordered(draining))
+    return replace(
+        traffic,
+        endpoints=_ordered(endpoints),
+        draining=_ordered(draining),
+        holders=slot_names.with_local_addresses(traffic.holders, own),
+    )
 
 
 def _ordered(endpoints: Iterable[Endpoint]) -> tuple[Endpoint, ...]:

@@ -6,6 +6,13 @@
     _http._tcp.web.warren.internal     SRV  the port named http, at web
     _http._tcp.tasks.web.…             SRV  the same port, at each endpoint's own name
 
+The names of a stateful service's slots follow the tasks that hold them, ready or not:
+
+    3.tasks.mq.warren.internal         A    the task in slot 3
+    mq.3.tasks.mq.warren.internal      A    the same task by its host name; peers search tasks.mq
+    peers.mq.warren.internal           A    every task
+    7.1.88.10.in-addr.arpa             PTR  the name of the slot whose task has this address
+
 A service in a stack also has these records for each of its names in the stack, such as
 `db._shop.warren.internal`. See `model/stacks.py`.
 
@@ -18,7 +25,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from ipaddress import IPv4Network
 
 from warren.model import stacks
-from warren.model.assignments import Assignment, ServiceTraffic
+from warren.model.assignments import Assignment, ServiceTraffic, SlotHolder
 from warren.model.services import Port
 from warren.model.tasks import Task
 from warren.state import maps
@@ -68,6 +75,8 @@ class RecordCache:
         """The services of each stack, by name."""
         self._stack_records: dict[str, Mapping[str, tuple[str, ...]]] = {}
         """The records of each stack."""
+        self._pointers: dict[str, dict[str, str]] = {}
+        """The PTR record of each reverse name, by service. Briefly, two may have one address."""
         self._records: Mapping[str, tuple[str, ...]] = {}
 
     def of(
@@ -75,16 +84,18 @@ class RecordCache:
     ) -> Mapping[str, tuple[str, ...]]:
         """Returns the records by service name, and those of stacks keyed as in `records_of_stack`.
 
+        Reverse records are keyed by their own names, because addresses move between services.
         Records that equal those of the previous call keep their object identity.
         """
         if domain != self._domain:
             self._domain, self._services, self._records = domain, {}, {}
-            self._stacks, self._stack_records = {}, {}
+            self._stacks, self._stack_records, self._pointers = {}, {}, {}
         touched: set[str] = set()
         for name in maps.changed_keys(self._services, services):
             before, after = self._services.get(name), services.get(name)
             touched |= self._regroup(name, before, after)
             self._put(name, records(domain, after) if after is not None else ())
+            self._update_pointers(name, _pointers(domain, before), _pointers(domain, after))
         for stack in touched:
             found = records_of_stack(domain, stack, self._stacks.get(stack, {}).values())
             for name in {**self._stack_records.get(stack, {}), **found}:
@@ -108,6 +119,18 @@ class RecordCache:
             self._stacks.setdefault(after.stack, {})[name] = after
         return touched
 
+    def _update_pointers(
+        self, service: str, old: Mapping[str, str], new: Mapping[str, str]
+    ) -> None:
+        for name in {**old, **new}:
+            by_service = self._pointers.setdefault(name, {})
+            by_service.pop(service, None)
+            if name in new:
+                by_service[service] = new[name]
+            self._put(name, tuple(sorted(by_service.values())))
+            if not by_service:
+                del self._pointers[name]
+
     def _put(self, name: str, found: tuple[str, ...]) -> None:
         if found == self._records.get(name, ()):
             return
@@ -118,7 +141,32 @@ class RecordCache:
 
 def records(domain: str, service: ServiceTraffic) -> tuple[str, ...]:
     """Returns a service's records as `name ttl class type value`. The output is deterministic."""
-    return tuple(_records(f"{service.name}.{domain}.", service))
+    name = f"{service.name}.{domain}."
+    return (*_records(name, service), *_host_name_records(name, service))
+
+
+def _host_name_records(name: str, service: ServiceTraffic) -> Iterator[str]:
+    for holder in _addressed_holders(service):
+        host_name = holder.host_name
+        # A number is the name of a slot, which may be another one than the holder's.
+        if host_name and not host_name.isdecimal():
+            yield _a_record(f"{host_name}.tasks.{name}", holder.address)
+
+
+def _pointers(domain: str, service: ServiceTraffic | None) -> Mapping[str, str]:
+    """Returns the reverse records of a stateful service's tasks, by name."""
+    if service is None or not service.holders:
+        return {}
+    slots = {
+        ".".join([*reversed(holder.address.split(".")), "in-addr.arpa."]): holder.slot
+        for holder in _addressed_holders(service)
+    }
+    own = f"{service.name}.{domain}."
+    return {name: f"{name} {TTL} IN PTR {_slot_name(own, slot)}" for name, slot in slots.items()}
+
+
+def _addressed_holders(service: ServiceTraffic) -> list[SlotHolder]:
+    return [holder for holder in service.holders if holder.address]
 
 
 def records_of_stack(
@@ -172,6 +220,8 @@ def _records(name: str, service: ServiceTraffic) -> Iterator[str]:
     for endpoint in service.endpoints:
         yield _a_record(tasks, endpoint.address)
         yield _a_record(_slot_name(name, endpoint.slot), endpoint.address)
+    if service.holders:
+        yield from _holder_records(name, service)
     named = [port for port in service.ports if 0 < len(port.name) < LABEL_CHARACTERS_MAX]
     for protocol in sorted({port.protocol.value for port in named}):
         yield _txt_record(f"_{protocol}.{name}", "named ports")
@@ -183,6 +233,15 @@ def _records(name: str, service: ServiceTraffic) -> Iterator[str]:
             yield _txt_record(f"{label}.{tasks}", "no endpoint")
         for slot in slots:
             yield _srv_record(f"{label}.{tasks}", port, _slot_name(name, slot))
+
+
+def _holder_records(name: str, service: ServiceTraffic) -> Iterator[str]:
+    """Yields the records that a stateful service has in addition to those of its endpoints."""
+    known = {(endpoint.slot, endpoint.address) for endpoint in service.endpoints}
+    for holder in _addressed_holders(service):
+        yield _a_record(f"peers.{name}", holder.address)
+        if (holder.slot, holder.address) not in known:
+            yield _a_record(_slot_name(name, holder.slot), holder.address)
 
 
 def _slot_name(service: str, slot: int) -> str:

@@ -335,7 +335,7 @@ def _by_service(text: str, domain: str) -> dict[str, tuple[str, ...]]:
     """Groups the records of one shard file by service.
 
     The label before the domain identifies the service. If it starts with an underscore, it is a
-    stack's label, and the preceding label is included too.
+    stack's label, and the preceding label is included too. A reverse name is a group of its own.
     """
     found: dict[str, list[str]] = {}
     for line in text.splitlines():
@@ -345,7 +345,8 @@ def _by_service(text: str, domain: str) -> dict[str, tuple[str, ...]]:
             name = record.partition(" ")[0].removesuffix(f".{domain}.")
             above, _, last = name.rpartition(".")
             service = f"{above.rpartition('.')[2]}.{last}" if last.startswith("_") else last
-            found.setdefault(service, []).append(record)
+            key = name if name.endswith(".in-addr.arpa.") else service
+            found.setdefault(key, []).append(record)
     return {service: tuple(records) for service, records in found.items()}
 
 

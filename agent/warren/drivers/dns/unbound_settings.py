@@ -123,6 +123,7 @@ server:
   edns-buffer-size: 1232
 {listen}{allow}{zones}  local-zone: "{domain}." static
   local-data: '{start}'
+  local-zone: "in-addr.arpa." transparent
 remote-control:
   control-enable: yes
   control-interface: "{directory}/control.sock"
@@ -132,6 +133,8 @@ view:
   view-first: yes
   local-zone: "{domain}." transparent
   local-data: '{start}'
+  local-zone: "in-addr.arpa." transparent
 {forward}{forwarders}{pieces}"""
+"""The transparent reverse zones keep unbound from adding a zone for a task's reverse record."""
 _SOA_RECORD = "{domain}. 5 IN SOA ns.{domain}. hostmaster.{domain}. 1 3600 600 2147483647 5"
 """The zone's SOA record. Negative responses include it, and are also cached for 5 seconds."""
