@@ -119,6 +119,7 @@ def service_status(
         warnings=(
             *_warnings(state, service),
             *_unknown_callers(state, service),
+            *_autoscale_warnings(service),
             *_global_warnings(state, service, desired, _sort_tasks(held)),
         ),
     )
@@ -171,6 +172,11 @@ def _unknown_callers(state: ClusterState, service: Service) -> Iterator[str]:
             yield (
                 f"allow_from lists service {name}, which does not exist, so the entry has no effect"
             )
+
+
+def _autoscale_warnings(service: Service) -> Iterator[str]:
+    if service.autoscale_problem:
+        yield f"autoscaling lacks a metric, and does not scale down: {service.autoscale_problem}"
 
 
 def _global_warnings(
