@@ -167,6 +167,9 @@ def _check_volume_node(spec: ServiceSpec, volume: Volume, nodes: dict[str, str],
 def _check_writer(spec: ServiceSpec, volume: Volume, path: str) -> None:
     """Checks that a service that writes to an unshared volume runs only one task at a time."""
     one = f"volume {volume.spec.name} is not shared, so it allows only one writer"
+    if spec.autoscale is not None and spec.autoscale.max > 1:
+        message = f"{one}, but autoscale.max is {spec.autoscale.max}"
+        raise InvalidInput(message, path=f"{path}.source")
     if spec.is_global or spec.replicas > 1:
         tasks = "a task on each node" if spec.is_global else f"{spec.replicas} replicas"
         message = f"{one}, but the service has {tasks}"
