@@ -47,6 +47,8 @@ alarms endpoints engine error etcd manager prefix quota_bytes store
 gpus groups withheld
 features depends_on
 sidecars once
+autoscale cpu_percent from_replicas last_step max memory_percent metrics min problem recommended
+requests_per_second scale_down_window scale_up_window to_replicas tolerance
 """
 SHOWN = frozenset(_SHOWN.split())
 """The allowlist of keys whose values are shown. Nested keys are checked again."""

@@ -13,6 +13,7 @@ from warren.client.mesh_reports import mesh as mesh
 from warren.client.mesh_reports import mesh_problems as mesh_problems
 from warren.model import hardening, manifest, units
 from warren.model.accesses import Access
+from warren.model.autoscaling import AutoscaleStatus
 from warren.model.certificates import CertificateView
 from warren.model.events import Event
 from warren.model.leases import LeaseView
@@ -67,8 +68,24 @@ def service(view: ServiceView) -> dict[str, Any]:
             "reason": status.reason,
             "warnings": list(status.warnings),
             **job_results.fields(view.service),
+            **_autoscale(view),
         },
     }
+
+
+def _autoscale(view: ServiceView) -> dict[str, Any]:
+    """Returns the autoscaler's status. Only the leader knows the current values."""
+    if view.service.spec.autoscale is None:
+        return {}
+    status, step = view.autoscale or AutoscaleStatus(), view.service.last_scaling
+    found = {
+        "recommended": status.recommended or None,
+        "message": status.message,
+        "problem": view.service.autoscale_problem,
+        "metrics": [manifest.to_dict(each) for each in status.metrics],
+        "last_step": manifest.to_dict(step) if step is not None else None,
+    }
+    return {"autoscale": found}
 
 
 def _hardening(value: ServiceSpec) -> dict[str, Any]:

@@ -111,7 +111,7 @@ def show(options: Options, views: Sequence[ServiceView]) -> int:
         (
             view.service.spec.name,
             str(view.service.revision),
-            f"{view.status.running}/{view.status.desired}",
+            _tasks(view),
             view.service.spec.image,
             _ports(view.service.spec),
             _state(view) if view.status.converged else truncate(view.status.reason),
@@ -123,6 +123,12 @@ def show(options: Options, views: Sequence[ServiceView]) -> int:
     return listing.show(options, data, headers, rows)
 
 
+def _tasks(view: ServiceView) -> str:
+    policy = view.service.spec.autoscale
+    bounds = f" ({policy.min}-{policy.max})" if policy is not None else ""
+    return f"{view.status.running}/{view.status.desired}{bounds}"
+
+
 def _state(view: ServiceView) -> str:
     from warren.client import job_results
 
@@ -131,6 +137,8 @@ def _state(view: ServiceView) -> str:
         return truncate(job_results.last_failure(service)) or (
             "running" if service.live_runs else "idle"
         )
+    if view.autoscale is not None:
+        return truncate(view.autoscale.message)
     return "complete" if status.complete and not status.running else "running"
 
 

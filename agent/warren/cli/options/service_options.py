@@ -58,6 +58,12 @@ def add_update_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--label-rm", action="append", default=[], metavar="KEY", help="remove a label (repeatable)"
     )
+    parser.add_argument(
+        "--no-autoscale",
+        action="store_true",
+        help="stop autoscaling and keep the current number of replicas; with other --autoscale "
+        "options, replace all autoscale settings",
+    )
     _add_shared(parser)
     update_options.add_removal_options(parser)
 
@@ -282,6 +288,9 @@ def changed_manifest(options: Options, before: ServiceSpec) -> dict[str, Any]:
         if removed:
             kept = {k: v for k, v in now.get(key, {}).items() if k not in removed}
             now[key], given[key] = kept, given.get(key, {})
+    if options.no_autoscale:
+        now["autoscale"] = None
+        given.setdefault("autoscale", None)
     update, removes = now.get("update") or {}, options.no_smoke or options.no_analysis
     if removes or "update" in given:
         given.setdefault("update", {})
