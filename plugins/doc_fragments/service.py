@@ -667,26 +667,14 @@ options:
     version_added: 0.2.0
   depends_on:
     description:
-      - Services that must be up before this service's tasks start.
+      - Services to wait for before the first start and before each rollout, as
+        a list or a mapping by name, as in Compose.
       - The whole value is replaced, not merged.
-    type: list
-    elements: dict
+      - The key C(service) is the name of the service to wait for.
+      - 'The key C(condition) is the state to wait for: service_started (the default),
+        service_healthy or service_completed_successfully.'
+    type: raw
     version_added: 0.2.0
-    suboptions:
-      service:
-        description:
-          - Name of the service to wait for.
-        type: str
-      condition:
-        description:
-          - 'What to wait for: a running task, a healthy task, or a successful run
-            of a job.'
-        type: str
-        choices:
-          - service_started
-          - service_healthy
-          - service_completed_successfully
-        default: service_started
   slot_order:
     description:
       - Whether slots start all at once, or each when the lower ones are ready;

@@ -52,7 +52,7 @@ SERVICE_ARGUMENTS: dict[str, dict[str, Any]] = {
     "routes": {"type": "list", "elements": "dict"},
     "aliases": {"type": "list", "elements": "str"},
     "open_ports": {"type": "bool"},
-    "depends_on": {"type": "list", "elements": "dict"},
+    "depends_on": {"type": "raw"},
     "slot_order": {"type": "str", "choices": ["parallel", "ordered"]},
     "autoscale": {"type": "dict"},
 }

@@ -4,7 +4,7 @@ A service waits for its dependencies before its first task is placed (`placement
 before a rollout changes its first task (`rollouts/dependencies.py`). A job waits before each run.
 Nothing else waits, so a failing dependency never keeps a lost or drained task from being replaced.
 
-    service_started                  a task of the dependency's current revision is running
+    service_started                  a task of the dependency's current revision runs or has run
     service_healthy                  such a task is ready, and the dependency has no rollout
     service_completed_successfully   the last run of a job's current revision succeeded, or all
                                      tasks of another service have exited with 0
@@ -151,7 +151,7 @@ def blocker(state: ClusterState, dependency: Dependency, dependent: str) -> str:
     wanted = [task for task in current if task.wanted]
     match dependency.condition:
         case DependencyCondition.SERVICE_STARTED:
-            is_met = bool(done) or any(task.status.state is TaskState.RUNNING for task in wanted)
+            is_met = any(map(_has_run, current))
         case DependencyCondition.SERVICE_HEALTHY:
             is_met = any(task.ready for task in wanted)
             if is_met and _is_updating(other, dependent):
@@ -159,6 +159,10 @@ def blocker(state: ClusterState, dependency: Dependency, dependent: str) -> str:
         case _:
             is_met = False
     return "" if is_met else _task_blocker(wanted or [t for t in current if t not in done])
+
+
+def _has_run(task: Task) -> bool:
+    return task.status.state is TaskState.RUNNING or task.status.exit_code is not None
 
 
 def _is_updating(service: Service, dependent: str) -> bool:

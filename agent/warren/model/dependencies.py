@@ -3,6 +3,7 @@
 The conditions have the same names as in Compose. `core/dependencies.py` evaluates them.
 """
 
+from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import Enum
 from typing import Annotated
@@ -28,5 +29,26 @@ class Dependency:
     service: Annotated[str, DNS_LABEL, FieldDoc("name of the service to wait for")]
     condition: Annotated[
         DependencyCondition,
-        FieldDoc("what to wait for: a running task, a healthy task, or a successful run of a job"),
+        FieldDoc(
+            "state to wait for: service_started (the default), service_healthy or "
+            "service_completed_successfully"
+        ),
     ] = DependencyCondition.SERVICE_STARTED
+
+
+def long_form(value: object) -> object:
+    """Expands Compose's forms: a list of names, or a mapping from names to settings.
+
+    Anything else is returned unchanged, for the manifest parser to reject.
+    """
+    if isinstance(value, str):
+        return [{"service": value}]
+    if isinstance(value, Mapping):
+        return [{"service": name, **_settings(each)} for name, each in value.items()]
+    if isinstance(value, list | tuple):
+        return [{"service": each} if isinstance(each, str) else each for each in value]
+    return value
+
+
+def _settings(value: object) -> Mapping[str, object]:
+    return value if isinstance(value, Mapping) else {"condition": value}

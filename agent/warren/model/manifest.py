@@ -26,7 +26,7 @@ from typing import (
     get_type_hints,
 )
 
-from warren.model import typed, units
+from warren.model import dependencies, typed, units
 from warren.model.clusters import ClusterSpec
 from warren.model.constraints import Constraint
 from warren.model.errors import InvalidInput
@@ -253,6 +253,9 @@ def _codec(hint: Any) -> tuple[Reader, Writer]:
             lambda value, path: None if value is None else read(value, path),
             lambda value, form: None if value is None else write(value, form),
         )
+    if hint == tuple[dependencies.Dependency, ...]:
+        read, write = _list(*_codec(dependencies.Dependency))
+        return lambda value, path: read(dependencies.long_form(value), path), write
     if origin is tuple:
         return _list(*_codec(get_args(hint)[0]))
     if origin is Mapping:

@@ -400,7 +400,11 @@ class ServiceSpec(TaskTemplate):
     ] = False
     depends_on: Annotated[
         tuple[Dependency, ...],
-        FieldDoc("services that must be up before this service's tasks start", since="0.2.0"),
+        FieldDoc(
+            "services to wait for before the first start and before each rollout, as a list or "
+            "a mapping by name, as in Compose",
+            since="0.2.0",
+        ),
     ] = ()
     slot_order: Annotated[
         SlotOrder,

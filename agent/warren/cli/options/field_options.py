@@ -78,6 +78,7 @@ def _parse_object(text: str, field: DescribedField, flag: str) -> dict[str, Any]
     """Parses an object from comma-separated `KEY=VALUE` pairs.
 
     An example is `host=a.example,allow=10.0.0.0/8,allow=192.0.2.7,rate_limit.requests=100`.
+    The key of the object's first field may be omitted.
     """
     fields = {each.name: each for each in field.inner}
     lists = {name for name, each in fields.items() if get_origin(each.kind) is tuple}
@@ -88,7 +89,10 @@ def _parse_object(text: str, field: DescribedField, flag: str) -> dict[str, Any]
         if get_origin(inner.kind) is tuple
     }
     found: dict[str, Any] = {}
-    for part in text.split(","):
+    first, *rest = text.split(",")
+    if first and "=" not in first:
+        first = f"{field.inner[0].name}={first}"
+    for part in (first, *rest):
         ((key, value),) = common.parse_pairs([part], flag).items()
         outer, _, inner = key.partition(".")
         target, name = (found.setdefault(outer, {}), inner) if inner else (found, key)
