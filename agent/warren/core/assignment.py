@@ -227,6 +227,7 @@ def _traffic(
         stack="" if service.spec.is_job else service.spec.stack,
         aliases=service.spec.aliases,
         open_ports=service.spec.open_ports,
+        labels=service.spec.labels,
         holders=slot_names.holders(state, ordered) if service.spec.stateful else (),
     )
 

@@ -13,7 +13,7 @@ from datetime import datetime
 
 from warren.core import drain_status, names, redaction
 from warren.core.jobs import views as job_views
-from warren.core.placement import eligibility, slots
+from warren.core.placement import device_filters, eligibility, slots
 from warren.core.rollouts import failures, views
 from warren.core.traffic import drain, network_policy, vips
 from warren.model import containers, units
@@ -347,6 +347,7 @@ def node_view(
         tasks=sum(task.wanted for task in live),
         reserved_cpus=round(sum(each.cpus for each in reserved), 3),
         reserved_memory=Bytes(sum(each.memory for each in reserved)),
+        reserved_devices=device_filters.reserved_on(node, (task.template for task in live)),
         departures=drain_status.remaining_tasks(state, node),
     )
 

@@ -6,7 +6,7 @@ explanation add up to the number of nodes.
 """
 
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Protocol as TypingProtocol
 
@@ -15,6 +15,7 @@ from warren.core.placement import (
     architectures,
     condition_filters,
     constraint_filters,
+    device_filters,
     feature_filters,
     loads,
     permissions,
@@ -29,6 +30,8 @@ from warren.model.tasks import DesiredState, Task
 from warren.state import mounts
 from warren.state.cluster import ClusterState
 
+_DETAILED_FILTERS = (architectures.SupportsArchitecture, device_filters.HasDevices)
+"""The filters whose explanation describes the nodes that they rejected."""
 _NO_LOAD = Load()
 _NO_SPREAD: loads.Spread = {}
 
@@ -46,6 +49,8 @@ class NodeInfo:
     millicpus: int = 0
     """The reserved CPU in thousandths, because sums of fractions such as 0.1 are inexact."""
     host_ports: dict[HostPort, int] = field(default_factory=dict)
+    devices: Mapping[str, int] = field(default_factory=dict)
+    """The number of reserved devices of each kind. It is replaced, never modified."""
     live_by_service: dict[str, int] = field(default_factory=dict)
     """The number of live tasks on the node, including stopping ones, for each requested service."""
     wanted: dict[str, int] = field(default_factory=dict)
@@ -90,6 +95,8 @@ class NodeInfo:
         self.millicpus += sign * millicpus(reserved.cpus)
         for port in host_ports(ports) if ports else ():
             self.host_ports[port] = self.host_ports.get(port, 0) + sign
+        if counts := device_filters.counts_of(task.template):
+            self.devices = device_filters.added(self.devices, counts, sign)
         self.tasks += sign * task.wanted
         if containers.all_mounts(task.template):
             for name in mounts.writable_volumes(task.template):
@@ -128,6 +135,7 @@ def node_infos(
             memory=load.memory,
             millicpus=load.millicpus,
             host_ports=dict(load.host_ports),
+            devices=load.devices,
             writers=writers,
         )
     for name in services:
@@ -271,12 +279,13 @@ def exclusive_filters(
 ) -> tuple[Filter, ...]:
     """Returns the filters by which a service's own tasks exclude each other.
 
-    These cover host ports, writers of an unshared volume, and `max_per_node`.
+    These cover host ports, writers of an unshared volume, `max_per_node` and counted devices.
     """
     most = template.placement.max_per_node
     limit = (MaxPerNode(service, most),) if most else ()
     taken = (FreeHostPort(port) for port in host_ports(ports))
-    return (*taken, *volume_filters.writer_filters(state, template), *limit)
+    devices = device_filters.free_filters(template)
+    return (*taken, *volume_filters.writer_filters(state, template), *limit, *devices)
 
 
 def dynamic_filters(
@@ -306,6 +315,7 @@ def node_filters(template: TaskTemplate, state: ClusterState) -> tuple[Filter, .
         *feature_filters.filters_for(template),
         *volume_filters.node_filters(state, template),
         *permissions.required_permissions(template),
+        *device_filters.node_filters(template),
     )
 
 
@@ -325,8 +335,7 @@ def explain(filters: Sequence[Filter], nodes: Sequence[NodeInfo]) -> str:
     if tied is not None:
         return volume_filters.explain_volume_node(tied, _bound_node_reasons(filters, tied, nodes))
     filters = [
-        each.among(nodes) if isinstance(each, architectures.SupportsArchitecture) else each
-        for each in filters
+        each.among(nodes) if isinstance(each, _DETAILED_FILTERS) else each for each in filters
     ]
     rejecting = (_first_rejecting(filters, usage) for usage in nodes)
     rejections = Counter(index for index in rejecting if index is not None)
@@ -358,7 +367,8 @@ def _bound_node_reasons(
 
 
 def _reasons(filters: Sequence[Filter], usage: NodeInfo) -> str:
-    parts = (each.explain(1, 2) for each in filters if not each.passes(usage))
+    failed = device_filters.for_one_node([f for f in filters if not f.passes(usage)], usage)
+    parts = (each.explain(1, 2) for each in failed)
     return ", ".join(part.removeprefix("1 ") for part in parts)
 
 

@@ -7,7 +7,13 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 
-from warren.core.placement import affinity_filters, condition_filters, filters, volume_filters
+from warren.core.placement import (
+    affinity_filters,
+    condition_filters,
+    device_filters,
+    filters,
+    volume_filters,
+)
 from warren.core.placement.filters import NodeInfo
 from warren.core.placement.loads import millicpus
 from warren.core.placement.slots import Slot
@@ -27,8 +33,8 @@ class Headroom:
 
     @property
     def exclusive(self) -> bool:
-        """Returns whether the service's tasks compete for a host port, a volume or
-        `max_per_node`.
+        """Returns whether the service's tasks compete for a host port, a volume, counted devices
+        or `max_per_node`.
         """
         return bool(self._exclusive)
 
@@ -164,8 +170,12 @@ class Headroom:
         memory = sum(each.node.description.memory for each in nodes)
         free_memory = max(0, memory - sum(each.memory for each in nodes))
         on = f"{len(nodes)} {'node' if len(nodes) == 1 else 'nodes'}"
+        devices = "".join(
+            f"{kind} {device_filters.format_free(kind, nodes)}, "
+            for kind, _ in device_filters.counts_of(self._template)
+        )
         amounts = (
-            f"CPUs {free_cpus / 1000:.3g} of {cpus / 1000:.3g}, memory "
+            f"{devices}CPUs {free_cpus / 1000:.3g} of {cpus / 1000:.3g}, memory "
             f"{format_bytes_short(free_memory)} of {format_bytes_short(memory)} free on {on}"
         )
         return f"{amounts}: {'enough' if enough else 'not enough'}"

@@ -8,6 +8,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from itertools import islice
 
+from warren.core.placement import device_filters
 from warren.model import containers
 from warren.model.records import replace
 from warren.model.services import Port, PortMode, Protocol, Service
@@ -32,6 +33,8 @@ class Load:
     """The reserved CPU in thousandths, because sums of fractions such as 0.1 are inexact."""
     host_ports: Mapping[HostPort, int] = field(default_factory=dict)
     """The number of tasks that use each host port."""
+    devices: Mapping[str, int] = field(default_factory=dict)
+    """The number of reserved devices of each kind."""
 
 
 NO_LOAD = Load()
@@ -158,9 +161,9 @@ def millicpus(cpus: float) -> int:
     return round(cpus * 1000)
 
 
-_Footprint = tuple[str, int, int, tuple[HostPort, ...], bool]
-"""A task's footprint: node ID, memory, millicpus, host ports, and whether it is desired to run.
-It is a plain tuple because one is created for every task.
+_Footprint = tuple[str, int, int, tuple[HostPort, ...], device_filters.DeviceCounts, bool]
+"""A task's footprint: node ID, memory, millicpus, host ports, devices, and whether it is desired
+to run. It is a plain tuple because one is created for every task.
 """
 
 
@@ -170,21 +173,24 @@ class _LoadsBuilder:
     def __init__(self, before: Mapping[str, Load]) -> None:
         self._before = before
         self._changed: dict[str, tuple[list[int], dict[HostPort, int]]] = {}
+        self._devices: dict[str, Mapping[str, int]] = {}
 
     def add(self, footprint: _Footprint, sign: int) -> None:
         """Adds the footprint if `sign` is 1, or subtracts it if `sign` is -1."""
-        node_id, memory, millicpus, host_ports, _ = footprint
+        node_id, memory, millicpus, host_ports, devices, _ = footprint
         changed = self._changed.get(node_id)
         if changed is None:
             load = self._before.get(node_id, NO_LOAD)
             changed = ([load.tasks, load.memory, load.millicpus], dict(load.host_ports))
-            self._changed[node_id] = changed
+            self._changed[node_id], self._devices[node_id] = changed, load.devices
         sums, ports = changed
         sums[0] += sign
         sums[1] += sign * memory
         sums[2] += sign * millicpus
         for port in host_ports:
             ports[port] = ports.get(port, 0) + sign
+        if devices:
+            self._devices[node_id] = device_filters.added(self._devices[node_id], devices, sign)
 
     def loads(self) -> Mapping[str, Load]:
         """Returns the loads with all changes applied."""
@@ -193,7 +199,7 @@ class _LoadsBuilder:
         loads = dict(self._before)
         for node_id, (sums, ports) in self._changed.items():
             held = {port: count for port, count in ports.items() if count}
-            loads[node_id] = Load(sums[0], sums[1], sums[2], held)
+            loads[node_id] = Load(sums[0], sums[1], sums[2], held, self._devices[node_id])
             if not sums[0]:
                 del loads[node_id]
         return loads
@@ -261,4 +267,5 @@ def _footprint(task: Task | None, ports: _HostPortsCache) -> _Footprint | None:
     reserved = containers.reservations(task.template)
     cpus = millicpus(reserved.cpus) if reserved.cpus else 0
     wanted = task.desired is DesiredState.RUNNING
-    return task.node_id, reserved.memory, cpus, ports[task.service], wanted
+    devices = device_filters.counts_of(task.template)
+    return task.node_id, reserved.memory, cpus, ports[task.service], devices, wanted

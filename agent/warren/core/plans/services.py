@@ -18,6 +18,7 @@ from warren.core.plans.simulation import Simulation, SimulationRound, TaskCreati
 from warren.core.specs import (
     autoscale_specs,
     dependency_specs,
+    device_specs,
     file_references,
     health_specs,
     job_specs,
@@ -148,6 +149,7 @@ def check(spec: ServiceSpec, state: ClusterState) -> None:
     _check_values(before.spec if before is not None else None, spec)
     autoscale_specs.check(spec, state)
     sidecar_specs.check(spec)
+    device_specs.check(spec)
     _check_ports(spec)
     for container in sidecar_specs.labeled(spec):
         _check_resources(container)
