@@ -62,6 +62,8 @@ class Config:
     """The host paths that tasks may mount, including subpaths. The default is none."""
     allow_privileged: bool = False
     """True if tasks may be privileged, which gives them root access to this host."""
+    allow_host_network: bool = False
+    """True if tasks may use this host's network, which gives them the network access of a node."""
     allow_capabilities: tuple[str, ...] = ()
     """The capabilities that tasks may add to the default ones, or `ALL`."""
     allow_devices: tuple[str, ...] = ()
@@ -138,6 +140,7 @@ class Config:
         implied = (UNCONFINED,) if self.allow_privileged else ()
         return Allowances(
             privileged=self.allow_privileged,
+            host_network=self.allow_host_network or self.allow_privileged,
             capabilities=self.allow_capabilities,
             devices=self.allow_devices,
             sysctls=self.allow_sysctls,

@@ -7,7 +7,7 @@ Two such writes must therefore not be decided on the same state.
 
 from collections.abc import Hashable
 
-from warren.model import stacks
+from warren.model import port_spans, stacks
 from warren.model.services import ServiceSpec
 from warren.state import commands as c
 from warren.state import mounts
@@ -31,7 +31,7 @@ def takes_any(state: ClusterState, command: c.Command | None) -> bool:
 def _claims(spec: ServiceSpec) -> set[Hashable]:
     names = stacks.names_of(spec.stack, spec.name, spec.aliases) if spec.stack else ()
     return {
-        *(port for port in spec.ports if port.published),
+        *((spec.ports[index], span) for index, span in port_spans.of_service(spec).items()),
         *((spec.stack, name) for name in names),
         *(
             (route.address, route.tls, route.client_ca_secret, route.default_certificate)

@@ -47,7 +47,7 @@ def release_edge_ports(state: ClusterState, name: str, now: datetime) -> PutServ
     them.
     """
     spec = state.services[name].spec
-    if not any(port.published in routes.EDGE_PORTS for port in spec.ports):
+    if not routes.published_edge_port(spec.ports):
         return None
     return PutService(
         spec=replace(spec, ports=()), expected_version=state.services[name].version, now=now

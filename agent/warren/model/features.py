@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from enum import Enum
 
 from warren.model import containers
-from warren.model.services import TaskTemplate
+from warren.model.services import NetworkMode, TaskTemplate
 
 
 class Feature(Enum):
@@ -17,6 +17,9 @@ class Feature(Enum):
 
     SECRET_VARIABLES = "secrets as environment variables"
     SIDECARS = "sidecars"
+    HOST_NETWORK = "host networking"
+    GROUPS = "extra groups"
+    SCOPED_PORTS = "port ranges and ports on one address"
     STATEFUL = "stateful services"
     PLACEHOLDERS = "placeholders"
     COUNTED_DEVICES = "GPUs and other counted devices"
@@ -35,6 +38,10 @@ def required_features(template: TaskTemplate) -> tuple[Feature, ...]:
 
 
 def _iter_features(template: TaskTemplate) -> Iterator[Feature]:
+    if template.network_mode is NetworkMode.HOST:
+        yield Feature.HOST_NETWORK
+    if template.security.groups:
+        yield Feature.GROUPS
     if any(each.env for each in template.secrets):
         yield Feature.SECRET_VARIABLES
     if template.stateful:

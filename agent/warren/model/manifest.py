@@ -26,7 +26,7 @@ from typing import (
     get_type_hints,
 )
 
-from warren.model import dependencies, typed, units
+from warren.model import dependencies, port_forms, typed, units
 from warren.model.clusters import ClusterSpec
 from warren.model.constraints import Constraint
 from warren.model.errors import InvalidInput
@@ -34,7 +34,7 @@ from warren.model.field_docs import FieldDoc
 from warren.model.nodes import NodeSpec
 from warren.model.routes import NamedRoute
 from warren.model.secrets import ConfigSpec, SecretSpec
-from warren.model.services import HIDDEN, Bytes, Secret, ServiceSpec
+from warren.model.services import HIDDEN, Bytes, Port, Secret, ServiceSpec
 from warren.model.volumes import VolumeSpec
 
 T = TypeVar("T")
@@ -182,6 +182,8 @@ def parse(kind: type[T], data: object, noun: str) -> tuple[T, tuple[str, ...]]:
 
 def _read_fields(kind: type[T], entries: dict[str, object], path: Path) -> T:
     plan = _plan(kind)
+    if kind is Port:
+        entries = port_forms.expand(entries, format_path(path))
     for key in entries:
         if key not in plan and not is_extension(key):
             raise unknown_key(key, tuple(plan), path)

@@ -101,9 +101,9 @@ class ClusterState(Cached):
         """Returns the service that has a route with this host and path, or an empty string."""
         return self._service_index().by_route.get(address, "")
 
-    def publishers_of(self, port: int) -> frozenset[str]:
-        """Returns the names of the services that publish this port, with any protocol or mode."""
-        return self._service_index().by_port.get(str(port), frozenset())
+    def port_users(self, first: int, last: int) -> frozenset[str]:
+        """Returns the names of the services that may use one of these ports on a node."""
+        return self._service_index().port_users(first, last)
 
     def managers(self) -> tuple[Node, ...]:
         """Returns the nodes with the manager role, sorted by name."""

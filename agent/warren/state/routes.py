@@ -10,9 +10,10 @@ its routes.
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 
+from warren.model import port_spans
 from warren.model.nodes import NodeSpec
 from warren.model.routes import Route
-from warren.model.services import Port, Protocol, Service, ServiceSpec
+from warren.model.services import NetworkMode, Port, Protocol, Service, ServiceSpec
 from warren.state.cluster import ClusterState
 
 EDGE_PORTS = (80, 443)
@@ -128,10 +129,10 @@ def service_port_conflict(state: ClusterState, spec: ServiceSpec) -> str:
     string.
     """
     for position, each in enumerate(spec.ports):
-        if _is_edge_port(each) and (nodes := edge_nodes(state)):
+        if (number := published_edge_port([each])) and (nodes := edge_nodes(state)):
             shown = nodes[0] if len(nodes) == 1 else f"{nodes[0]} and {len(nodes) - 1} more"
             return (
-                f"{spec.name}.ports[{position}].published: {each.published}/tcp is used by the "
+                f"{spec.name}.ports[{position}].published: {number}/tcp is used by the "
                 f"ingress nodes ({shown}); remove the published port and use routes: "
                 f"[{{host: …}}] instead"
             )
@@ -143,7 +144,12 @@ def node_port_conflict(state: ClusterState, spec: NodeSpec) -> str:
     if not spec.edge:
         return ""
     for name, service in sorted(state.services.items()):
-        if held := _published_edge_port(service):
+        if held := _bound_edge_port(state, service, spec.name):
+            return (
+                f"{spec.name}.edge: port {held}/tcp is used on this node's network by service "
+                f"{name}; move its task to another node first"
+            )
+        if held := published_edge_port(service.spec.ports):
             return (
                 f"{spec.name}.edge: port {held}/tcp is published by service {name}; replace that "
                 "published port with a route"
@@ -151,9 +157,25 @@ def node_port_conflict(state: ClusterState, spec: NodeSpec) -> str:
     return ""
 
 
-def _published_edge_port(service: Service) -> int:
-    return next((each.published for each in service.spec.ports if _is_edge_port(each)), 0)
+def published_edge_port(ports: Iterable[Port]) -> int:
+    """Returns a port of the ingress nodes that one of `ports` publishes, or 0."""
+    return edge_port_in(port_spans.published(each) for each in ports if each.published)
 
 
-def _is_edge_port(port: Port) -> bool:
-    return port.published in EDGE_PORTS and port.protocol is Protocol.TCP
+def edge_port_in(spans: Iterable[port_spans.PortSpan]) -> int:
+    """Returns a port of the ingress nodes that one of the spans includes, or 0."""
+    return next(
+        (port for span in spans for port in EDGE_PORTS if span.covers(port, Protocol.TCP)), 0
+    )
+
+
+def _bound_edge_port(state: ClusterState, service: Service, node_name: str) -> int:
+    """Returns an ingress port that a task of the service binds in the node's network, or 0."""
+    if service.spec.network_mode is not NetworkMode.HOST:
+        return 0
+    nodes = (
+        state.nodes.get(task.node_id) for task in state.tasks_of(service.spec.name) if task.wanted
+    )
+    if not any(node is not None and node.spec.name == node_name for node in nodes):
+        return 0
+    return edge_port_in(port_spans.of_service(service.spec).values())

@@ -7,8 +7,11 @@ on the number of changed services and not on the total.
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
+from warren.model import port_spans
 from warren.model.services import Service
 from warren.state import maps
+
+_RANGES = "ranges"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -27,7 +30,12 @@ class ServiceIndex:
     by_route: Mapping[str, str] = field(default_factory=dict)
     """The service names by route address (host and path)."""
     by_port: Mapping[str, frozenset[str]] = field(default_factory=dict)
-    """The names of the services that publish a port, by its number as text."""
+    """The names of the services that use a node port, by its number as text or by `_RANGES`."""
+
+    def port_users(self, first: int, last: int) -> frozenset[str]:
+        """Returns the services that use one of these ports, and all services that use a range."""
+        keys = (_RANGES, *map(str, range(first, last + 1)))
+        return frozenset(name for key in keys for name in self.by_port.get(key, ()))
 
 
 def advance(before: ServiceIndex, services: Mapping[str, Service]) -> ServiceIndex:
@@ -55,7 +63,7 @@ def advance(before: ServiceIndex, services: Mapping[str, Service]) -> ServiceInd
         for other in _apart_from(old) ^ _apart_from(service):
             names = avoiding.get(other, before.avoiding.get(other, frozenset()))
             avoiding[other] = names ^ {name}
-        for port in _published(old) ^ _published(service):
+        for port in _node_ports(old) ^ _node_ports(service):
             ports[port] = ports.get(port, before.by_port.get(port, frozenset())) ^ {name}
     return ServiceIndex(
         services=services,
@@ -79,11 +87,12 @@ def _routes(service: Service | None) -> tuple[str, ...]:
     return tuple(route.address for route in service.spec.routes)
 
 
-def _published(service: Service | None) -> frozenset[str]:
-    """Returns the service's published ports. A service that is being removed has released them."""
+def _node_ports(service: Service | None) -> frozenset[str]:
+    """Returns the service's keys in `by_port`. A service that is being removed has none."""
     if service is None or service.removing:
         return frozenset()
-    return frozenset(str(port.published) for port in service.spec.ports if port.published)
+    spans = port_spans.of_service(service.spec).values()
+    return frozenset(str(span.first) if span.first == span.last else _RANGES for span in spans)
 
 
 def _apart_from(service: Service | None) -> frozenset[str]:

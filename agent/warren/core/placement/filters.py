@@ -19,13 +19,15 @@ from warren.core.placement import (
     feature_filters,
     loads,
     permissions,
+    port_filters,
     volume_filters,
 )
 from warren.core.placement.explanations import format_rejections
-from warren.core.placement.loads import HostPort, Load, host_ports, millicpus
+from warren.core.placement.loads import Load, host_ports, millicpus
 from warren.model import containers, units
 from warren.model.nodes import Availability, Node, NodeRole, NodeState
-from warren.model.services import Port, TaskTemplate
+from warren.model.port_spans import PortSpan
+from warren.model.services import NetworkMode, Port, TaskTemplate
 from warren.model.tasks import DesiredState, Task
 from warren.state import mounts
 from warren.state.cluster import ClusterState
@@ -48,7 +50,7 @@ class NodeInfo:
     memory: int = 0
     millicpus: int = 0
     """The reserved CPU in thousandths, because sums of fractions such as 0.1 are inexact."""
-    host_ports: dict[HostPort, int] = field(default_factory=dict)
+    host_ports: dict[PortSpan, int] = field(default_factory=dict)
     devices: Mapping[str, int] = field(default_factory=dict)
     """The number of reserved devices of each kind. It is replaced, never modified."""
     live_by_service: dict[str, int] = field(default_factory=dict)
@@ -93,7 +95,7 @@ class NodeInfo:
         reserved = containers.reservations(task.template)
         self.memory += sign * reserved.memory
         self.millicpus += sign * millicpus(reserved.cpus)
-        for port in host_ports(ports) if ports else ():
+        for port in host_ports(task.template, ports) if ports else ():
             self.host_ports[port] = self.host_ports.get(port, 0) + sign
         if counts := device_filters.counts_of(task.template):
             self.devices = device_filters.added(self.devices, counts, sign)
@@ -232,15 +234,16 @@ class FreeCpus:
 
 @dataclass(frozen=True, slots=True)
 class FreeHostPort:
-    """Requires that no task on the node publishes the port in `host` mode."""
+    """Requires that no task on the node publishes the port in `host` mode, or binds it there."""
 
-    port: HostPort
+    port: PortSpan
 
     def passes(self, usage: NodeInfo) -> bool:
-        return not usage.host_ports.get(self.port)
+        used = usage.host_ports
+        return not used or not any(count and self.port.overlaps(p) for p, count in used.items())
 
     def explain(self, count: int, total: int) -> str:
-        port = f"port {self.port[0]}/{self.port[1].value}"
+        port = f"port {self.port}"
         part = (f"has {port} in use", f"have {port} in use")
         return format_rejections(count, total, f"{port} is in use on every node", part)
 
@@ -251,13 +254,15 @@ class MaxPerNode:
 
     service: str
     most: int
+    setting: str = "max_per_node"
+    """The setting that the limit comes from."""
 
     def passes(self, usage: NodeInfo) -> bool:
         return usage.live_by_service.get(self.service, 0) < self.most
 
     def explain(self, count: int, total: int) -> str:
         has = f"{self.most} {'task' if self.most == 1 else 'tasks'} of {self.service}"
-        whole = f"every node already has {has} (max_per_node)"
+        whole = f"every node already has {has} ({self.setting})"
         return format_rejections(count, total, whole, (f"already has {has}", f"already have {has}"))
 
 
@@ -283,7 +288,10 @@ def exclusive_filters(
     """
     most = template.placement.max_per_node
     limit = (MaxPerNode(service, most),) if most else ()
-    taken = (FreeHostPort(port) for port in host_ports(ports))
+    if not most and template.network_mode is NetworkMode.HOST:
+        # Two such tasks would bind the same ports, including those that are not declared.
+        limit = (MaxPerNode(service, 1, "network_mode host"),)
+    taken = (FreeHostPort(port) for port in host_ports(template, ports))
     devices = device_filters.free_filters(template)
     return (*taken, *volume_filters.writer_filters(state, template), *limit, *devices)
 
@@ -294,6 +302,7 @@ def dynamic_filters(
     """Returns the filters whose result depends on the node's conditions or on other tasks."""
     return (
         *condition_filters.filters_for(state, service, template),
+        *port_filters.filters_for(template, ports),
         *exclusive_filters(service, template, ports, state),
         *affinity_filters.filters_for(state, service, template),
         *resource_filters(template),

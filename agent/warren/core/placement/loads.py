@@ -9,14 +9,13 @@ from dataclasses import dataclass, field
 from itertools import islice
 
 from warren.core.placement import device_filters
-from warren.model import containers
+from warren.model import containers, port_spans
+from warren.model.port_spans import PortSpan
 from warren.model.records import replace
-from warren.model.services import Port, PortMode, Protocol, Service
+from warren.model.services import NetworkMode, Port, PortMode, Service, TaskTemplate
 from warren.model.tasks import DesiredState, Task, TaskState
 from warren.state import maps, mounts
 from warren.state.cluster import ClusterState
-
-HostPort = tuple[int, Protocol]
 
 _TASKS_PER_STEP = 1000
 _UNPLACED_STATES = (TaskState.PENDING, *(state for state in TaskState if state.terminal))
@@ -31,7 +30,7 @@ class Load:
     memory: int = 0
     millicpus: int = 0
     """The reserved CPU in thousandths, because sums of fractions such as 0.1 are inexact."""
-    host_ports: Mapping[HostPort, int] = field(default_factory=dict)
+    host_ports: Mapping[PortSpan, int] = field(default_factory=dict)
     """The number of tasks that use each host port."""
     devices: Mapping[str, int] = field(default_factory=dict)
     """The number of reserved devices of each kind."""
@@ -147,13 +146,16 @@ def is_placed(task: Task) -> bool:
     return task.status.state not in _UNPLACED_STATES
 
 
-def host_ports(ports: Iterable[Port]) -> tuple[HostPort, ...]:
-    """Returns the published ports that a task uses exclusively on its node."""
-    return tuple(
-        (port.published, port.protocol)
-        for port in ports
-        if port.published and port.mode is PortMode.HOST
-    )
+def host_ports(template: TaskTemplate, ports: Iterable[Port]) -> tuple[PortSpan, ...]:
+    """Returns the ports that a task uses exclusively on its node."""
+    return _host_ports_in(template.network_mode, ports)
+
+
+def _host_ports_in(network: NetworkMode, ports: Iterable[Port]) -> tuple[PortSpan, ...]:
+    if network is NetworkMode.HOST:
+        return tuple(dict.fromkeys(map(port_spans.bound, ports)))
+    own = (port for port in ports if port.published and port.mode is PortMode.HOST)
+    return tuple(map(port_spans.published, own))
 
 
 def millicpus(cpus: float) -> int:
@@ -161,7 +163,7 @@ def millicpus(cpus: float) -> int:
     return round(cpus * 1000)
 
 
-_Footprint = tuple[str, int, int, tuple[HostPort, ...], device_filters.DeviceCounts, bool]
+_Footprint = tuple[str, int, int, tuple[PortSpan, ...], device_filters.DeviceCounts, bool]
 """A task's footprint: node ID, memory, millicpus, host ports, devices, and whether it is desired
 to run. It is a plain tuple because one is created for every task.
 """
@@ -172,7 +174,7 @@ class _LoadsBuilder:
 
     def __init__(self, before: Mapping[str, Load]) -> None:
         self._before = before
-        self._changed: dict[str, tuple[list[int], dict[HostPort, int]]] = {}
+        self._changed: dict[str, tuple[list[int], dict[PortSpan, int]]] = {}
         self._devices: dict[str, Mapping[str, int]] = {}
 
     def add(self, footprint: _Footprint, sign: int) -> None:
@@ -245,18 +247,28 @@ def _affected_tasks(
     return {**same, **{change[0]: change for change in changes}}.values()
 
 
-def _host_ports(service: Service | None) -> tuple[HostPort, ...]:
-    return host_ports(service.spec.ports) if service is not None and service.spec.ports else ()
+_ServicePorts = tuple[tuple[PortSpan, ...], tuple[PortSpan, ...]]
+"""The host ports of a service's tasks in their own network, and in the node's network."""
 
 
-class _HostPortsCache(dict[str, tuple[HostPort, ...]]):
+def _host_ports(service: Service | None) -> _ServicePorts:
+    if service is None or not service.spec.ports:
+        return (), ()
+    ports = service.spec.ports
+    templates = (service.spec, *(each.template for each in service.revisions))
+    is_on_host = any(each.network_mode is NetworkMode.HOST for each in templates)
+    bound = _host_ports_in(NetworkMode.HOST, ports) if is_on_host else ()
+    return _host_ports_in(NetworkMode.CLUSTER, ports), bound
+
+
+class _HostPortsCache(dict[str, _ServicePorts]):
     """A lazy cache of host ports by service name."""
 
     def __init__(self, services: Mapping[str, Service]) -> None:
         super().__init__()
         self._services = services
 
-    def __missing__(self, name: str) -> tuple[HostPort, ...]:
+    def __missing__(self, name: str) -> _ServicePorts:
         self[name] = found = _host_ports(self._services.get(name))
         return found
 
@@ -267,5 +279,6 @@ def _footprint(task: Task | None, ports: _HostPortsCache) -> _Footprint | None:
     reserved = containers.reservations(task.template)
     cpus = millicpus(reserved.cpus) if reserved.cpus else 0
     wanted = task.desired is DesiredState.RUNNING
+    host_ports = ports[task.service][task.template.network_mode is NetworkMode.HOST]
     devices = device_filters.counts_of(task.template)
-    return task.node_id, reserved.memory, cpus, ports[task.service], devices, wanted
+    return task.node_id, reserved.memory, cpus, host_ports, devices, wanted

@@ -12,7 +12,7 @@ from warren.core.placement.explanations import format_rejections
 from warren.core.placement.volume_filters import VolumeTarget, is_below
 from warren.model import capabilities, containers, sysctls
 from warren.model.security import DEFAULT, UNCONFINED, Allowances
-from warren.model.services import TaskTemplate
+from warren.model.services import NetworkMode, TaskTemplate
 
 
 class PermissionKind(Enum):
@@ -23,6 +23,7 @@ class PermissionKind(Enum):
     DEVICE = "allow_devices"
     SYSCTL = "allow_sysctls"
     APPARMOR = "allow_apparmor_profiles"
+    HOST_NETWORK = "allow_host_network"
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,6 +50,8 @@ class HasPermission:
                 return allowed.privileged or self.name in allowed.sysctls
             case PermissionKind.APPARMOR:
                 return self.name in allowed.apparmor_profiles
+            case PermissionKind.HOST_NETWORK:
+                return allowed.host_network
 
     def explain(self, count: int, total: int) -> str:
         verb, rest = self._phrase
@@ -78,6 +81,8 @@ class HasPermission:
                 return "let", f"tasks set {self.name} {key}"
             case PermissionKind.APPARMOR:
                 return "let", f"tasks use the AppArmor profile {self.name} {key}"
+            case PermissionKind.HOST_NETWORK:
+                return "let", f"tasks use the host network {key}"
 
 
 def required_permissions(template: TaskTemplate) -> tuple[HasPermission, ...]:
@@ -88,6 +93,8 @@ def required_permissions(template: TaskTemplate) -> tuple[HasPermission, ...]:
 
 def _iter_permissions(template: TaskTemplate) -> Iterator[HasPermission]:
     security = template.security
+    if template.network_mode is NetworkMode.HOST:
+        yield HasPermission(PermissionKind.HOST_NETWORK)
     if security.privileged:
         yield HasPermission(PermissionKind.PRIVILEGED)
     for name in map(capabilities.name, security.capabilities.add):

@@ -85,7 +85,7 @@ def _for_template(
     if not suitable:
         is_pinned = others or template.placement.constraints
         return Pinning(reason=f"only {name} meets its placement rules") if is_pinned else None
-    ports = [filters.FreeHostPort(port) for port in loads.host_ports(service.spec.ports)]
+    ports = [filters.FreeHostPort(port) for port in loads.host_ports(template, service.spec.ports)]
     if any(filters.passes_all(ports, each) for each in suitable):
         return None
     return Pinning(reason="its host port is in use on every other suitable node", by_port=True)

@@ -25,6 +25,7 @@ from warren.core.specs import (
     merging,
     mount_specs,
     placement_specs,
+    port_specs,
     registry_credentials,
     route_specs,
     security_specs,
@@ -39,9 +40,6 @@ from warren.model.errors import FailedPrecondition, InvalidInput
 from warren.model.rollouts import UpdateOrder, UpdatePolicy
 from warren.model.services import (
     HIDDEN,
-    Port,
-    PortMode,
-    Protocol,
     Service,
     ServiceSpec,
     TaskTemplate,
@@ -150,7 +148,7 @@ def check(spec: ServiceSpec, state: ClusterState) -> None:
     autoscale_specs.check(spec, state)
     sidecar_specs.check(spec)
     device_specs.check(spec)
-    _check_ports(spec)
+    port_specs.check(spec)
     for container in sidecar_specs.labeled(spec):
         _check_resources(container)
         health_specs.check(container)
@@ -172,12 +170,9 @@ def check(spec: ServiceSpec, state: ClusterState) -> None:
         raise FailedPrecondition(f"service {spec.name} is being removed")
     if before is None:
         vips.check_capacity(state)
-    _check_reserved_ports(spec, state)
+    port_specs.check_reserved(spec, state)
     route_specs.check_service(spec, state)
-    ports = (port.published for port in spec.ports if port.published)
-    others = {name for port in ports for name in state.publishers_of(port)} - {spec.name}
-    for name in sorted(others):
-        _check_port_conflicts(spec, state.services[name].spec)
+    port_specs.check_conflicts(spec, state)
 
 
 def _check_values(before: ServiceSpec | None, spec: ServiceSpec) -> None:
@@ -202,61 +197,6 @@ def _check_resources(spec: ServiceSpec) -> None:
             f"{limits.cpus:g} is less than the reservation of {reserved.cpus:g}",
             path=f"{spec.name}.resources.limits.cpus",
         )
-
-
-def _check_ports(spec: ServiceSpec) -> None:
-    """Checks that published ports and port names are unique within the service."""
-    published: dict[tuple[int, Protocol], int] = {}
-    names: dict[str, int] = {}
-    for index, port in enumerate(spec.ports):
-        path = f"{spec.name}.ports[{index}]"
-        first = published.setdefault((port.published, port.protocol), index)
-        if port.published and first != index:
-            message = f"{_port(port)} is already published by ports[{first}]"
-            raise InvalidInput(message, path=f"{path}.published")
-        first = names.setdefault(port.name, index)
-        if port.name and first != index:
-            message = f"the name {port.name} is already used by ports[{first}]"
-            raise InvalidInput(message, path=f"{path}.name")
-
-
-def _check_reserved_ports(spec: ServiceSpec, state: ClusterState) -> None:
-    """Checks that the service publishes none of the ports that the cluster itself uses."""
-    if state.cluster is None:
-        return
-    settings = state.cluster.spec
-    own = {
-        (settings.api_port, Protocol.TCP): "api_port",
-        (settings.join_port, Protocol.TCP): "join_port",
-        (settings.raft_port, Protocol.TCP): "raft_port",
-        (settings.mesh_port, Protocol.UDP): "mesh_port",
-        (settings.gateway_port, Protocol.TCP): "gateway_port",
-    }
-    for index, port in enumerate(spec.ports):
-        name = own.get((port.published, port.protocol))
-        if name is not None and port.published:
-            message = f"{_port(port)} is reserved for the cluster's {name}"
-            raise InvalidInput(message, path=f"{spec.name}.ports[{index}].published")
-
-
-def _check_port_conflicts(spec: ServiceSpec, other: ServiceSpec) -> None:
-    """Rejects a port that another service publishes, unless both use `host` mode.
-
-    `mesh` mode uses the port on every node. In `host` mode, the scheduler keeps the tasks apart.
-    """
-    held = {(port.published, port.protocol): port for port in other.ports if port.published}
-    for index, port in enumerate(spec.ports):
-        holder = held.get((port.published, port.protocol))
-        if holder is None or (port.mode is holder.mode is PortMode.HOST):
-            continue
-        raise FailedPrecondition(
-            f"{spec.name}.ports[{index}].published: {_port(port)} is already published by service "
-            f"{other.name}"
-        )
-
-
-def _port(port: Port) -> str:
-    return f"{port.published}/{port.protocol.value}"
 
 
 def plan(

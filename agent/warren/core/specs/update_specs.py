@@ -14,7 +14,7 @@ from warren.core.rollouts import analyses
 from warren.core.specs import health_specs
 from warren.model.errors import InvalidInput
 from warren.model.rollouts import Analysis, Strategy, UpdateOrder, UpdatePolicy
-from warren.model.services import Protocol, ServiceSpec
+from warren.model.services import NetworkMode, Protocol, ServiceSpec
 from warren.model.units import format_duration
 from warren.state import routes
 from warren.state.cluster import ClusterState
@@ -93,9 +93,11 @@ def _check_two_tasks_per_node(spec: ServiceSpec, policy: UpdatePolicy, path: str
     """Checks that a global service can run two tasks per node, as canary and blue-green require."""
     if not spec.is_global or policy.strategy is Strategy.ROLLING:
         return
-    taken = [f"{port}/{protocol.value}" for port, protocol in loads.host_ports(spec.ports)]
+    taken = loads.host_ports(spec, spec.ports)
     if spec.placement.max_per_node == 1:
         why = "placement.max_per_node allows"
+    elif spec.network_mode is NetworkMode.HOST and (taken or not spec.placement.max_per_node):
+        why = "network_mode host allows"
     elif taken:
         why = f"port {taken[0]} in mode host allows"
     else:

@@ -22,7 +22,7 @@ from warren.manager.api.writes import (
 )
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext, cluster_of
-from warren.model import manifest
+from warren.model import manifest, port_spans
 from warren.model.clusters import ClusterSpec
 from warren.model.errors import FailedPrecondition, InvalidInput
 from warren.model.services import Protocol
@@ -154,8 +154,8 @@ def _check_gateway_port(state: ClusterState, after: ClusterSpec) -> None:
     if port and port in (after.api_port, after.join_port, after.raft_port):
         raise InvalidInput(f"{port} is already the cluster's API, join or Raft port", path=path)
     for name, service in sorted(state.services.items()):
-        published = {p.published for p in service.spec.ports if p.protocol is Protocol.TCP}
-        if port and port in published:
+        spans = port_spans.of_service(service.spec).values()
+        if any(span.covers(port, Protocol.TCP) for span in spans):
             raise FailedPrecondition(f"{path}: {port} is published by service {name}")
 
 

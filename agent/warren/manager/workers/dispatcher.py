@@ -53,7 +53,7 @@ HELLO_TIMEOUT = timedelta(seconds=10)
 _DOWNGRADES: tuple[Callable[[NodeDescription], NodeDescription], ...] = (
     lambda node: replace(
         node,
-        allows=replace(node.allows, apparmor_profiles=()),
+        allows=replace(node.allows, apparmor_profiles=(), host_network=False),
         host_runtime=HostRuntime(),
         features=(),
         devices=NodeDevices(),
