@@ -32,6 +32,7 @@ nav:
   - Guides:
       - Services: services.md
       - Health checks: health.md
+      - Start order: start-order.md
       - Container security: container-security.md
       - Placement: placement.md
       - Rollouts: rollouts.md

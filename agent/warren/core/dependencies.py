@@ -142,6 +142,8 @@ def blocker(state: ClusterState, dependency: Dependency, dependent: str) -> str:
         return problem
     if other.spec.is_job:
         return _job_blocker(other)
+    if _runs_as_hook(other, dependent):
+        return ""
     tasks = state.tasks_of(dependency.service)
     within = eligibility.slot_numbers(state, other, tasks)
     done = slots.completed_tasks(other, tasks, within)
@@ -154,7 +156,7 @@ def blocker(state: ClusterState, dependency: Dependency, dependent: str) -> str:
             is_met = any(map(_has_run, current))
         case DependencyCondition.SERVICE_HEALTHY:
             is_met = any(task.ready for task in wanted)
-            if is_met and _is_updating(other, dependent):
+            if is_met and other.rollout is not None and not other.rollout.decided:
                 return "its rollout has not finished"
         case _:
             is_met = False
@@ -165,13 +167,13 @@ def _has_run(task: Task) -> bool:
     return task.status.state is TaskState.RUNNING or task.status.exit_code is not None
 
 
-def _is_updating(service: Service, dependent: str) -> bool:
-    """Returns whether the service has a rollout that does not itself wait for the dependent."""
-    rollout = service.live_rollout
-    if rollout is None or rollout.decided:
+def _runs_as_hook(service: Service, job: str) -> bool:
+    """Returns whether the service's rollout waits for the job, which then must not wait for it."""
+    if service.live_rollout is None:
         return False
-    hooks = rollout.policy.before, rollout.policy.after, rollout.policy.on_rollback
-    return not any(hook is not None and hook.job == dependent for hook in hooks)
+    policy = service.live_rollout.policy
+    hooks = policy.before, policy.after, policy.on_rollback
+    return any(hook is not None and hook.job == job for hook in hooks)
 
 
 def _task_blocker(tasks: Collection[Task]) -> str:

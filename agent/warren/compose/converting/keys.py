@@ -80,7 +80,7 @@ SERVICE: Mapping[str, KeySupport] = {
     "cpuset": _ignored("tasks can run on any CPU: limit them with cpus"),
     "credential_spec": _rejected("this key is Windows-only: remove it"),
     "depends_on": _converted(
-        "sets the order in which `up` deploys services, and what it waits for"
+        "becomes `depends_on`, and sets the order in which `up` deploys services"
     ),
     "deploy": _converted("see below"),
     "develop": _ignored("this key is only for local development"),

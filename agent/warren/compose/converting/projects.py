@@ -18,6 +18,7 @@ from warren.compose.converting import (
     networks,
     references,
     services,
+    start_order,
     volumes,
 )
 from warren.compose.converting.diagnostics import Diagnostic, Diagnostics, format_notes
@@ -140,6 +141,8 @@ def convert(
     result = _with_volume_affinity(
         volumes.with_stop_first(result, stored), stored, dependencies, diagnostics
     )
+    if not from_swarm:  # Swarm ignores depends_on.
+        result = start_order.with_depends_on(result, dependencies)
     return ConvertedProject(
         name=names.stack(project),
         sections={

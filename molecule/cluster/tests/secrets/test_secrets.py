@@ -7,14 +7,17 @@ from datetime import timedelta
 from pathlib import Path
 
 import pytest
-from conftest import run_in_task, wait_until
+from conftest import FLEET, HOSTS, on_host, run, run_in_task, wait_until
 from support.markers import Marker, places_of
 from warren.client import rollouts
 from warren.client.client import Client
 from warren.client.waits import wait_service, wait_service_gone
+from warren.model import manifest
 from warren.model.secrets import ConfigReference, ConfigSpec, SecretReference, SecretSpec
 from warren.model.services import ServiceSpec
 from warren.model.units import parse_duration
+
+from tests.documented import services_in
 
 IMAGE = "10.78.0.1:5000/hello:1"
 MINUTE = timedelta(minutes=1)
@@ -95,3 +98,28 @@ def test_a_bad_secret_version_is_rolled_back(client: Client, name: str) -> None:
     with pytest.raises(rollouts.RolloutWaitFailed, match="rolled back to revision 1"):
         rollouts.wait_followers(client, applied.rollouts, timeout=parse_duration("3m"))
     assert client.get_service(name).service.spec.secrets[0].pinned == 1
+
+
+def test_a_secret_variable_reaches_the_program_and_no_answer_or_log(client, name):
+    """Runs the example of docs/secrets.md with a program that prints its password and exits."""
+    value = Marker().value
+    client.apply_secret(SecretSpec(name=name), (), value)
+    (example,) = (each for each in services_in("secrets.md") if each["name"] == "billing")
+    example["secrets"][0]["name"] = name
+    script = 'test ! -e /run/secrets && echo "cannot log in with $DB_PASSWORD"; exit 3'
+    example |= {"name": name, "image": IMAGE, "command": ["busybox", "sh", "-c", script]}
+    example["restart"] = {"condition": "none"}
+
+    applied = client.apply_service(*manifest.parse_service(example))
+    wait_until(lambda: any(t.status.last_log for t in client.get_service(name).tasks), seconds=60)
+
+    view = client.get_service(name)
+    assert view.tasks[0].status.last_log == "cannot log in with (hidden)"
+    warren = ("warren", "--context", FLEET)
+    assert value.decode() in run(*warren, "logs", name).stdout
+    events = run(*warren, "events", "--since", "5m", "-o", "json").stdout
+    journals = [on_host(host, "journalctl --since -5min") for host in HOSTS]
+    assert name in events
+    assert not [
+        text for text in (repr(applied), repr(view), events, *journals) if value.decode() in text
+    ]
