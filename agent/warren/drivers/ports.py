@@ -25,7 +25,14 @@ from warren.model.instances import InstanceState as InstanceState
 from warren.model.nodes import HeldPort as HeldPort
 from warren.model.rollouts import Analysis
 from warren.model.secrets import FileKey, TaskFile
-from warren.model.services import HealthCheck, NetworkMode, PullPolicy, RegistryAuth, Secret
+from warren.model.services import (
+    HealthCheck,
+    NetworkMode,
+    PullPolicy,
+    RegistryAuth,
+    Secret,
+    TaskTemplate,
+)
 from warren.model.tasks import Task
 from warren.model.usages import Usage
 from warren.model.volumes import Volume, VolumeUsage
@@ -47,6 +54,11 @@ class StartRequest:
     """The parameters for starting one attempt of a task."""
 
     task: Task
+    """The task, whose template is the view of the container to start (`model/containers.py`)."""
+    container: str = ""
+    """The name of the sidecar, or empty for the service's own container."""
+    whole_template: TaskTemplate | None = None
+    """The template with all containers, if the task has sidecars. It determines the sandbox."""
     attempt: int
     node_name: str
     log_path: Path
@@ -54,7 +66,10 @@ class StartRequest:
     the task there. The directory is removed with the logs.
     """
     sandbox_id: str = ""
-    """The previous attempt's sandbox. It is reused if alive, so the task keeps its address."""
+    """The previous attempt's sandbox. It is reused if alive, so the task keeps its address.
+
+    For a task with sidecars, a dead sandbox is a transient error, because all start again in order.
+    """
     dns_servers: tuple[str, ...] = ()
     """The DNS servers. If empty, the host's are used."""
     dns_domain: str = ""
@@ -68,6 +83,11 @@ class StartRequest:
     """The service's custom seccomp profile, if its security settings specify one."""
     secret_env: Mapping[str, str] = field(default_factory=dict, repr=False)
     """The variables that come from secrets. They must not get into labels, errors or logs."""
+
+    @property
+    def sandbox_template(self) -> TaskTemplate:
+        """The template with all containers that will share the sandbox."""
+        return self.whole_template or self.task.template
 
     def hosts(self, address: str) -> str:
         """Returns the task's `/etc/hosts` for its address, without any of the host's entries.
@@ -149,8 +169,8 @@ class Runtime(Protocol):
         """
 
     async def usages(self, instances: Sequence[Instance]) -> Mapping[str, Usage]:
-        """Returns the resource usage of the running instances by task ID. Exited ones are
-        omitted.
+        """Returns the total resource usage of each task's running instances by task ID. Exited
+        ones are omitted.
         """
 
     async def close(self) -> None:
@@ -513,8 +533,10 @@ class TaskFiles(Protocol):
     def drop(self, key: FileKey) -> None:
         """Deletes a stored file."""
 
-    def place(self, task_id: str, files: Sequence[PlacedFile]) -> tuple[Mount, ...]:
-        """Writes the task's files and returns the mounts for its containers.
+    def place(
+        self, task_id: str, files: Sequence[PlacedFile], container: str = ""
+    ) -> tuple[Mount, ...]:
+        """Writes the files of the task's own container or of a sidecar, and returns their mounts.
 
         A container that already has the files keeps them, so this can be repeated while it runs.
         """

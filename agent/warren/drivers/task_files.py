@@ -56,14 +56,18 @@ class HostTaskFiles:
         with as_driver_error(f"delete {key}"):
             (self._store_dirs[key.kind] / _name(key)).unlink(missing_ok=True)
 
-    def place(self, task_id: str, files: Sequence[PlacedFile]) -> tuple[Mount, ...]:
+    def place(
+        self, task_id: str, files: Sequence[PlacedFile], container: str = ""
+    ) -> tuple[Mount, ...]:
         if not files:
             self.remove(task_id)
             return ()
         self._require_memory()
         with as_driver_error(f"write the files of {task_id}"):
             self._tasks.mkdir(mode=0o700, parents=True, exist_ok=True)
-            return self._write_task_files(self._tasks / task_id, files)
+            directory = self._tasks / task_id
+            own = directory / "sidecars" / container if container else directory
+            return self._write_task_files(own, files)
 
     def remove(self, task_id: str) -> None:
         with as_driver_error(f"remove the files of {task_id}"):

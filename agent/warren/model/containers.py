@@ -114,6 +114,13 @@ def reservations(template: TaskTemplate) -> ResourceReservations:
     )
 
 
+def memory_limit(template: TaskTemplate) -> int:
+    """Returns the total memory limit of a running task, or 0 if any container has none."""
+    running = (each.resources for each in template.sidecars if not each.once)
+    limits = [each.limits.memory for each in (template.resources, *running)]
+    return sum(limits) if all(limits) else 0
+
+
 def _peak(template: TaskTemplate, amount: Callable[[ResourceReservations], float]) -> float:
     running = peak = 0.0
     for sidecar in template.sidecars:

@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
-from warren.model import capabilities, manifest
+from warren.model import capabilities, containers, manifest
 from warren.model.security import Capabilities
 from warren.model.services import TaskTemplate
 from warren.model.volumes import MountKind, MountSpec
@@ -25,6 +25,10 @@ it.
 
 def in_effect(template: TaskTemplate) -> TaskTemplate:
     """Returns the template with hardening applied. The user's explicit settings take precedence."""
+    return containers.map_containers(template, lambda _, view: _hardened(view))
+
+
+def _hardened(template: TaskTemplate) -> TaskTemplate:
     security, limits = template.security, template.resources.limits
     if not security.hardened:
         return template

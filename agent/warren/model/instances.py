@@ -21,11 +21,13 @@ class InstanceState(Enum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Instance:
-    """A single attempt to run a task: a sandbox and its container, found by their labels."""
+    """A single attempt to run one of a task's containers, with the sandbox that it is in."""
 
     task_id: str
+    container: str = ""
+    """The name of the sidecar, or empty for the service's own container."""
     attempt: int
-    """The attempt number, which starts at 0 and grows with every start of the task on this node."""
+    """The attempt number, which starts at 0 and grows with every start of the container."""
     sandbox_id: str
     container_id: str = ""
     state: InstanceState

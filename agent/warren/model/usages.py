@@ -22,6 +22,18 @@ class Usage:
     oom_kills: int = 0
     """The number of processes that the kernel killed at the memory limit."""
 
+    def plus(self, other: "Usage") -> "Usage":
+        """Returns the usage of two containers of one task, which share their network counters."""
+        return Usage(
+            cpu_seconds=self.cpu_seconds + other.cpu_seconds,
+            cpu_throttled_seconds=self.cpu_throttled_seconds + other.cpu_throttled_seconds,
+            memory_bytes=self.memory_bytes + other.memory_bytes,
+            received_bytes=max(self.received_bytes, other.received_bytes),
+            sent_bytes=max(self.sent_bytes, other.sent_bytes),
+            processes=self.processes + other.processes,
+            oom_kills=self.oom_kills + other.oom_kills,
+        )
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TaskUsage:

@@ -19,6 +19,7 @@ from warren.model.errors import (
     DeadlineExceeded,
     DriverError,
     ImageUnavailable,
+    RuntimeUnavailable,
     WarrenError,
 )
 from warren.model.services import NetworkMode, PullPolicy, RegistryAuth, TaskTemplate
@@ -26,6 +27,8 @@ from warren.model.tasks import Task
 from warren.model.usages import Usage
 
 _EPOCH = datetime(2026, 1, 1, tzinfo=UTC)
+_Key = tuple[str, str, int]
+"""The task ID, container name and attempt of an instance."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -79,8 +82,8 @@ class FakeRuntime:
         self.failures: dict[str, deque[WarrenError]] = {}
         self.hold: dict[str, asyncio.Event] = {}
         """The events that calls wait for before they do anything, by method name."""
-        self._instances: dict[tuple[str, int], Instance] = {}
-        self._programs: dict[tuple[str, int], Program] = {}
+        self._instances: dict[_Key, Instance] = {}
+        self._programs: dict[_Key, Program] = {}
         self._addresses = [str(a) for a in IPv4Network(subnet).hosts()][1:]
         self._used: dict[str, str] = {}
         """The address of each sandbox."""
@@ -93,9 +96,9 @@ class FakeRuntime:
         """Makes the next calls to `method` raise `errors`, one per call."""
         self.failures.setdefault(method, deque()).extend(errors)
 
-    def exit(self, task_id: str, code: int, *, message: str = "") -> Instance:
-        """Makes the process of the task's latest instance exit."""
-        key = max(key for key in self._instances if key[0] == task_id)
+    def exit(self, task_id: str, code: int, *, message: str = "", container: str = "") -> Instance:
+        """Makes the process of the latest instance of the task, or of its sidecar, exit."""
+        key = max(key for key in self._instances if key[:2] == (task_id, container))
         return self._end(key, code, message)
 
     def lose(self, task_id: str) -> None:
@@ -110,7 +113,7 @@ class FakeRuntime:
 
     def users_of(self, image: str) -> tuple[str, ...]:
         """Returns the IDs of the tasks that have a container of the image."""
-        images = {(o.task.id, o.attempt): o.task.template.image for o in self.orders}
+        images = {(o.task.id, o.container, o.attempt): o.task.template.image for o in self.orders}
         return tuple(sorted({key[0] for key in self._instances if images[key] == image}))
 
     async def version(self) -> str:
@@ -139,7 +142,7 @@ class FakeRuntime:
     async def start(self, order: StartRequest) -> Instance:
         self.orders.append(order)
         await self._enter("start")
-        key = (order.task.id, order.attempt)
+        key = (order.task.id, order.container, order.attempt)
         if key in self._instances:
             return self._instances[key]
         if order.task.template.image not in self.local_images:
@@ -149,6 +152,7 @@ class FakeRuntime:
         sandbox_id = self._sandbox(order)
         self._instances[key] = Instance(
             task_id=order.task.id,
+            container=order.container,
             attempt=order.attempt,
             sandbox_id=sandbox_id,
             container_id=f"container-{self._serial}",
@@ -163,7 +167,7 @@ class FakeRuntime:
     async def stop(self, instance: Instance, *, signal: str, grace: timedelta) -> None:
         await self._enter("stop")
         self.stops.append((instance.task_id, signal, grace))
-        key = (instance.task_id, instance.attempt)
+        key = _key(instance)
         known = self._instances.get(key)
         if known is None or known.state is not InstanceState.RUNNING:
             return
@@ -173,7 +177,7 @@ class FakeRuntime:
 
     async def remove(self, instance: Instance) -> None:
         await self._enter("remove")
-        self._instances.pop((instance.task_id, instance.attempt), None)
+        self._instances.pop(_key(instance), None)
         if any(i.sandbox_id == instance.sandbox_id for i in self._instances.values()):
             return
         self._dead.discard(instance.sandbox_id)
@@ -185,7 +189,7 @@ class FakeRuntime:
         self, instance: Instance, command: Sequence[str], timeout: timedelta
     ) -> ExecOutput:
         await self._enter("execute")
-        known = self._instances.get((instance.task_id, instance.attempt))
+        known = self._instances.get(_key(instance))
         if known is None or known.state is not InstanceState.RUNNING:
             raise DriverError(f"task {instance.task_id} is not running")
         default_output = ExecOutput(stdout=b"", stderr=b"", exit_code=0)
@@ -201,14 +205,14 @@ class FakeRuntime:
 
     async def reopen_log(self, instance: Instance) -> None:
         await self._enter("reopen_log")
-        known = self._instances.get((instance.task_id, instance.attempt))
+        known = self._instances.get(_key(instance))
         if known is None or known.state is not InstanceState.RUNNING:
             raise DriverError(f"task {instance.task_id} is not running")
         self._order(instance).log_path.touch()
 
     async def usages(self, instances: Sequence[Instance]) -> Mapping[str, Usage]:
         await self._enter("usages")
-        known = (self._instances.get((each.task_id, each.attempt)) for each in instances)
+        known = (self._instances.get(_key(each)) for each in instances)
         running = (each for each in known if each and each.state is InstanceState.RUNNING)
         return {each.task_id: self.used.get(each.task_id, Usage(processes=1)) for each in running}
 
@@ -224,7 +228,9 @@ class FakeRuntime:
     def _order(self, instance: Instance) -> StartRequest:
         """Returns the latest request that started the instance."""
         newest = (o for o in reversed(self.orders) if o.task.id == instance.task_id)
-        return next(o for o in newest if o.attempt == instance.attempt)
+        return next(
+            o for o in newest if (o.container, o.attempt) == (instance.container, instance.attempt)
+        )
 
     def _pull(self, image: str, auth: RegistryAuth | None) -> None:
         registry = image.partition("/")[0]
@@ -256,6 +262,8 @@ class FakeRuntime:
         """Returns the requested sandbox if it is alive, or else a new one with an address."""
         if order.sandbox_id in self._used and order.sandbox_id not in self._dead:
             return order.sandbox_id
+        if order.sandbox_id and order.whole_template is not None:
+            raise RuntimeUnavailable(f"the sandbox of {order.task.name} has stopped")
         if order.task.template.network_mode is NetworkMode.HOST:
             self._used[f"host-sandbox-{self._serial}"] = order.node_address
             return f"host-sandbox-{self._serial}"
@@ -269,7 +277,7 @@ class FakeRuntime:
         command = (*template.command, *template.args)
         return self.programs.get(command) or self.programs.get((template.image,)) or Program()
 
-    def _run(self, key: tuple[str, int], order: StartRequest, program: Program) -> None:
+    def _run(self, key: _Key, order: StartRequest, program: Program) -> None:
         self._programs[key] = program
         if program.output:
             order.log_path.parent.mkdir(parents=True, exist_ok=True)
@@ -279,7 +287,7 @@ class FakeRuntime:
         if program.exit_code is not None:
             self._end(key, program.exit_code, "")
 
-    def _end(self, key: tuple[str, int], code: int, message: str) -> Instance:
+    def _end(self, key: _Key, code: int, message: str) -> Instance:
         self._ended.set()
         self._instances[key] = replace(
             self._instances[key],
@@ -289,6 +297,10 @@ class FakeRuntime:
             message=message or ("Completed" if code == 0 else "Error"),
         )
         return self._instances[key]
+
+
+def _key(instance: Instance) -> _Key:
+    return instance.task_id, instance.container, instance.attempt
 
 
 def digest_of(image: str) -> str:

@@ -29,12 +29,15 @@ class FakeTaskFiles:
     def drop(self, key: FileKey) -> None:
         self.files.pop(key, None)
 
-    def place(self, task_id: str, files: Sequence[PlacedFile]) -> tuple[Mount, ...]:
-        self.remove(task_id)
+    def place(
+        self, task_id: str, files: Sequence[PlacedFile], container: str = ""
+    ) -> tuple[Mount, ...]:
         if not files:
+            self.remove(task_id)
             return ()
-        self.placed[task_id] = tuple(files)
-        root = Path("/fake") / task_id
+        key = f"{task_id}/{container}" if container else task_id
+        self.placed[key] = tuple(files)
+        root = Path("/fake") / key
         secrets = [file for file in files if file.path.startswith(f"{SECRETS_ROOT}/")]
         whole = [Mount(source=root / "secrets", target=SECRETS_ROOT)] if secrets else []
         others = (file for file in files if file not in secrets)
@@ -45,7 +48,8 @@ class FakeTaskFiles:
         return (*whole, *single)
 
     def remove(self, task_id: str) -> None:
-        self.placed.pop(task_id, None)
+        for key in [key for key in self.placed if key.partition("/")[0] == task_id]:
+            del self.placed[key]
 
     def task_ids(self) -> frozenset[str]:
-        return frozenset(self.placed)
+        return frozenset(key.partition("/")[0] for key in self.placed)

@@ -143,7 +143,7 @@ def explain_none(state: ClusterState, service: Service) -> str:
 
 
 _CACHE_SIZE_MAX = 256
-_Requirements = tuple[tuple[str, ...], tuple[str, ...]]
+_Requirements = tuple[tuple[str, ...], tuple[tuple[str, ...], ...]]
 """A template's constraints and image architectures."""
 
 

@@ -50,7 +50,7 @@ STARTUP_TIMEOUTS = {
 }
 """The time to wait for a node in each state, counted from when the first node became ready."""
 _StaticRequirements = tuple[
-    tuple[str, ...], tuple[str, ...], tuple[MountSpec, ...], tuple[filters.Filter, ...]
+    tuple[str, ...], tuple[tuple[str, ...], ...], tuple[MountSpec, ...], tuple[filters.Filter, ...]
 ]
 """A template's static requirements: constraints, architectures, mounts and permissions."""
 STARTUP_MESSAGE = "waiting briefly for the other nodes: the cluster has just started"

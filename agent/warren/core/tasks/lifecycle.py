@@ -28,14 +28,18 @@ interrupted start increments the number, so no attempt is counted twice or reuse
 leftover is kept until the next attempt runs. That attempt reuses its sandbox if it is alive, so the
 task keeps its address. AttemptChecked updates the attempt's health, and an unhealthy attempt ends
 as a failure regardless of its exit code.
+
+This module sees only the service's own container. `sidecars.py` adds the others.
 """
 
 import re
-from dataclasses import dataclass, replace
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from typing import assert_never
 
 from warren.core.tasks import health, interruptions, restart
+from warren.model import containers
 from warren.model.instances import Instance, InstanceState
 from warren.model.services import RestartPolicy, TaskTemplate
 from warren.model.tasks import DesiredState, Health, Task, TaskState, TaskStatus
@@ -52,7 +56,22 @@ _EXEC_ERROR_HINTS = {
         "the image lacks its interpreter or C library, or its #! line has a Windows line ending"
     ),
 }
-_DEFAULT_GRACE = timedelta(seconds=10)
+DEFAULT_GRACE = timedelta(seconds=10)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SidecarProgress:
+    """The local progress of a sidecar. Only `sidecars.py` updates it."""
+
+    attempt: int = 0
+    """The number of the current or next attempt."""
+    failures: int = 0
+    """The number of consecutive exits or failed starts. An init container's count as the task's."""
+    retry_at: datetime | None = None
+    checks: health.HealthRecord = health.HealthRecord()
+    message: str = ""
+    """The reason why the last attempt ended, until the next one is ready."""
+    last_log: str = ""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -75,6 +94,9 @@ class TaskProgress:
     """True if the task belongs to a job, and the process of this attempt has been seen running."""
     out_of_memory_at: datetime | None = None
     """The time at which an attempt last ran out of memory."""
+    sidecars: Mapping[str, SidecarProgress] = field(default_factory=dict)
+    stopping_since: datetime | None = None
+    """The time at which a task with sidecars began to stop its containers."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -110,6 +132,8 @@ class Start:
     attempt: int
     sandbox_id: str = ""
     """The previous attempt's sandbox, which is reused if it is alive."""
+    container: str = ""
+    """The name of the sidecar, or empty for the service's own container."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -119,6 +143,7 @@ class InspectExit:
     attempt: int
     instance: Instance | None
     """The attempt's container, or None if it is gone."""
+    container: str = ""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -127,7 +152,7 @@ class Stop:
 
     instance: Instance
     signal: str = ""
-    grace: timedelta = _DEFAULT_GRACE
+    grace: timedelta = DEFAULT_GRACE
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -242,14 +267,20 @@ def to_persist(progress: TaskProgress) -> TaskProgress | None:
 
     Terminal and RESTARTING states are stored as they are. For a running task, the container shows
     that it runs, but not that it is healthy. A job's task must be known to have started even if its
-    container is gone.
+    container is gone. Sidecars have health and backoff of their own, in every state.
     """
     status = replace(progress.status, address="")
+    if progress.sidecars:
+        known = {
+            name: replace(each, checks=health.verdict(each.checks))
+            for name, each in progress.sidecars.items()
+        }
+        progress = replace(progress, sidecars=known)
     if status.state is TaskState.RESTARTING or status.state.terminal:
         return replace(progress, status=status)
     checks = health.verdict(progress.checks)
     is_known = progress.started or checks.health is not Health.STARTING
-    if status.state is not TaskState.RUNNING or not is_known:
+    if not progress.sidecars and (status.state is not TaskState.RUNNING or not is_known):
         return None
     status = replace(status, state=TaskState.ASSIGNED, message="", health=Health.NONE)
     return replace(progress, status=replace(status, health_output=checks.output), checks=checks)
@@ -260,7 +291,7 @@ def step(context: TaskContext) -> TaskStep:
     context = _lost_if_interrupted(_catch_up(context))
     current = _current(context)
     spare = _reusable_instance(context, current)
-    keeps_running = _should_run(context) or _is_draining(context, current)
+    keeps_running = should_run(context) or _is_draining(context, current)
     leftover = next((i for i in context.instances if i not in (current, spare)), None)
     if leftover is not None:
         progress = _progress_during_cleanup(context, current) if keeps_running else context.progress
@@ -341,7 +372,7 @@ def _is_out_of_memory(instance: Instance | None) -> bool:
 
 def _lost_if_interrupted(context: TaskContext) -> TaskContext:
     task, progress = context.task, context.progress
-    if task is None or not task.run or not _should_run(context):
+    if task is None or not task.run or not should_run(context):
         return context
     if not interruptions.is_interrupted(_current(context), started=progress.started):
         return context
@@ -381,7 +412,7 @@ def _current(context: TaskContext) -> Instance | None:
 
 def _reusable_instance(context: TaskContext, current: Instance | None) -> Instance | None:
     """Returns the exited instance whose sandbox the next start will reuse."""
-    if not _should_run(context):
+    if not should_run(context):
         return None
     if current is not None and current.state in (InstanceState.RUNNING, InstanceState.EXITED):
         return None
@@ -389,7 +420,8 @@ def _reusable_instance(context: TaskContext, current: Instance | None) -> Instan
     return max(ended, key=lambda instance: instance.attempt, default=None)
 
 
-def _should_run(context: TaskContext) -> bool:
+def should_run(context: TaskContext) -> bool:
+    """Returns whether the task is wanted here, so that ended containers are started again."""
     task = context.task
     return (
         context.assigned
@@ -488,7 +520,8 @@ def _start(context: TaskContext, task: Task, spare: Instance | None) -> TaskStep
             return TaskStep(progress=progress, action=start)
         case _:
             refusal = f"{progress.refusal}; " if progress.refusal else ""
-            message = f"{refusal}getting image {task.template.image}"
+            images = containers.all_images(task.template)
+            message = f"{refusal}getting image{'s' if len(images) > 1 else ''} {', '.join(images)}"
             progress = _enter_state(progress, TaskState.PREPARING, now, message)
             progress = replace(progress, retry_at=None)
             return TaskStep(progress=progress, action=EnsureImage(template=task.template))

@@ -21,6 +21,7 @@ from warren.model.errors import DriverError
 from warren.model.services import Resources
 
 _V2_CONTROLLERS = "+cpu +memory +pids"
+_NEEDS_V2 = "a pids limit requires cgroup v2, or a runtime without SystemdCgroup"
 
 
 class Hierarchy(Enum):
@@ -84,6 +85,18 @@ class TaskCgroups:
                 f"cannot limit the resources of {task_id}: {error.strerror} ({error.filename})"
             ) from error
 
+    def limit_processes(self, task_id: str, container_id: str, limit: int) -> None:
+        """Limits the processes of one container before it starts. On v2, `unified` does that."""
+        if not limit or detect(self.root) is Hierarchy.V2:
+            return
+        if self.parent.endswith(".slice"):
+            raise DriverError(_NEEDS_V2)
+        directory = self.root / "pids" / self.name(task_id).lstrip("/") / container_id
+        try:
+            _set(directory, "pids.max", str(limit))
+        except OSError as error:
+            raise DriverError(f"cannot limit the processes of {task_id}: {error}") from error
+
     def processes(self, task_id: str, container_id: str) -> tuple[int, ...]:
         """Returns a container's PIDs from the kernel, without querying the runtime."""
         name = self.name(task_id).lstrip("/")
@@ -116,9 +129,7 @@ class TaskCgroups:
     def _prepare_v1(self, task_id: str, resources: Resources, *, others: int) -> None:
         if self.parent.endswith(".slice"):
             if resources.limits.pids:
-                raise DriverError(
-                    "a pids limit requires cgroup v2, or a runtime without SystemdCgroup"
-                )
+                raise DriverError(_NEEDS_V2)
             return
         name = self.name(task_id).lstrip("/")
         _set(self.root / "cpu" / name, "cpu.shares", str(shares_of(resources)))

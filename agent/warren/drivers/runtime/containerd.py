@@ -1,7 +1,8 @@
 """Implements `ports.Runtime` over a CRI Unix socket, for containerd 1.6 to 2.x and CRI-O.
 
 Each attempt of a task is one container in a sandbox, and the next attempt reuses the sandbox if it
-is still alive. Both are labeled, and the driver keeps no state about them except a cache of
+is still alive. Sidecars are further containers in the same sandbox, with attempts of their own.
+Sandboxes and containers are labeled, and the driver keeps no state about them except a cache of
 immutable values. It makes no decisions: `core/tasks/lifecycle.py` decides when to start, restart or
 remove a task.
 
@@ -46,9 +47,10 @@ from warren.drivers.runtime import (
 )
 from warren.drivers.runtime import cri_pb2 as cri
 from warren.files import write_atomic
-from warren.model import registries
+from warren.model import containers, registries
 from warren.model.backoff import Backoff
 from warren.model.errors import DriverError, ImageUnavailable, RuntimeUnavailable, WarrenError
+from warren.model.resources import Resources
 from warren.model.services import PullPolicy, RegistryAuth
 from warren.model.usages import Usage
 from warren.retrying import RetryBackoff
@@ -113,7 +115,7 @@ class Containerd:
         self._usage_reader = usages.UsageReader(self._cgroups)
         self._seccomp = Path("/proc/sys/kernel/seccomp").exists()
         self._channel: grpc.aio.Channel | None = None
-        self._starting: set[tuple[str, int]] = set()
+        self._starting: set[tuple[str, str, int]] = set()
         self._unfinished: set[asyncio.Task[Instance]] = set()
         self._reader = cri_instances.InstanceReader(
             self._runtime, cluster_id, hides_reserve=keeps_reserve
@@ -151,7 +153,7 @@ class Containerd:
             found = await self._reader.read()
         return tuple(
             cri_instances.as_starting(instance)
-            if (instance.task_id, instance.attempt) in starting | self._starting
+            if (instance.task_id, instance.container, instance.attempt) in starting | self._starting
             else instance
             for instance in self._unrecorded.corrected(found)
         )
@@ -212,7 +214,7 @@ class Containerd:
         return await self._images().PullImage(request, timeout=_PULL_TIMEOUT)
 
     async def start(self, order: StartRequest) -> Instance:
-        key = (order.task.id, order.attempt)
+        key = (order.task.id, order.container, order.attempt)
         self._starting.add(key)
         try:
             async with self._write_slots:
@@ -303,7 +305,7 @@ class Containerd:
 
     async def _start(self, order: StartRequest) -> Instance:
         task = order.task
-        self._cgroups.prepare(task.id, task.template.resources)
+        self._cgroups.prepare(task.id, _task_resources(order))
         order.log_path.parent.mkdir(parents=True, exist_ok=True)
         host = cri_requests.HostFacts(
             cluster_id=self._cluster_id,
@@ -342,6 +344,8 @@ class Containerd:
         if order.sandbox_id and (status := await self._reader.alive(order.sandbox_id)):
             from_reserve = cri_requests.RESERVE in status.labels
             return _Sandbox(id=order.sandbox_id, config=config, from_reserve=from_reserve)
+        if order.sandbox_id and order.whole_template is not None:
+            raise RuntimeUnavailable(f"the sandbox of {order.task.name} has stopped")
         if cri_requests.fits_reserve(order) and (sandbox_id := await self.reserve.take()):
             return _Sandbox(id=sandbox_id, config=config, from_reserve=True)
         return await self._run_sandbox(order, host)
@@ -359,7 +363,7 @@ class Containerd:
         self, order: StartRequest, host: cri_requests.HostFacts
     ) -> _Sandbox | Instance:
         """Returns a new sandbox, or the instance that an earlier call has already started."""
-        handler = cri_requests.runtime_handler(order.task.template)
+        handler = cri_requests.runtime_handler(order.sandbox_template)
         for attempt in range(_NAME_TRIES):
             config = cri_requests.sandbox(order, host, attempt=attempt)
             try:
@@ -394,7 +398,7 @@ class Containerd:
         address = await self._reader.address(sandbox.id)
         etc = {"hosts": order.hosts(address)}
         if sandbox.from_reserve:
-            self._cgroups.prepare(task.id, task.template.resources, with_sandbox=False)
+            self._cgroups.prepare(task.id, _task_resources(order), with_sandbox=False)
             etc |= cri_requests.sandbox_files(order)
         request = cri.CreateContainerRequest(
             pod_sandbox_id=sandbox.id,
@@ -403,6 +407,9 @@ class Containerd:
         )
         created = await runtime.CreateContainer(request, timeout=_WRITE_TIMEOUT)
         container_id = created.container_id
+        if order.whole_template is not None:
+            pids = task.template.resources.limits.pids
+            self._cgroups.limit_processes(task.id, container_id, pids)
         if sandbox.from_reserve:
             await reserve.set_host_name(self._open(), container_id, task.host_name)
         await image_groups.add(self._open(), container_id, task)
@@ -414,6 +421,7 @@ class Containerd:
         status = await self._reader.status(container_id)
         return cri_instances.instance(
             task_id=order.task.id,
+            container=order.container,
             attempt=order.attempt,
             sandbox_id=sandbox.id,
             status=status,
@@ -431,10 +439,11 @@ class Containerd:
         for container in await self._reader.containers_of(order):
             await self._remove_container(container.id)
         for sandbox_id in await self._reader.sandboxes_of(order):
-            await self._remove(sandbox_id, "")
+            if sandbox_id != order.sandbox_id:
+                await self._remove(sandbox_id, "")
 
     async def _is_shared(self, instance: Instance) -> bool:
-        """Returns True if another attempt has a container in the same sandbox."""
+        """Returns True if another attempt or a sidecar has a container in the same sandbox."""
         if not instance.sandbox_id or not instance.container_id:
             return False
         return await self._reader.is_shared(instance.sandbox_id, instance.container_id)
@@ -499,6 +508,13 @@ class Containerd:
         if self._channel is None:
             self._channel = grpc.aio.insecure_channel(self._endpoint, options=_CHANNEL_OPTIONS)
         return self._channel
+
+
+def _task_resources(order: StartRequest) -> Resources:
+    """Returns the resources of the task's parent cgroup. Sidecars have their limits separately."""
+    if order.whole_template is None:
+        return order.task.template.resources
+    return Resources(reservations=containers.reservations(order.whole_template))
 
 
 def _write_files(order: StartRequest, etc: Mapping[str, str]) -> cri_requests.GeneratedFiles:

@@ -9,6 +9,7 @@ import asyncio
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from datetime import UTC, datetime
+from typing import TypeVar
 
 import grpc
 
@@ -17,6 +18,7 @@ from warren.drivers.runtime import cri_errors, cri_pb2_grpc, cri_requests
 from warren.drivers.runtime import cri_pb2 as cri
 
 _CALL_TIMEOUT = 10.0
+_Labeled = TypeVar("_Labeled", cri.Container, cri.PodSandbox)
 
 
 class InstanceReader:
@@ -54,7 +56,8 @@ class InstanceReader:
         """Returns the instance with the request's attempt and template. Its sandbox may be
         older.
         """
-        containers = await self._containers(cri_requests.labels(order, self._cluster_id))
+        labels = cri_requests.labels(order, self._cluster_id)
+        containers = _for_container(order, await self._containers(labels))
         if not containers:
             return None
         sandboxes = await self._sandboxes({cri_requests.CLUSTER: self._cluster_id})
@@ -66,11 +69,12 @@ class InstanceReader:
     async def sandboxes_of(self, order: StartRequest) -> tuple[str, ...]:
         """Returns the IDs of all sandboxes created for the attempt, regardless of template."""
         labels = cri_requests.attempt_labels(order, self._cluster_id)
-        return tuple(item.id for item in await self._sandboxes(labels))
+        return tuple(item.id for item in _for_container(order, await self._sandboxes(labels)))
 
     async def containers_of(self, order: StartRequest) -> tuple[cri.Container, ...]:
-        """Returns all containers of the task's attempt."""
-        return await self._containers(cri_requests.attempt_labels(order, self._cluster_id))
+        """Returns all containers that were created for the attempt."""
+        labels = cri_requests.attempt_labels(order, self._cluster_id)
+        return _for_container(order, await self._containers(labels))
 
     async def alive(self, sandbox_id: str) -> cri.PodSandboxStatus | None:
         """Returns the sandbox's status if it is ready for new containers, or None."""
@@ -130,7 +134,9 @@ class InstanceReader:
             replace(_broken(known[key].labels, key), message="its container is missing")
             for key in empty
         )
-        return tuple(sorted((*found, *bare), key=lambda i: (i.task_id, i.attempt, i.sandbox_id)))
+        return tuple(
+            sorted((*found, *bare), key=lambda i: (i.task_id, i.container, i.attempt, i.sandbox_id))
+        )
 
     async def _sandboxes(self, labels: Mapping[str, str]) -> tuple[cri.PodSandbox, ...]:
         request = cri.ListPodSandboxRequest(filter=cri.PodSandboxFilter(label_selector=labels))
@@ -161,6 +167,7 @@ class InstanceReader:
             return replace(broken, message="its container was never started")
         return instance(
             task_id=broken.task_id,
+            container=broken.container,
             attempt=broken.attempt,
             sandbox_id=sandbox.id,
             status=status,
@@ -185,7 +192,13 @@ class InstanceReader:
 
 
 def instance(
-    *, task_id: str, attempt: int, sandbox_id: str, status: cri.ContainerStatus, address: str
+    *,
+    task_id: str,
+    attempt: int,
+    sandbox_id: str,
+    status: cri.ContainerStatus,
+    address: str,
+    container: str = "",
 ) -> Instance:
     """Builds an instance from its container's status."""
     exited = status.state == cri.CONTAINER_EXITED
@@ -193,6 +206,7 @@ def instance(
     finished_at = max(status.finished_at, status.started_at)
     return Instance(
         task_id=task_id,
+        container=container,
         attempt=attempt,
         sandbox_id=sandbox_id,
         container_id=status.id,
@@ -210,6 +224,7 @@ def as_starting(instance: Instance) -> Instance:
     """Returns the instance in the CREATED state, for use while its start is in progress."""
     return Instance(
         task_id=instance.task_id,
+        container=instance.container,
         attempt=instance.attempt,
         sandbox_id=instance.sandbox_id,
         container_id=instance.container_id,
@@ -233,6 +248,11 @@ def _address(status: cri.PodSandboxStatus) -> str:
     return status.labels.get(cri_requests.ADDRESS) or status.network.ip
 
 
+def _for_container(order: StartRequest, items: Iterable[_Labeled]) -> tuple[_Labeled, ...]:
+    """Filters by the container's name. A label selector cannot require that a label is absent."""
+    return tuple(i for i in items if i.labels.get(cri_requests.CONTAINER, "") == order.container)
+
+
 def _empty_reserve_ids(
     sandboxes: Iterable[cri.PodSandbox], containers: Iterable[cri.Container]
 ) -> frozenset[str]:
@@ -244,6 +264,7 @@ def _broken(labels: Mapping[str, str], sandbox_id: str) -> Instance:
     attempt = labels.get(cri_requests.ATTEMPT, "")
     return Instance(
         task_id=labels.get(cri_requests.TASK, ""),
+        container=labels.get(cri_requests.CONTAINER, ""),
         attempt=int(attempt) if attempt.isdecimal() else 0,
         sandbox_id=sandbox_id,
         state=InstanceState.BROKEN,

@@ -14,7 +14,7 @@ from warren.drivers.ports import Mount, StartRequest
 from warren.drivers.runtime import cri_pb2 as cri
 from warren.drivers.runtime.apparmor import DEFAULT_PROFILE
 from warren.drivers.runtime.cgroups import shares_of
-from warren.model import capabilities, stacks, ulimits
+from warren.model import capabilities, containers, stacks, ulimits
 from warren.model.errors import DriverError
 from warren.model.security import DEFAULT, UNCONFINED, Device, Security
 from warren.model.services import NetworkMode, TaskTemplate
@@ -23,6 +23,8 @@ CLUSTER = "warren.cluster"
 SERVICE = "warren.service"
 TASK = "warren.task"
 ATTEMPT = "warren.attempt"
+CONTAINER = "warren.container"
+"""The label with a sidecar's name. The service's own container lacks it."""
 SPEC_HASH = "warren.spec-hash"
 RESERVE = "warren.reserve"
 """The label of a sandbox that was created for the reserve. It stays after a task takes it."""
@@ -94,6 +96,7 @@ def labels(request: StartRequest, cluster_id: str) -> dict[str, str]:
         TASK: request.task.id,
         ATTEMPT: str(request.attempt),
         SPEC_HASH: spec_hash(request.task.template),
+        **({CONTAINER: request.container} if request.container else {}),
     }
 
 
@@ -126,10 +129,11 @@ def sandbox(request: StartRequest, host: HostFacts, *, attempt: int) -> cri.PodS
     It is also sent with a container that reuses an earlier attempt's sandbox, because runtimes
     derive the container's unique name and its log directory from it.
     """
+    views = containers.containers_of(request.sandbox_template)
     config = cri.PodSandboxConfig(
         metadata=cri.PodSandboxMetadata(
             name=request.task.name,
-            uid=f"{request.task.id}-{request.attempt}",
+            uid=f"{request.task.id}-{request.attempt}{_suffix(request)}",
             namespace=host.cluster_id,
             attempt=attempt,
         ),
@@ -138,11 +142,11 @@ def sandbox(request: StartRequest, host: HostFacts, *, attempt: int) -> cri.PodS
         labels=labels(request, host.cluster_id),
         linux=cri.LinuxPodSandboxConfig(
             cgroup_parent=host.cgroup_parent,
-            sysctls={**_SYSCTLS, **request.task.template.security.sysctls},
+            sysctls={**_SYSCTLS, **request.sandbox_template.security.sysctls},
             security_context=cri.LinuxSandboxSecurityContext(
                 namespace_options=cri.NamespaceOption(pid=cri.CONTAINER),
                 seccomp=_default_seccomp(host),
-                privileged=request.task.template.security.privileged,
+                privileged=any(view.security.privileged for view in views),
             ),
         ),
     )
@@ -187,8 +191,9 @@ def fits_reserve(request: StartRequest) -> bool:
 
     Without cluster DNS servers, the runtime would copy the host's into the sandbox.
     """
-    template = request.task.template
-    is_special = template.security.privileged or template.security.sysctls
+    template = request.sandbox_template
+    views = containers.containers_of(template)
+    is_special = any(view.security.privileged or view.security.sysctls for view in views)
     if template.network_mode is NetworkMode.HOST:
         return False
     return bool(request.dns_servers) and not is_special and not runtime_handler(template)
@@ -237,7 +242,7 @@ def container(request: StartRequest, host: HostFacts, files: GeneratedFiles) -> 
     )
     mounts = map(_mount, (*request.mounts, *(each for each in etc if each.target not in targets)))
     return cri.ContainerConfig(
-        metadata=cri.ContainerMetadata(name=request.task.service),
+        metadata=cri.ContainerMetadata(name=f"{request.task.service}{_suffix(request)}"),
         image=cri.ImageSpec(image=template.image),
         command=template.command,
         args=template.args,
@@ -260,7 +265,13 @@ def container(request: StartRequest, host: HostFacts, files: GeneratedFiles) -> 
 
 def runtime_handler(template: TaskTemplate) -> str:
     """Returns the runtime handler for the task, or an empty string for the default."""
-    return "warren-ulimits" if template.security.ulimits else ""
+    has_ulimits = any(view.security.ulimits for view in containers.containers_of(template))
+    return "warren-ulimits" if has_ulimits else ""
+
+
+def _suffix(request: StartRequest) -> str:
+    """Returns what distinguishes a sidecar's names in the runtime from the own container's."""
+    return f".{request.container}" if request.container else ""
 
 
 def _annotations(security: Security) -> dict[str, str]:

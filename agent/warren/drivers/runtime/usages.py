@@ -52,13 +52,17 @@ class UsageReader:
         self._lock = Lock()
 
     def read_all(self, instances: Iterable[Instance]) -> dict[str, Usage]:
-        """Returns the usage by task ID. Instances that have exited are omitted."""
+        """Returns the total usage of each task's instances by task ID, without exited ones."""
         wanted = tuple(instances)
         with self._lock:
             self._close_all_but({each.container_id for each in wanted})
             hierarchy = detect(self._cgroups.root)
-            found = ((each.task_id, self._read(each, hierarchy)) for each in wanted)
-            return {task_id: usage for task_id, usage in found if usage is not None}
+            found: dict[str, Usage] = {}
+            for instance in wanted:
+                if (usage := self._read(instance, hierarchy)) is not None:
+                    known = found.get(instance.task_id)
+                    found[instance.task_id] = usage if known is None else known.plus(usage)
+            return found
 
     def close(self) -> None:
         """Closes all files."""

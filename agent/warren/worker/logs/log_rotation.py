@@ -47,7 +47,8 @@ class LogRotator:
 
     async def _check(self, instance: Instance) -> bool:
         """Rotates the instance's log if it is full. Returns False if the rotation failed."""
-        path = task_logs.path_of(self._log_dir, instance.task_id, instance.attempt)
+        key = task_logs.key_of(instance.task_id, instance.container)
+        path = task_logs.path_of(self._log_dir, key, instance.attempt)
         try:
             if path.stat().st_size <= SIZE_MAX_BYTES:
                 return True

@@ -1,5 +1,7 @@
 """Reads and manages task logs: `<task id>/<attempt>.log`, written by the runtime in CRI format.
 
+The logs of a sidecar are in `<task id>/sidecars/<name>/`.
+
 A full file is renamed to `<attempt>.log.1`, and the runtime opens a new one. The previous one
 becomes `<attempt>.log.2`, and older ones are deleted.
 
@@ -38,6 +40,11 @@ class LogRecord:
     stderr: bool
     complete: bool
     text: bytes
+
+
+def key_of(task_id: str, container: str) -> str:
+    """Returns the name of a container's log directory. The functions below take it as `task_id`."""
+    return f"{task_id}/sidecars/{container}" if container else task_id
 
 
 def path_of(log_dir: Path, task_id: str, attempt: int) -> Path:

@@ -9,6 +9,7 @@ from datetime import datetime
 from pathlib import Path
 
 from warren.drivers.ports import Instance, Runtime
+from warren.model import containers
 from warren.model.tasks import Task
 from warren.model.usages import HostUsage, NodeUsage, TaskUsage
 
@@ -49,15 +50,16 @@ class UsageCollector:
 
     async def of_tasks(self) -> tuple[TaskUsage, ...]:
         """Returns the usage of running tasks, sorted by name. Names may repeat during a rollout."""
-        instances = {each.task_id: each for each in self._running()}
-        found = await self._runtime.usages(tuple(instances.values()))
+        running = self._running()
+        instances = {each.task_id: each for each in running if not each.container}
+        found = await self._runtime.usages(running)
         measured = [task for task in self._tasks() if task.id in found and task.id in instances]
         return tuple(
             TaskUsage(
                 task_id=task.id,
                 name=task.name,
                 service=task.service,
-                memory_limit_bytes=task.template.resources.limits.memory,
+                memory_limit_bytes=containers.memory_limit(task.template),
                 restarts=instances[task.id].attempt,
                 usage=found[task.id],
             )

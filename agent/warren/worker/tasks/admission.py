@@ -10,6 +10,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from warren.core.placement import permissions
+from warren.model import containers
 from warren.model.errors import FailedPrecondition
 from warren.model.security import Allowances, Device
 from warren.model.services import TaskTemplate
@@ -33,7 +34,8 @@ class Admission:
         for each in permissions.required_permissions(template):
             if not each.granted(self._allows):
                 raise FailedPrecondition(each.rejection_message(self._node_name))
-        self._require_present(template.security.devices)
+        for view in containers.containers_of(template):
+            self._require_present(view.security.devices)
 
     def _require_present(self, devices: Sequence[Device]) -> None:
         for device in devices:

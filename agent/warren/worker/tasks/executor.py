@@ -141,26 +141,29 @@ class Executor:
         return self._context.starts
 
     def running(self) -> Sequence[Instance]:
-        """Returns every instance that is known to be running."""
-        found = (runner.running_instance for runner in self._runners.values())
-        return [instance for instance in found if instance is not None]
+        """Returns every instance that is known to be running, including sidecars."""
+        return [each for runner in self._runners.values() for each in runner.running.values()]
 
     def progress(self) -> Mapping[str, TaskProgress]:
         """Returns the local progress of each task, by task ID."""
         return {task_id: runner.progress for task_id, runner in self._runners.items()}
 
-    async def execute(self, task_id: str, command: Sequence[str], timeout: timedelta) -> ExecOutput:
-        """Runs a command in a task on this node."""
-        return await self._context.runtime.execute(self.instance_of(task_id), command, timeout)
+    async def execute(
+        self, task_id: str, command: Sequence[str], timeout: timedelta, container: str = ""
+    ) -> ExecOutput:
+        """Runs a command in a task on this node, or in one of its sidecars."""
+        instance = self.instance_of(task_id, container)
+        return await self._context.runtime.execute(instance, command, timeout)
 
-    def instance_of(self, task_id: str) -> Instance:
-        """Returns the running instance of a task on this node."""
+    def instance_of(self, task_id: str, container: str = "") -> Instance:
+        """Returns the running instance of a task on this node, or of one of its sidecars."""
         runner = self._runners.get(task_id)
         if runner is None:
             raise NotFound(f"task {task_id} is not on node {self._context.node_name}")
-        instance = runner.running_instance
+        instance = runner.running.get(container)
         if instance is None:
-            raise FailedPrecondition(f"task {task_id} is not running")
+            sidecar = f"sidecar {container} of " if container else ""
+            raise FailedPrecondition(f"{sidecar}task {task_id} is not running")
         return instance
 
     def _adopt_leftovers(self) -> None:

@@ -19,7 +19,7 @@ from pathlib import Path
 from typing import Any
 
 from warren.core.tasks import health, lifecycle, restart
-from warren.core.tasks.lifecycle import TaskProgress
+from warren.core.tasks.lifecycle import SidecarProgress, TaskProgress
 from warren.files import write_atomic
 from warren.model.tasks import Health, TaskState, TaskStatus
 
@@ -46,7 +46,8 @@ class ProgressFile:
             return outcome or health_state
         stopped = health_state.status.state.terminal
         outcome_wins = outcome.status.state.terminal or (
-            outcome.attempt > health_state.attempt and not stopped
+            (outcome.attempt, outcome.started) > (health_state.attempt, health_state.started)
+            and not stopped
         )
         return outcome if outcome_wins else health_state
 
@@ -129,6 +130,18 @@ def _entry(progress: TaskProgress) -> Mapping[str, Any]:
         "checks": _checks_entry(progress.checks),
         "started": progress.started,
         "out_of_memory_at": killed_at.isoformat() if killed_at else None,
+        "sidecars": {name: _sidecar_entry(each) for name, each in progress.sidecars.items()},
+    }
+
+
+def _sidecar_entry(progress: SidecarProgress) -> Mapping[str, Any]:
+    return {
+        "attempt": progress.attempt,
+        "failures": progress.failures,
+        "retry_at": progress.retry_at.isoformat() if progress.retry_at else None,
+        "checks": _checks_entry(progress.checks),
+        "message": progress.message,
+        "last_log": progress.last_log,
     }
 
 
@@ -166,6 +179,18 @@ def _progress(entry: Mapping[str, Any]) -> TaskProgress:
         checks=_checks(entry.get("checks")),
         started=entry.get("started", False),
         out_of_memory_at=datetime.fromisoformat(killed_at) if killed_at else None,
+        sidecars={name: _sidecar(each) for name, each in entry.get("sidecars", {}).items()},
+    )
+
+
+def _sidecar(entry: Mapping[str, Any]) -> SidecarProgress:
+    return SidecarProgress(
+        attempt=entry["attempt"],
+        failures=entry["failures"],
+        retry_at=datetime.fromisoformat(entry["retry_at"]) if entry["retry_at"] else None,
+        checks=_checks(entry["checks"]),
+        message=entry["message"],
+        last_log=entry["last_log"],
     )
 
 

@@ -1,25 +1,27 @@
 """Runs one task on this host, from its assignment until it is cleaned up.
 
-The runner repeats step -> act -> observe: `core/tasks/lifecycle.py` decides, the runtime acts, and
-the runtime's response or the next poll is the observation. Runtime errors become task status and
-never stop the runner. A failed action is retried with backoff, or as soon as a new assignment
-arrives.
+The runner repeats step -> act -> observe: `core/tasks/lifecycle.py` and `sidecars.py` decide, the
+runtime acts, and the runtime's response or the next poll is the observation. Runtime errors become
+task status and never stop the runner. A failed action is retried with backoff, or as soon as a new
+assignment arrives.
 """
 
 import asyncio
 import logging
 from collections import defaultdict
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import Awaitable, Callable, Iterable, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
+from functools import partial
 from pathlib import Path
 from typing import assert_never
 
-from warren.core.tasks import lifecycle
+from warren.core.tasks import lifecycle, sidecars
 from warren.core.traffic import dns
 from warren.drivers.ports import Mount, Prober, Runtime, StartRequest
-from warren.model import hardening, placeholders
+from warren.model import containers, hardening, placeholders
 from warren.model.backoff import Backoff
+from warren.model.checks import HealthCheck
 from warren.model.errors import WarrenError
 from warren.model.instances import Instance, InstanceState
 from warren.model.services import Port, Protocol
@@ -105,6 +107,7 @@ class TaskRunner:
         self._assigned = task is not None
         stored = context.progress_file.get(task_id)
         self._progress = stored or lifecycle.initial_progress(task, context.now())
+        self._reported = self._progress.status
         self._instances: tuple[Instance, ...] = ()
         self._ignore_until_poll = 0
         self._changed = asyncio.Event()
@@ -139,29 +142,26 @@ class TaskRunner:
         return self._progress
 
     @property
-    def running_instance(self) -> Instance | None:
-        """The instance that is known to be running, if any."""
+    def running(self) -> Mapping[str, Instance]:
+        """The latest instance of each container that is known to be running, by its name."""
         found = (i for i in self._instances if i.state is InstanceState.RUNNING)
-        return max(found, key=lambda instance: instance.attempt, default=None)
+        return {i.container: i for i in sorted(found, key=lambda instance: instance.attempt)}
 
     async def run(self) -> None:
         """Runs until the task has been removed from this host."""
         async with asyncio.TaskGroup() as group:
-            health_checks = HealthCheckLoop(
-                self._context.prober,
-                group,
-                now=self._context.now,
-                record=lambda: self._progress.checks,
-                checked=self._on_check_result,
-            )
-            await self._run_steps(health_checks)
-            health_checks.set_target(None)
+            health_checks: dict[str, HealthCheckLoop] = {}
+            await self._run_steps(group, health_checks)
+            for loop in health_checks.values():
+                loop.set_target(None)
 
-    async def _run_steps(self, health_checks: HealthCheckLoop) -> None:
+    async def _run_steps(
+        self, group: asyncio.TaskGroup, health_checks: dict[str, HealthCheckLoop]
+    ) -> None:
         while True:
             self._changed.clear()
             self._instances = self._known_instances()
-            step = lifecycle.step(
+            step = sidecars.step(
                 lifecycle.TaskContext(
                     task=self._task,
                     assigned=self._assigned,
@@ -172,8 +172,11 @@ class TaskRunner:
                 )
             )
             self._advance(step.progress)
-            health_checks.set_target(self._probe_target())
-            if self._progress.status.state.terminal and self.running_instance is None:
+            for container, check in self._health_checks().items():
+                if container not in health_checks:
+                    health_checks[container] = self._health_check_loop(group, container)
+                health_checks[container].set_target(self._probe_target(container, check))
+            if self._progress.status.state.terminal and not self.running:
                 self._context.files.remove(self._task_id)
                 await self._context.volumes.remove(self._task_id)
             if isinstance(step.action, lifecycle.Purge):
@@ -182,28 +185,44 @@ class TaskRunner:
                 return
             await self._act(step.action)
 
-    def _probe_target(self) -> ProbeTarget | None:
-        """Returns the running instance as a probe target, if its service has a health check.
+    def _health_checks(self) -> Mapping[str, HealthCheck]:
+        """Returns the health check of each container that has one, by its name."""
+        if self._task is None:
+            return {}
+        template = self._task.template
+        found = {containers.MAIN: template.health, **{s.name: s.health for s in template.sidecars}}
+        return {name: check for name, check in found.items() if check is not None}
+
+    def _health_check_loop(self, group: asyncio.TaskGroup, container: str) -> HealthCheckLoop:
+        return HealthCheckLoop(
+            self._context.prober,
+            group,
+            now=self._context.now,
+            record=lambda: sidecars.checks_of(self._progress, container),
+            checked=partial(self._on_check_result, container),
+        )
+
+    def _probe_target(self, container: str, check: HealthCheck) -> ProbeTarget | None:
+        """Returns the container's running instance as a probe target, if it has one.
 
         Returns None if the check needs a port and there is none. The manager rejects such a
         service, so this only means that the ports are not known yet.
         """
-        instance, task = self.running_instance, self._task
-        if not self._assigned or task is None or task.template.health is None or instance is None:
+        instance, task = self.running.get(container), self._task
+        if not self._assigned or task is None or instance is None:
             return None
         if task.desired is DesiredState.STOPPED:
             return None
-        check = task.template.health
         tcp = (port.target for port in self._ports.declared if port.protocol is Protocol.TCP)
         port = check.port or next(tcp, 0)
         if check.port is not None and not port:
             return None
         return ProbeTarget(check=check, instance=instance, port=port)
 
-    def _on_check_result(self, event: lifecycle.AttemptChecked) -> None:
+    def _on_check_result(self, container: str, event: lifecycle.AttemptChecked) -> None:
         """Records a health check result, and wakes the runner only if it changed the progress."""
         before = self._progress
-        self._handle_event(event)
+        self._handle_event(event, container)
         if self._progress != before:
             self._changed.set()
 
@@ -239,22 +258,23 @@ class TaskRunner:
         if self._task is not None and progress.status != self._progress.status:
             redacted = self._context.files.redact(self._task.template, progress.status)
             progress = replace(progress, status=redacted)
-        before, self._progress = self._progress, progress
+        self._progress = progress
         if not self._assigned or self._task is None:
             return
         self._context.progress_file.keep(self._task_id, progress)
-        self._context.reporter.put(self._task_id, progress.status)
-        status = progress.status
-        if (status.state, status.message) != (before.status.state, before.status.message):
+        status = sidecars.status_of(self._task, progress, self._instances)
+        before, self._reported = self._reported, status
+        self._context.reporter.put(self._task_id, status)
+        if (status.state, status.message) != (before.state, before.message):
             detail = f": {status.message}" if status.message else ""
             log.info(
                 "task %s (%s) %s%s", self._task.name, self._task_id, status.state.value, detail
             )
 
-    def _handle_event(self, event: lifecycle.Event) -> None:
+    def _handle_event(self, event: lifecycle.Event, container: str = containers.MAIN) -> None:
         if self._task is not None:
             now = self._context.now()
-            self._advance(lifecycle.after(self._task.template, self._progress, event, now))
+            self._advance(sidecars.after(self._task, self._progress, container, event, now))
 
     def _clean_up(self) -> None:
         self._context.observer.forget(self._task_id)
@@ -285,15 +305,7 @@ class TaskRunner:
             case lifecycle.Start():
                 await self._start(action)
             case lifecycle.InspectExit():
-                path = task_logs.path_of(self._context.log_dir, self._task_id, action.attempt)
-                last_log = lifecycle.normalize_exec_error(task_logs.last_line(path))
-                reason = await self._context.images.explain_exit(self._task, last_log)
-                self._handle_event(
-                    lifecycle.AttemptEnded(
-                        instance=action.instance, last_log=last_log, reason=reason
-                    )
-                )
-                task_logs.prune(self._context.log_dir, self._task_id)
+                await self._inspect_exit(action)
             case lifecycle.Stop():
                 # A draining task is already out of the load balancer. A lost one is not, so wait
                 # for that first.
@@ -303,7 +315,7 @@ class TaskRunner:
                 await self._context.runtime.stop(instance, signal=action.signal, grace=action.grace)
                 await self._refresh()
             case lifecycle.Remove():
-                if not self._assigned and self.running_instance is None:
+                if not self._assigned and not self.running:
                     # The runtime needs disk space for the removal, and the logs may have taken it.
                     task_logs.remove(self._context.log_dir, self._task_id)
                 ended = self._progress.status.state.terminal
@@ -316,6 +328,16 @@ class TaskRunner:
             case _:
                 assert_never(action)
 
+    async def _inspect_exit(self, action: lifecycle.InspectExit) -> None:
+        key = task_logs.key_of(self._task_id, action.container)
+        path = task_logs.path_of(self._context.log_dir, key, action.attempt)
+        last_log = lifecycle.normalize_exec_error(task_logs.last_line(path))
+        view = _view(self._task, action.container) if self._task is not None else None
+        reason = await self._context.images.explain_exit(view, last_log)
+        event = lifecycle.AttemptEnded(instance=action.instance, last_log=last_log, reason=reason)
+        self._handle_event(event, action.container)
+        task_logs.prune(self._context.log_dir, key)
+
     async def _handle_failure(
         self, action: lifecycle.Action, reason: str, *, transient: bool
     ) -> None:
@@ -324,14 +346,17 @@ class TaskRunner:
         A permanent failure to pull or start counts as an attempt. Anything else is retried after a
         backoff and a new poll.
         """
+        container = action.container if isinstance(action, lifecycle.Start) else containers.MAIN
         if isinstance(action, lifecycle.EnsureImage | lifecycle.Start) and not transient:
-            self._handle_event(lifecycle.StartFailed(reason=reason))
+            self._handle_event(lifecycle.StartFailed(reason=reason), container)
             self._record_action(self._instances)
             return
         if self._progress.status.state.terminal:  # A final status cannot carry the error.
             log.warning("task %s: %s", self._task_id, reason)
         is_job = self._task is not None and bool(self._task.run)
-        self._handle_event(lifecycle.ActionInterrupted(reason=reason, keeps_attempt=is_job))
+        self._handle_event(
+            lifecycle.ActionInterrupted(reason=reason, keeps_attempt=is_job), container
+        )
         await self._retrying[type(action)].wait(self._changed.wait())
         await self._refresh()
 
@@ -344,23 +369,26 @@ class TaskRunner:
             return
 
     async def _ensure_image(self, action: lifecycle.EnsureImage) -> None:
-        """Pulls the image. This may take minutes, so `assign` interrupts it if the task stops."""
+        """Pulls the images. This may take minutes, so `assign` interrupts it if the task stops."""
+        images, digests = self._context.images, dict[str, str]()
         try:
             async with asyncio.timeout(None) as self._interrupt:
-                digest = await self._context.images.ensure(action.template, self._report_waiting)
+                for view in containers.containers_of(action.template):
+                    if view.image not in digests:
+                        digests[view.image] = await images.ensure(view, self._report_waiting)
         except TimeoutError:
             if self._should_run:
                 raise
             return
         finally:
             self._interrupt = None
-        self._handle_event(lifecycle.ImageReady(digest=digest))
+        self._handle_event(lifecycle.ImageReady(digest=digests[action.template.image]))
 
-    def _report_waiting(self, reason: str) -> None:
-        self._handle_event(lifecycle.StartDeferred(reason=reason))
+    def _report_waiting(self, reason: str, container: str = containers.MAIN) -> None:
+        self._handle_event(lifecycle.StartDeferred(reason=reason), container)
 
     async def _start(self, action: lifecycle.Start) -> None:
-        """Starts an attempt.
+        """Starts an attempt of one container.
 
         The runtime call is never interrupted, because whatever it had created would then have to be
         found again.
@@ -370,13 +398,17 @@ class TaskRunner:
         template = hardening.in_effect(task.template)
         task = replace(task, template=template)
         self._context.admission.require(template)
+        container, view = action.container, _view(task, action.container)
+        report = partial(self._report_waiting, container=container)
         try:
             async with asyncio.timeout(None) as self._interrupt:
-                await files.wait(template, self._report_waiting)
-                await volumes.wait(task, self._report_waiting)
+                await files.wait(template, report)
+                await volumes.wait(task, report)
                 await self._context.network_ready.wait()
                 # A mount may hang, so it must not hold one of the few start slots.
-                placed = await volumes.place(task, action.attempt, self._report_waiting)
+                if template.sidecars and not action.sandbox_id:
+                    await volumes.reset_shared(task, report)
+                placed = await volumes.place(task, action.attempt, report, container)
                 await self._context.starts.acquire()
         except TimeoutError:
             if self._should_run:
@@ -384,30 +416,37 @@ class TaskRunner:
             return
         finally:
             self._interrupt = None
-        names = self._context.dns_settings()
+        names, log_key = self._context.dns_settings(), task_logs.key_of(task.id, container)
         try:
-            mounts = _outer_first((*placed, *files.place(task)))
+            mounts = _outer_first((*placed, *files.place(view, container)))
             instance = await self._context.runtime.start(
                 StartRequest(
                     dns_servers=names.addresses,
                     dns_domain=names.domain,
                     node_address=names.node_address,
                     dns_name=dns.name_of(task, names.domain),
-                    task=task,
+                    task=view,
+                    container=container,
+                    whole_template=template if template.sidecars else None,
                     attempt=action.attempt,
                     sandbox_id=action.sandbox_id,
                     node_name=self._context.node_name,
                     mounts=mounts,
-                    seccomp=files.seccomp(task),
-                    secret_env=files.variables(task.template),
-                    log_path=task_logs.path_of(
-                        self._context.log_dir, self._task_id, action.attempt
-                    ),
+                    seccomp=files.seccomp(view),
+                    secret_env=files.variables(view.template),
+                    log_path=task_logs.path_of(self._context.log_dir, log_key, action.attempt),
                 )
             )
         finally:
             self._context.starts.release()
         self._record_action((*self._instances, instance))
+
+
+def _view(task: Task, container: str) -> Task:
+    """Returns the task with the view of one container as its template."""
+    if not task.template.sidecars:
+        return task
+    return replace(task, template=containers.by_name(task.template)[container])
 
 
 def _outer_first(mounts: Iterable[Mount]) -> tuple[Mount, ...]:

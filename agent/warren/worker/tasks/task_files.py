@@ -66,7 +66,7 @@ class TaskFileStore:
         templates = [task.template for task in tasks if not task.status.state.terminal]
         placeable = frozenset[FileKey]().union(*map(references.keys_of, templates))
         placeable |= {_secret(name, number) for name, number in (served or {}).items()}
-        names = {template.registry_secret for template in templates}
+        names = {name for template in templates for name in references.pull_secrets(template)}
         self._pull_secrets = {
             name: key for name, key in self._pull_secrets.items() if name in names
         }
@@ -116,14 +116,14 @@ class TaskFileStore:
         """Waits until all files are available, and reports each new reason for the wait."""
         await self._notifier.wait_complete(lambda: self.missing(template), report)
 
-    def place(self, task: Task) -> tuple[Mount, ...]:
-        """Writes the task's files and returns the mounts for its container.
+    def place(self, task: Task, container: str = "") -> tuple[Mount, ...]:
+        """Writes a container's files and returns its mounts. The task has that container's view.
 
         Raises FailedPrecondition or DriverError if a file cannot be provided as specified.
         """
         mounted = filter(file_references.has_file, references.all_of(task.template))
         files = [self._placed(task, each) for each in mounted]
-        return self._driver.place(task.id, files) if files else ()
+        return self._driver.place(task.id, files, container) if files else ()
 
     def variables(self, template: TaskTemplate) -> Mapping[str, str]:
         """Returns the environment variables that one container gets from secrets.

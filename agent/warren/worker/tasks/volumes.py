@@ -14,6 +14,7 @@ import time
 from collections import Counter
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequence
 from contextlib import asynccontextmanager
+from dataclasses import replace
 from datetime import timedelta
 from functools import partial
 from pathlib import Path
@@ -22,6 +23,7 @@ from typing import TypeVar
 from warren.core.placement import volume_filters
 from warren.drivers.ports import Mount, MountDrivers, VolumeDriver
 from warren.files import write_atomic
+from warren.model import containers
 from warren.model.errors import DriverError, FailedPrecondition, WarrenError
 from warren.model.services import TaskTemplate
 from warren.model.tasks import Task
@@ -38,6 +40,8 @@ _UNMOUNT_WAIT = timedelta(seconds=5)
 """The time that a task's removal waits for unmounts, which then continue in the background."""
 _MEASURE_INTERVAL_RATIO = 20
 """The minimum interval between measurements, as a multiple of the last one's duration."""
+_SHARED, _OWNER_END = "shared.", "+"
+"""The markers in a tmpfs's name: `shared.SOURCE`, `SIDECAR+ATTEMPT.INDEX` or `ATTEMPT.INDEX`."""
 
 T = TypeVar("T")
 
@@ -92,20 +96,26 @@ class VolumeManager:
     async def wait(self, task: Task, report: Callable[[str], None] = lambda _: None) -> None:
         """Waits until the task's volumes are free, reporting why it waits, and then holds them."""
         await self._notifier.wait_complete(lambda: self.missing(task), report)
-        if _mounts(task.template):
+        if any(map(_mounts, containers.containers_of(task.template))):
             written = {volume.directory for volume in self._exclusive(task.template)}
             self._holds.put(task.id, self._directories(task.template), written)
 
     async def place(
-        self, task: Task, attempt: int, report: Callable[[str], None] = lambda _: None
+        self,
+        task: Task,
+        attempt: int,
+        report: Callable[[str], None] = lambda _: None,
+        container: str = containers.MAIN,
     ) -> tuple[Mount, ...]:
-        """Mounts what the attempt needs, and reports any mount that is slow.
+        """Mounts what a container's attempt needs, and reports any mount that is slow.
 
         Raises FailedPrecondition or DriverError if a mount fails or misses its deadline.
         """
         found = []
-        for place, mount in enumerate(_mounts(task.template)):
-            source = await self._source(task, mount, f"{attempt}.{place}", report)
+        owner = f"{container}{_OWNER_END}" if container else ""
+        for place, mount in enumerate(_container_mounts(task.template, container)):
+            name = f"{_SHARED}{mount.source}" if mount.source else f"{owner}{attempt}.{place}"
+            source = await self._source(task, mount, name, report)
             found.append(
                 Mount(
                     source=source,
@@ -115,9 +125,14 @@ class VolumeManager:
                 )
             )
         if found:
-            unmount = partial(self._unmount_tmpfs, task.id, keep_prefix=f"{attempt}.")
+            unmount = partial(self._unmount_earlier, task.id, container, attempt)
             await self._calls.run(task.id, "the unmount of earlier tmpfs mounts", unmount, report)
         return tuple(found)
+
+    async def reset_shared(self, task: Task, report: Callable[[str], None]) -> None:
+        """Discards the tmpfs mounts that the containers of the task's previous sandbox shared."""
+        unmount = partial(self._unmount_tmpfs, task.id, lambda name: name.startswith(_SHARED))
+        await self._calls.run(task.id, "the unmount of shared tmpfs mounts", unmount, report)
 
     async def remove(self, task_id: str) -> None:
         """Releases the mounts of a task that is no longer running."""
@@ -239,11 +254,22 @@ class VolumeManager:
     def _tmpfs_dir(self, task_id: str) -> Path:
         return self._drivers.mounts_dir / "tasks" / task_id
 
-    async def _unmount_tmpfs(self, task_id: str, keep_prefix: str = "/") -> None:
-        """Unmounts the task's tmpfs mounts, except those whose name has the given prefix."""
+    async def _unmount_earlier(self, task_id: str, container: str, attempt: int) -> None:
+        """Unmounts the private tmpfs mounts of a container's other attempts."""
+
+        def is_earlier(name: str) -> bool:
+            owner, _, place = name.rpartition(_OWNER_END)
+            return owner == container and not place.startswith((f"{attempt}.", _SHARED))
+
+        await self._unmount_tmpfs(task_id, is_earlier)
+
+    async def _unmount_tmpfs(
+        self, task_id: str, selects: Callable[[str], bool] = lambda _: True
+    ) -> None:
+        """Unmounts those of the task's tmpfs mounts whose names are selected."""
         directory = self._tmpfs_dir(task_id)
         for target in sorted(directory.glob("*")):
-            if not target.name.startswith(keep_prefix):
+            if selects(target.name):
                 await self._drivers.mounts.unmount(target)
         if directory.exists() and not any(directory.iterdir()):
             directory.rmdir()
@@ -321,6 +347,26 @@ class VolumeManager:
         if usage is not None:
             self._usages[volume.id] = usage
         return usage
+
+
+def _container_mounts(template: TaskTemplate, container: str) -> tuple[MountSpec, ...]:
+    """Returns a container's mounts. A shared tmpfs gets the size and mode that any mount sets."""
+    if not template.sidecars:
+        return _mounts(template)
+    everyone = [each for each in containers.all_mounts(template) if each.type is MountKind.TMPFS]
+
+    def completed(mount: MountSpec) -> MountSpec:
+        if mount.target == SHARED_MEMORY and template.shm_size:
+            # The containers share /dev/shm at its default size too. No user's name has a `_`.
+            return replace(mount, source="dev_shm")
+        if mount.type is not MountKind.TMPFS or not mount.source:
+            return mount
+        same = [each for each in everyone if each.source == mount.source]
+        return replace(
+            mount, size=max(each.size for each in same), mode=max(each.mode for each in same)
+        )
+
+    return tuple(map(completed, _mounts(containers.by_name(template)[container])))
 
 
 def _mounts(template: TaskTemplate) -> tuple[MountSpec, ...]:

@@ -1,0 +1,368 @@
+"""Extends the task lifecycle to sidecars and init containers, as a pure state machine.
+
+`lifecycle.py` decides for the service's own container, which alone determines the task's state.
+`step` lets that decision pass, or first returns an action for a sidecar. Each container has its own
+attempt numbers, and all of them are in one sandbox.
+
+    own container       sidecar                        next action
+    must stop           any                            Stop the own one, then the others, last first
+    any                 older attempt, other sandbox   Stop or Remove; not a failure
+    any                 init container, EXITED with 0  none: it stays as the proof that it has run
+    any                 init container, other exit     InspectExit: a failed attempt of the task
+    any                 init container, past timeout   Stop
+    any                 EXITED                         InspectExit: it alone restarts, with backoff
+    any                 unhealthy                      Stop
+    STARTING, RUNNING   the first that is not ready    Start if it has no container, else Wait
+    STARTING            all are ready                  Start the own container in their sandbox
+
+A sidecar is ready when it runs and is healthy, and an init container when it has exited with 0.
+`status_of` combines all containers into the status that the task reports.
+"""
+
+from collections.abc import Iterable
+from dataclasses import dataclass, replace
+from datetime import datetime, timedelta
+
+from warren.core.tasks import health, lifecycle, restart
+from warren.core.tasks.lifecycle import (
+    Action,
+    AttemptChecked,
+    AttemptEnded,
+    InspectExit,
+    Remove,
+    SidecarProgress,
+    Start,
+    StartFailed,
+    Stop,
+    TaskContext,
+    TaskProgress,
+    TaskStep,
+    Wait,
+)
+from warren.model import containers
+from warren.model.instances import Instance, InstanceState
+from warren.model.services import RestartPolicy
+from warren.model.sidecars import Sidecar
+from warren.model.tasks import Health, Task, TaskState, TaskStatus
+from warren.model.units import format_duration
+
+GRACE_MIN = timedelta(seconds=2)
+"""The time that each container has to stop, even if the task's grace period has passed."""
+_RUNNING, _EXITED = InstanceState.RUNNING, InstanceState.EXITED
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class _Member:
+    """A sidecar, with its progress and its containers in the task's sandbox."""
+
+    spec: Sidecar
+    progress: SidecarProgress
+    current: Instance | None
+    previous: Instance | None
+    """The last ended attempt. It keeps the sandbox alive until the next one has started."""
+
+    @property
+    def is_running(self) -> bool:
+        return self.current is not None and self.current.state is _RUNNING
+
+    @property
+    def is_ready(self) -> bool:
+        if self.spec.once:
+            return self.current is not None and _has_succeeded(self.spec, self.current)
+        is_healthy = self.spec.health is None or self.progress.checks.health is Health.HEALTHY
+        return self.is_running and is_healthy
+
+
+def step(context: TaskContext) -> TaskStep:
+    """Returns the next action for a task, with or without sidecars."""
+    task = context.task
+    others = tuple(each for each in context.instances if each.container)
+    if not others and (task is None or not task.template.sidecars):
+        return lifecycle.step(context)
+    own = tuple(each for each in context.instances if not each.container)
+    main = lifecycle.step(replace(context, instances=own))
+    context = replace(context, progress=main.progress)
+    is_draining = main.progress.status.state is TaskState.RUNNING and context.assigned
+    if task is None or not (lifecycle.should_run(context) or is_draining):
+        return _wind_down(context, main.action, others)
+    return _run(context, task, main.action)
+
+
+def after(
+    task: Task, progress: TaskProgress, container: str, event: lifecycle.Event, now: datetime
+) -> TaskProgress:
+    """Returns the progress after an event of the named container."""
+    sidecar = next((each for each in task.template.sidecars if each.name == container), None)
+    if sidecar is None:
+        return lifecycle.after(task.template, progress, event, now)
+    known = progress.sidecars.get(container, SidecarProgress())
+    label = f"{task.name}/{container}"
+    match event:
+        case AttemptChecked() if sidecar.health is not None and event.attempt == known.attempt:
+            checks = health.record_result(
+                sidecar.health, known.checks, event.outcome, event.started_at
+            )
+            return _with(progress, container, replace(known, checks=checks))
+        case AttemptEnded() if sidecar.once:
+            exit_code = event.instance.exit_code if event.instance else None
+            status = replace(progress.status, exit_code=exit_code, last_log=event.last_log)
+            reason = _explain_exit(task, sidecar, known, event)
+            return _fail_task(task, replace(progress, status=status), container, reason, now)
+        case AttemptEnded():
+            reason = _explain_exit(task, sidecar, known, event)
+            known = _back_off(task.template.restart, known, f"{label}: {reason}", now)
+            return _with(progress, container, replace(known, last_log=event.last_log))
+        case StartFailed() if progress.status.state is TaskState.STARTING:
+            return _fail_task(task, progress, container, event.reason, now)
+        case StartFailed():
+            policy = restart.for_failed_start(task.template.restart)
+            known = _back_off(policy, known, f"{label}: {event.reason}", now)
+            return _with(progress, container, known)
+        case lifecycle.ActionInterrupted() | lifecycle.StartDeferred():
+            return _with(progress, container, replace(known, message=f"{label}: {event.reason}"))
+        case _:
+            return progress
+
+
+def checks_of(progress: TaskProgress, container: str) -> health.HealthRecord:
+    """Returns the health check results of the named container's current attempt."""
+    if container == containers.MAIN:
+        return progress.checks
+    return progress.sidecars.get(container, SidecarProgress()).checks
+
+
+def status_of(task: Task, progress: TaskProgress, instances: tuple[Instance, ...]) -> TaskStatus:
+    """Returns the status to report, which takes the sidecars into account."""
+    status = progress.status
+    if not task.template.sidecars or task.status.state.terminal:
+        return status
+    running = next((each for each in instances if each.state is _RUNNING), None)
+    if status.state.terminal:
+        if running is None:
+            return status
+        # A sidecar may still write to a volume. The last exit is counted with the final state.
+        failures = max(0, status.failures - (status.state is not TaskState.STOPPED))
+        return replace(status, state=TaskState.STOPPING, failures=failures, address=running.address)
+    if running is not None:  # Other nodes must know the address to admit its connections.
+        status = replace(status, address=running.address)
+    if not task.run:  # A job's backoff_limit is for its own container.
+        failures = sum(each.failures for each in progress.sidecars.values())
+        status = replace(status, failures=status.failures + failures)
+    return _with_waiting_reason(task, status, _members(task, progress, instances))
+
+
+def _with_waiting_reason(task: Task, status: TaskStatus, members: Iterable[_Member]) -> TaskStatus:
+    is_running = status.state is TaskState.RUNNING
+    waited = (m for m in members if not m.is_ready and not (m.spec.once and is_running))
+    member = next(waited, None)
+    if member is None or not (is_running or status.state is TaskState.STARTING):
+        return status
+    name, known = member.spec.name, member.progress
+    if known.checks.health is Health.UNHEALTHY:
+        message = f"{task.name}/{name}: {health.explain(known.checks)}"
+    elif known.message and not member.is_running:
+        message = known.message
+        status = replace(status, last_log=known.last_log)
+    else:
+        cause = known.checks.output or status.message
+        message = f"{task.name} waits for {name}" + (f" ({cause})" if cause else "")
+    if is_running:
+        return replace(status, message=f"not ready: {message}", health=Health.UNHEALTHY)
+    return replace(status, message=message)
+
+
+# ------------------------------------------------------------------ running
+
+
+def _run(context: TaskContext, task: Task, action: Action) -> TaskStep:
+    """Returns the step for a task that keeps running. `action` is for its own container."""
+    members = [
+        _settled(m, task, context.now) for m in _members(task, context.progress, context.instances)
+    ]
+    progress = replace(context.progress, sidecars={m.spec.name: m.progress for m in members})
+    context = replace(context, progress=progress)
+    if not isinstance(action, Start | Wait):
+        return TaskStep(progress=progress, action=action)
+    kept = {each for member in members for each in (member.current, member.previous)}
+    leftover = next((i for i in context.instances if i.container and i not in kept), None)
+    if leftover is not None:
+        return TaskStep(progress=progress, action=_disposal_action(task, leftover, GRACE_MIN))
+    wanted = [*(_supervise(context, task, m) for m in members), _start(context, task, members)]
+    sandbox_id = _sandbox_of(context.instances)
+    if isinstance(action, Wait):
+        wanted.append(action)
+    elif all(member.is_ready for member in members):
+        wanted.append(replace(action, sandbox_id=sandbox_id))
+    times = [each.until for each in wanted if isinstance(each, Wait) and each.until is not None]
+    urgent = (each for each in wanted if not isinstance(each, Wait))
+    return TaskStep(progress=progress, action=next(urgent, Wait(until=min(times, default=None))))
+
+
+def _members(task: Task, progress: TaskProgress, instances: tuple[Instance, ...]) -> list[_Member]:
+    sandbox_id = _sandbox_of(instances)
+    found = []
+    for spec in task.template.sidecars:
+        known = progress.sidecars.get(spec.name, SidecarProgress())
+        own = [each for each in instances if each.container == spec.name]
+        usable = [i for i in own if i.sandbox_id == sandbox_id and i.state in (_RUNNING, _EXITED)]
+        # An unusable container has spent its attempt number, as after a reboot.
+        attempt = max((each.attempt + (each not in usable) for each in own), default=0)
+        if attempt > known.attempt:
+            known = replace(known, attempt=attempt, checks=health.HealthRecord())
+        current = next((each for each in usable if each.attempt == known.attempt), None)
+        ended = [each for each in usable if each.state is _EXITED and current is None]
+        previous = max(ended, key=lambda each: each.attempt, default=None)
+        found.append(_Member(spec=spec, progress=known, current=current, previous=previous))
+    return found
+
+
+def _sandbox_of(instances: Iterable[Instance]) -> str:
+    """Returns the ID of the task's live sandbox, or "". A dead sandbox has no address."""
+    alive = (each for each in instances if each.address and each.state in (_RUNNING, _EXITED))
+    best = min(alive, key=lambda i: (i.state is not _RUNNING, i.container), default=None)
+    return best.sandbox_id if best is not None else ""
+
+
+def _settled(member: _Member, task: Task, now: datetime) -> _Member:
+    """Returns the member without the parts of its progress that no longer apply."""
+    known = member.progress
+    if member.current is None:
+        known = replace(known, checks=health.HealthRecord())
+    elif member.is_running:
+        is_stable = now > (member.current.started_at or now) + task.template.restart.window
+        failures = 0 if is_stable else known.failures
+        known = replace(known, failures=failures, retry_at=None, message="", last_log="")
+    return replace(member, progress=known)
+
+
+def _supervise(context: TaskContext, task: Task, member: _Member) -> Action:
+    """Returns the action for a sidecar's current container."""
+    spec, known, current, now = member.spec, member.progress, member.current, context.now
+    if current is None or (spec.once and member.is_ready):
+        return Wait()
+    if current.state is _EXITED:
+        return InspectExit(attempt=current.attempt, instance=current, container=spec.name)
+    started_at = current.started_at or now
+    if spec.timeout:
+        stop_at = started_at + spec.timeout
+    elif known.checks.health is Health.UNHEALTHY:
+        has_traffic = context.receives and context.progress.status.state is TaskState.RUNNING
+        since = min(known.checks.since or now, now)
+        stop_at = since + task.template.drain_delay if has_traffic else now
+    else:
+        stable_at = started_at + task.template.restart.window + timedelta(milliseconds=1)
+        return Wait(until=stable_at if known.failures else None)
+    if stop_at > now:
+        return Wait(until=stop_at)
+    return _disposal_action(task, current, task.template.stop_grace_period)
+
+
+def _start(context: TaskContext, task: Task, members: Iterable[_Member]) -> Action:
+    """Returns the action that starts the first sidecar that is not ready, if it is due."""
+    state, now = context.progress.status.state, context.now
+    is_running = state is TaskState.RUNNING
+    waited = (m for m in members if not m.is_ready and not (m.spec.once and is_running))
+    member = next(waited, None)
+    if member is None or member.current is not None:
+        return Wait()
+    is_restart = member.previous is not None and not member.spec.once
+    if not (is_running or is_restart or state is TaskState.STARTING):
+        return Wait()  # The images may be missing, or the task is backing off.
+    at = member.progress.retry_at
+    longest = restart.for_failed_start(task.template.restart).max_delay
+    if at is not None and now < at <= now + longest:  # A later time means a clock was set back.
+        return Wait(until=at)
+    return Start(
+        task=task,
+        attempt=member.progress.attempt,
+        sandbox_id=_sandbox_of(context.instances),
+        container=member.spec.name,
+    )
+
+
+# ------------------------------------------------------------------ ended attempts
+
+
+def _has_succeeded(spec: Sidecar, instance: Instance) -> bool:
+    return instance.state is _EXITED and instance.exit_code == 0 and not _timed_out(spec, instance)
+
+
+def _timed_out(spec: Sidecar, instance: Instance | None) -> bool:
+    """Returns whether an init container ran too long. It may exit with 0 when it is stopped."""
+    if not spec.timeout or instance is None or not instance.started_at or not instance.finished_at:
+        return False
+    return instance.finished_at - instance.started_at >= spec.timeout
+
+
+def _explain_exit(task: Task, spec: Sidecar, known: SidecarProgress, event: AttemptEnded) -> str:
+    if _timed_out(spec, event.instance):
+        return f"did not finish within {format_duration(spec.timeout)}"
+    if known.checks.health is Health.UNHEALTHY:
+        return health.explain(known.checks)
+    if event.instance is not None and event.instance.exit_code == 0:
+        return "exit code 0 (set once: true if it is meant to exit)"
+    view = containers.view_of(task.template, spec)
+    return event.reason or lifecycle.explain_exit(event.instance, view, event.last_log)
+
+
+def _fail_task(
+    task: Task, progress: TaskProgress, name: str, reason: str, now: datetime
+) -> TaskProgress:
+    """Returns the progress after a sidecar has made the task's attempt fail."""
+    known = progress.sidecars.get(name, SidecarProgress())
+    progress = _with(progress, name, replace(known, attempt=known.attempt + 1, message=""))
+    if progress.status.state is TaskState.RUNNING:
+        return progress  # Only a container of the service's own may end a running attempt.
+    failure = StartFailed(reason=f"{task.name}/{name}: {reason}")
+    return lifecycle.after(task.template, progress, failure, now)
+
+
+def _back_off(
+    policy: RestartPolicy, known: SidecarProgress, reason: str, now: datetime
+) -> SidecarProgress:
+    """Returns a sidecar's progress after an exit. Only the delays of the restart policy apply."""
+    delay = restart.delay_after(policy, known.failures + 1)
+    return SidecarProgress(
+        attempt=known.attempt + 1,
+        failures=known.failures + 1,
+        retry_at=now + delay,
+        message=f"{reason}; restarting in {format_duration(delay)}",
+    )
+
+
+def _with(progress: TaskProgress, name: str, sidecar: SidecarProgress) -> TaskProgress:
+    return replace(progress, sidecars={**progress.sidecars, name: sidecar})
+
+
+# ------------------------------------------------------------------ stopping
+
+
+def _wind_down(context: TaskContext, action: Action, others: tuple[Instance, ...]) -> TaskStep:
+    """Stops all containers in reverse order within one grace period, and then removes them."""
+    task, now = context.task, context.now
+    since = min(context.progress.stopping_since or now, now)
+    progress = replace(context.progress, stopping_since=since)
+    if isinstance(action, Stop):
+        return TaskStep(
+            progress=progress, action=replace(action, grace=max(action.grace, GRACE_MIN))
+        )
+    order = [each.name for each in task.template.sidecars] if task is not None else []
+
+    def position(instance: Instance) -> tuple[bool, int, float]:
+        index = order.index(instance.container) if instance.container in order else len(order)
+        started_at = instance.started_at.timestamp() if instance.started_at else 0
+        return instance.state is _RUNNING, index, started_at
+
+    last = max(others, key=position, default=None)
+    if last is None or (last.state is not _RUNNING and isinstance(action, Remove)):
+        return TaskStep(progress=progress, action=action)
+    grace = task.template.stop_grace_period if task is not None else lifecycle.DEFAULT_GRACE
+    return TaskStep(progress=progress, action=_disposal_action(task, last, since + grace - now))
+
+
+def _disposal_action(task: Task | None, instance: Instance, grace: timedelta) -> Stop | Remove:
+    if instance.state is not _RUNNING:
+        return Remove(instance=instance)
+    specs = task.template.sidecars if task is not None else ()
+    signal = next((each.stop_signal for each in specs if each.name == instance.container), "")
+    return Stop(instance=instance, signal=signal, grace=max(grace, GRACE_MIN))
