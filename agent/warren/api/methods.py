@@ -95,6 +95,8 @@ METHODS: tuple[Method, ...] = (
     Method("Control", "ListVolumes", READERS | {BACKUP}),
     Method("Control", "DeleteVolume", USERS, changes=True),
     Method("Control", "ReleaseVolume", USERS, changes=True),
+    Method("Control", "MoveVolume", USERS, changes=True),
+    Method("Control", "CancelVolumeMove", USERS, changes=True),
     Method("Control", "ApplyRoute", USERS, changes=True),
     Method("Control", "GetRoute", READERS),
     Method("Control", "ListRoutes", READERS),

@@ -549,16 +549,14 @@ class _TransferStageEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_Transfe
     TRANSFER_STAGE_UNSPECIFIED: _TransferStage.ValueType  # 0
     TRANSFER_STAGE_RUNNING: _TransferStage.ValueType  # 1
     TRANSFER_STAGE_COPIED: _TransferStage.ValueType  # 2
-    TRANSFER_STAGE_FROZEN: _TransferStage.ValueType  # 3
-    TRANSFER_STAGE_VERIFIED: _TransferStage.ValueType  # 4
+    TRANSFER_STAGE_VERIFIED: _TransferStage.ValueType  # 3
 
 class TransferStage(_TransferStage, metaclass=_TransferStageEnumTypeWrapper): ...
 
 TRANSFER_STAGE_UNSPECIFIED: TransferStage.ValueType  # 0
 TRANSFER_STAGE_RUNNING: TransferStage.ValueType  # 1
 TRANSFER_STAGE_COPIED: TransferStage.ValueType  # 2
-TRANSFER_STAGE_FROZEN: TransferStage.ValueType  # 3
-TRANSFER_STAGE_VERIFIED: TransferStage.ValueType  # 4
+TRANSFER_STAGE_VERIFIED: TransferStage.ValueType  # 3
 Global___TransferStage: _TypeAlias = TransferStage  # noqa: Y015
 
 class _TaskState:
@@ -9052,19 +9050,22 @@ class Departure(_message.Message):
     SERVICE_FIELD_NUMBER: _builtins.int
     TASKS_FIELD_NUMBER: _builtins.int
     REASON_FIELD_NUMBER: _builtins.int
+    VOLUME_FIELD_NUMBER: _builtins.int
     service: _builtins.str
     tasks: _builtins.int
     reason: _builtins.str
+    volume: _builtins.str
     def __init__(
         self,
         *,
         service: _builtins.str = ...,
         tasks: _builtins.int = ...,
         reason: _builtins.str = ...,
+        volume: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["reason", b"reason", "service", b"service", "tasks", b"tasks"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["reason", b"reason", "service", b"service", "tasks", b"tasks", "volume", b"volume"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

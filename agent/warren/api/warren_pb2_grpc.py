@@ -219,6 +219,16 @@ class ControlStub:
                 request_serializer=warren_dot_api_dot_warren__pb2.ReleaseVolumeRequest.SerializeToString,
                 response_deserializer=warren_dot_api_dot_warren__pb2.ReleaseVolumeResponse.FromString,
                 _registered_method=True)
+        self.MoveVolume = channel.unary_unary(
+                '/warren.v1.Control/MoveVolume',
+                request_serializer=warren_dot_api_dot_warren__pb2.MoveVolumeRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.VolumeMovePlan.FromString,
+                _registered_method=True)
+        self.CancelVolumeMove = channel.unary_unary(
+                '/warren.v1.Control/CancelVolumeMove',
+                request_serializer=warren_dot_api_dot_warren__pb2.CancelVolumeMoveRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.CancelVolumeMoveResponse.FromString,
+                _registered_method=True)
         self.ApplyRoute = channel.unary_unary(
                 '/warren.v1.Control/ApplyRoute',
                 request_serializer=warren_dot_api_dot_warren__pb2.ApplyRouteRequest.SerializeToString,
@@ -672,6 +682,18 @@ class ControlServicer:
         raise NotImplementedError('Method not implemented!')
 
     def ReleaseVolume(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def MoveVolume(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def CancelVolumeMove(self, request, context):
         """Missing associated documentation comment in .proto file."""
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -1143,6 +1165,16 @@ def add_ControlServicer_to_server(servicer, server):
                     servicer.ReleaseVolume,
                     request_deserializer=warren_dot_api_dot_warren__pb2.ReleaseVolumeRequest.FromString,
                     response_serializer=warren_dot_api_dot_warren__pb2.ReleaseVolumeResponse.SerializeToString,
+            ),
+            'MoveVolume': grpc.unary_unary_rpc_method_handler(
+                    servicer.MoveVolume,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.MoveVolumeRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.VolumeMovePlan.SerializeToString,
+            ),
+            'CancelVolumeMove': grpc.unary_unary_rpc_method_handler(
+                    servicer.CancelVolumeMove,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.CancelVolumeMoveRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.CancelVolumeMoveResponse.SerializeToString,
             ),
             'ApplyRoute': grpc.unary_unary_rpc_method_handler(
                     servicer.ApplyRoute,
@@ -2369,6 +2401,60 @@ class Control:
             '/warren.v1.Control/ReleaseVolume',
             warren_dot_api_dot_warren__pb2.ReleaseVolumeRequest.SerializeToString,
             warren_dot_api_dot_warren__pb2.ReleaseVolumeResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def MoveVolume(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/MoveVolume',
+            warren_dot_api_dot_warren__pb2.MoveVolumeRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.VolumeMovePlan.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def CancelVolumeMove(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/CancelVolumeMove',
+            warren_dot_api_dot_warren__pb2.CancelVolumeMoveRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.CancelVolumeMoveResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -78,6 +78,8 @@ class ControlStub:
     ListVolumes: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ListVolumesRequest, _warren_pb2.ListVolumesResponse]
     DeleteVolume: _grpc.UnaryUnaryMultiCallable[_warren_pb2.DeleteVolumeRequest, _warren_pb2.DeleteVolumeResponse]
     ReleaseVolume: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ReleaseVolumeRequest, _warren_pb2.ReleaseVolumeResponse]
+    MoveVolume: _grpc.UnaryUnaryMultiCallable[_warren_pb2.MoveVolumeRequest, _warren_pb2.VolumeMovePlan]
+    CancelVolumeMove: _grpc.UnaryUnaryMultiCallable[_warren_pb2.CancelVolumeMoveRequest, _warren_pb2.CancelVolumeMoveResponse]
     ApplyRoute: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ApplyRouteRequest, _warren_pb2.RouteApplied]
     GetRoute: _grpc.UnaryUnaryMultiCallable[_warren_pb2.GetRouteRequest, _warren_pb2.RouteView]
     ListRoutes: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ListRoutesRequest, _warren_pb2.ListRoutesResponse]
@@ -182,6 +184,8 @@ class ControlAsyncStub(ControlStub):
     ListVolumes: _aio.UnaryUnaryMultiCallable[_warren_pb2.ListVolumesRequest, _warren_pb2.ListVolumesResponse]  # type: ignore[assignment]
     DeleteVolume: _aio.UnaryUnaryMultiCallable[_warren_pb2.DeleteVolumeRequest, _warren_pb2.DeleteVolumeResponse]  # type: ignore[assignment]
     ReleaseVolume: _aio.UnaryUnaryMultiCallable[_warren_pb2.ReleaseVolumeRequest, _warren_pb2.ReleaseVolumeResponse]  # type: ignore[assignment]
+    MoveVolume: _aio.UnaryUnaryMultiCallable[_warren_pb2.MoveVolumeRequest, _warren_pb2.VolumeMovePlan]  # type: ignore[assignment]
+    CancelVolumeMove: _aio.UnaryUnaryMultiCallable[_warren_pb2.CancelVolumeMoveRequest, _warren_pb2.CancelVolumeMoveResponse]  # type: ignore[assignment]
     ApplyRoute: _aio.UnaryUnaryMultiCallable[_warren_pb2.ApplyRouteRequest, _warren_pb2.RouteApplied]  # type: ignore[assignment]
     GetRoute: _aio.UnaryUnaryMultiCallable[_warren_pb2.GetRouteRequest, _warren_pb2.RouteView]  # type: ignore[assignment]
     ListRoutes: _aio.UnaryUnaryMultiCallable[_warren_pb2.ListRoutesRequest, _warren_pb2.ListRoutesResponse]  # type: ignore[assignment]
@@ -505,6 +509,20 @@ class ControlServicer(metaclass=_abc_1.ABCMeta):
         request: _warren_pb2.ReleaseVolumeRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_warren_pb2.ReleaseVolumeResponse, _abc.Awaitable[_warren_pb2.ReleaseVolumeResponse]]: ...
+
+    @_abc_1.abstractmethod
+    def MoveVolume(
+        self,
+        request: _warren_pb2.MoveVolumeRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.VolumeMovePlan, _abc.Awaitable[_warren_pb2.VolumeMovePlan]]: ...
+
+    @_abc_1.abstractmethod
+    def CancelVolumeMove(
+        self,
+        request: _warren_pb2.CancelVolumeMoveRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.CancelVolumeMoveResponse, _abc.Awaitable[_warren_pb2.CancelVolumeMoveResponse]]: ...
 
     @_abc_1.abstractmethod
     def ApplyRoute(

@@ -97,7 +97,11 @@ def _check_changes(stored: Volume, spec: VolumeSpec) -> None:
             )
             raise InvalidInput(message, path=f"{spec.name}.{name}")
     if stored.spec.node != spec.node and spec.node != stored.node_name:
-        message = f"can only be changed with warren volume release {spec.name}"
+        where = f"the volume is on {stored.node_name}, and " if stored.node_name else ""
+        message = (
+            f"{where}this can only be changed with warren volume move {spec.name}, which takes the "
+            f"data along, or warren volume release {spec.name}, which does not"
+        )
         raise InvalidInput(message, path=f"{spec.name}.node")
     if stored.removing:
         raise FailedPrecondition(f"volume {spec.name} is being removed")
@@ -119,6 +123,7 @@ def check_release(state: ClusterState, name: str, node: str) -> Volume:
         raise InvalidInput(message, path="node")
     if node and state.node_named(node) is None:
         raise InvalidInput(f"there is no node {node}", path="node")
+    _check_not_moving(volume)
     having = sorted(task.name for task in mounts.live_tasks(state, name) if task.node_id)
     if having:
         raise FailedPrecondition(apply_volumes.mounted_message(name, tuple(having)))
@@ -127,9 +132,16 @@ def check_release(state: ClusterState, name: str, node: str) -> Volume:
 
 def check_unused(state: ClusterState, name: str) -> None:
     """Raises FailedPrecondition with a list of users if the volume is in use."""
+    if name in state.volumes:
+        _check_not_moving(state.volumes[name])
     users = mounts.users(state, name)
     if users:
         raise FailedPrecondition(apply_volumes.in_use_message(name, users))
+
+
+def _check_not_moving(volume: Volume) -> None:
+    if volume.is_moving:
+        raise FailedPrecondition(apply_volumes.moving_message(volume))
 
 
 def view(state: ClusterState, name: str, usage: VolumeUsage | None = None) -> VolumeView:

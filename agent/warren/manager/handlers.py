@@ -41,6 +41,7 @@ from warren.manager.api.stores import CallManager, StoresApi, call_unavailable
 from warren.manager.api.tasks import TasksApi
 from warren.manager.api.tokens import TokensApi
 from warren.manager.api.usages import UsagesApi
+from warren.manager.api.volume_moves import VolumeMovesApi
 from warren.manager.api.volumes import VolumesApi
 from warren.manager.context import ManagerContext
 from warren.manager.event_log import EventLog
@@ -113,6 +114,7 @@ def api_handlers(
         TasksApi(context, sessions),
         TokensApi(context),
         UsagesApi(context, sessions),
+        VolumeMovesApi(context, sessions),
         streams,
         gateway or Gateway(context),
     )

@@ -31,6 +31,7 @@ from warren.manager.leader.leadership import Leadership
 from warren.manager.leader.prepuller import ImagePrepuller
 from warren.manager.leader.reconciler import Reconciler
 from warren.manager.leader.reencryptor import SecretReencryptor
+from warren.manager.leader.volume_mover import VolumeMover
 from warren.manager.leader.volume_remover import VolumeRemover
 from warren.manager.lock_monitor import LockMonitor
 from warren.manager.log_discovery import follow_moves
@@ -102,6 +103,7 @@ class Manager:
             self.dispatcher.publisher.run,
             SecretReencryptor(context).run,
             CertificateIssuer(context, liveness).run,
+            VolumeMover(context, sessions).run,
             VolumeRemover(context, sessions).run,
             IngressMonitor(context, sessions).run,
             IsolationMonitor(context, liveness, self._forwarder.member).run,

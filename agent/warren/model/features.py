@@ -23,6 +23,7 @@ class Feature(Enum):
     STATEFUL = "stateful services"
     PLACEHOLDERS = "placeholders"
     COUNTED_DEVICES = "GPUs and other counted devices"
+    VOLUME_MOVES = "volume moves"
 
 
 ALL_FEATURES = tuple(sorted(each.value for each in Feature))

@@ -287,6 +287,8 @@ class Departure:
     """The number of tasks, including those that are stopping."""
     reason: str = ""
     """The condition that the first of these tasks is waiting for."""
+    volume: str = ""
+    """Set instead of `service` for a volume that the drain has yet to move."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

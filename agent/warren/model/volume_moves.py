@@ -10,6 +10,8 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from enum import Enum
 
+from warren.model.units import format_bytes_short
+
 
 class MovePhase(Enum):
     """The progress of a move."""
@@ -67,6 +69,32 @@ class VolumeMove:
         """True while no task may start with the volume."""
         return self.phase in (MovePhase.STOPPING, MovePhase.FINISHING)
 
+    @property
+    def summary(self) -> str:
+        """The progress or the outcome, as it follows the volume's name in a message."""
+        match self.phase:
+            case MovePhase.COPYING if self.total_bytes:
+                percent = 100 * self.copied_bytes // self.total_bytes
+                step = f"copied {percent} % of {format_bytes_short(self.total_bytes)}"
+            case MovePhase.COPYING:
+                step = "starting to copy"
+            case MovePhase.WAITING:
+                step = self.message or "about to stop its tasks"
+            case MovePhase.STOPPING:
+                step = "stopping its tasks"
+            case MovePhase.FINISHING:
+                step = "copying the last changes and comparing checksums"
+            case MovePhase.DONE:
+                size = format_bytes_short(self.copied_bytes)
+                details = f"{size} copied, checksum {self.checksum[:12]}"
+                return f"was moved from {self.source} to {self.target} ({details})"
+            case MovePhase.FAILED:
+                stays = f"was not moved to {self.target} and stays on {self.source}"
+                return f"{stays}: {self.message}"
+            case MovePhase.CANCELED:
+                return f"stays on {self.source}: its move to {self.target} was canceled"
+        return f"is moving from {self.source} to {self.target}: {step}"
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class VolumeLeftover:
@@ -117,8 +145,6 @@ class TransferStage(Enum):
     RUNNING = "running"
     COPIED = "copied"
     """The target has everything except the latest changes."""
-    FROZEN = "frozen"
-    """Nothing on the source can write to the volume."""
     VERIFIED = "verified"
     """The target's copy is on its disk, and has the source's checksum."""
 

@@ -22,6 +22,8 @@ Volumes of any other driver are reachable from every node that has the driver.
 """
 NFS = "nfs"
 SHARED_MEMORY = "/dev/shm"
+HOLD_LABEL = "warren.replicas-of/"
+"""The prefix of the labels that a volume has while a backup or restore has stopped its services."""
 _ID_MAX = 2**31 - 1
 _MODE = r"[01]?[0-7]{3}"
 

@@ -6,6 +6,7 @@
   that does not mount the volume read-only.
 - If the writer was LOST, the next writer goes to the same node, whose worker makes sure
   that the first has stopped. Otherwise a user must release the volume.
+- No task is placed with a volume from the time that a move stops its tasks until the move ends.
 
 The functions are pure, and are used by `apply`, by placement filters, and for status reports.
 """
@@ -17,6 +18,7 @@ from dataclasses import dataclass
 from warren.model import containers, slot_templates
 from warren.model.services import Service, TaskTemplate
 from warren.model.tasks import Task, TaskState
+from warren.model.volume_moves import VolumeMove
 from warren.model.volumes import MountKind, MountSpec, Volume
 from warren.state import references
 from warren.state.cluster import ClusterState
@@ -159,6 +161,15 @@ def bindings(state: ClusterState, template: TaskTemplate) -> tuple[VolumeBinding
     return tuple(found)
 
 
+def blocking_move(state: ClusterState, template: TaskTemplate) -> tuple[str, VolumeMove] | None:
+    """Returns a volume's name and its move, if that keeps the template's tasks from starting."""
+    for mount in volume_mounts(template):
+        volume = state.volumes.get(mount.source)
+        if volume is not None and volume.move is not None and volume.move.blocks_tasks:
+            return mount.source, volume.move
+    return None
+
+
 def placement_error(state: ClusterState, task: Task, node_id: str) -> str:
     """Returns the reason why the task's volumes rule out this node, or an empty string."""
     if not containers.all_mounts(task.template):
@@ -166,6 +177,8 @@ def placement_error(state: ClusterState, task: Task, node_id: str) -> str:
     gone = missing(state, task.template)
     if gone:
         return f"there is no volume {gone}"
+    if (blocking := blocking_move(state, task.template)) is not None:
+        return f"volume {blocking[0]} is being moved"
     for binding in bindings(state, task.template):
         if binding.node_id != node_id:
             return f"volume {binding.volume} is on {binding.node_name}"

@@ -90,6 +90,22 @@ class HasNoWriter:
         )
 
 
+@dataclass(frozen=True, slots=True)
+class NotMoving:
+    """Rejects every node while a move needs the volume to be unused."""
+
+    volume: str
+    target: str
+
+    def passes(self, usage: VolumeTarget) -> bool:  # noqa: ARG002 - the Protocol's parameter
+        return False
+
+    def explain(self, count: int, total: int) -> str:
+        part = f"must finish moving volume {self.volume} to {self.target}"
+        whole = f"volume {self.volume} is being moved to {self.target}"
+        return format_rejections(count, total, whole, (part, part))
+
+
 def is_below(path: str, allowed: Iterable[str]) -> bool:
     """Returns whether the path is one of the allowed paths or is inside one."""
     return any(f"{path}/".startswith(f"{each.rstrip('/')}/") for each in allowed)
@@ -117,10 +133,14 @@ def node_filters(
     )
 
 
-def writer_filters(state: ClusterState, template: TaskTemplate) -> tuple[HasNoWriter, ...]:
-    """Returns the filters that limit each unshared volume to one writer."""
+def writer_filters(
+    state: ClusterState, template: TaskTemplate
+) -> tuple[HasNoWriter | NotMoving, ...]:
+    """Returns the filters that limit each unshared volume to one writer, or to none in a move."""
     if not containers.all_mounts(template):
         return ()
+    if (blocking := mounts.blocking_move(state, template)) is not None:
+        return (NotMoving(blocking[0], blocking[1].target),)
     return tuple(
         HasNoWriter(name)
         for name in sorted(mounts.writable_volumes(template))

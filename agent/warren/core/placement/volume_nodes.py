@@ -12,6 +12,7 @@ from warren.model.nodes import Node
 from warren.model.services import ServiceSpec, TaskTemplate
 from warren.model.volumes import MountSpec, Volume
 from warren.state import mounts
+from warren.state.apply.volumes import moving_message
 from warren.state.cluster import ClusterState
 
 
@@ -27,6 +28,8 @@ def choose(
         raise NotFound(f"there is no volume {name}")
     if node and state.node_named(node) is None:
         raise InvalidInput(f"there is no node {node}", path="node")
+    if volume.move is not None and volume.move.blocks_tasks:
+        raise FailedPrecondition(moving_message(volume))
     if volume.is_local and volume.node_id:
         return _current_node(state, volume, node), ()
     specs = {each.spec.name: each.spec for each in state.services.values() if not each.removing}

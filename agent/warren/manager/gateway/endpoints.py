@@ -119,6 +119,8 @@ ENDPOINTS: tuple[RestEndpoint, ...] = (
     _availability("pause", "pause"),
     _availability("activate", "active"),
     _post("/volumes/{name}/release", "ReleaseVolume"),
+    _post("/volumes/{name}/move", "MoveVolume"),
+    _post("/volumes/{name}/move/cancel", "CancelVolumeMove"),
     _post("/declaration", "ApplyDeclaration"),
     _get("/cluster", "GetCluster"),
     RestEndpoint(verb="PATCH", path="/cluster", method="ApplyCluster", noun="cluster"),

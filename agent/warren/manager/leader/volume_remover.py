@@ -51,10 +51,10 @@ class VolumeRemover:
                 await store.changes.wait_newer(count)
 
     async def _remove(self, volume: Volume) -> None:
-        """Retries until the data is deleted, or the volume's record changes."""
+        """Retries until the data is deleted, or the volume's record is gone."""
         name, retrying = volume.spec.name, RetryBackoff(BACKOFF)
-        while self._context.store.state.volumes.get(name) == volume:
-            if await self.step(volume):
+        while (stored := self._context.store.state.volumes.get(name)) and stored.id == volume.id:
+            if await self.step(stored):
                 return
             await retrying.wait()
 
@@ -62,7 +62,8 @@ class VolumeRemover:
         """Tries once to delete the volume's data and record. Returns False if a retry is needed."""
         name = volume.spec.name
         session = self._sessions.get(volume.node_id)
-        if session is None:
+        # The record of a move's leftover is the evidence for deleting it, so that goes first.
+        if session is None or any(self._sessions.get(each.node_id) for each in volume.leftovers):
             return False
         try:
             await session.delete_volume(volume, DELETE_TIMEOUT)

@@ -63,7 +63,17 @@ _DOWNGRADES: tuple[Callable[[NodeDescription], NodeDescription], ...] = (
 )
 """The functions that strip node fields unknown to older managers, newest fields first."""
 _RESPONSE_KINDS = frozenset(
-    {"measured", "volumes", "images", "image_examined", "image_fetched", "logs", "exec", "usage"}
+    {
+        "measured",
+        "volumes",
+        "transfer",
+        "images",
+        "image_examined",
+        "image_fetched",
+        "logs",
+        "exec",
+        "usage",
+    }
 )
 """The worker messages that are responses to a session's requests."""
 

@@ -19,6 +19,7 @@ from warren.model.errors import DeadlineExceeded, FailedPrecondition, Unavailabl
 from warren.model.images import ImageFindings
 from warren.model.nodes import NodeDescription
 from warren.model.services import PullPolicy, RegistryAuth, TaskTemplate
+from warren.model.volume_moves import TransferOrder, TransferStatus
 from warren.model.volumes import Volume
 
 logger = logging.getLogger(__name__)
@@ -39,6 +40,7 @@ Message = (
     | warren_pb2.ExecResult
     | warren_pb2.MeshMeasured
     | warren_pb2.VolumesAnswer
+    | warren_pb2.TransferAnswer
     | warren_pb2.ImagesAnswer
     | warren_pb2.ImageExamined
     | warren_pb2.ImageFetched
@@ -265,6 +267,21 @@ class Session:
             self.send(warren_pb2.ManagerMessage(delete_volume=command))
             await request.single_response(timeout)
 
+    async def transfer(
+        self, volume: Volume, order: TransferOrder, timeout: timedelta
+    ) -> TransferStatus:
+        """Performs a step of a volume's move on this node."""
+        with _Request(self) as request:
+            command = warren_pb2.TransferCommand(
+                request_id=request.id,
+                volume=convert.to_message(volume),
+                order=convert.to_message(order),
+            )
+            self.send(warren_pb2.ManagerMessage(transfer=command))
+            result = await request.single_response(timeout)
+            assert isinstance(result, warren_pb2.TransferAnswer)
+            return convert.from_message(result.status, TransferStatus)
+
     async def request_images(
         self, command: warren_pb2.ImagesCommand, timeout: timedelta
     ) -> warren_pb2.NodeImages:
@@ -392,6 +409,7 @@ class Sessions:
 
     def __init__(self) -> None:
         self._sessions: dict[str, Session] = {}
+        self._added = asyncio.Event()
 
     def __len__(self) -> int:
         return len(self._sessions)
@@ -400,6 +418,7 @@ class Sessions:
         """Registers a session, and returns the one that it replaces."""
         previous = self._sessions.get(session.node_id)
         self._sessions[session.node_id] = session
+        self._added.set()
         return previous
 
     def remove(self, session: Session) -> None:
@@ -410,6 +429,13 @@ class Sessions:
     def get(self, node_id: str) -> Session | None:
         """Returns the node's session, or None if it is not connected."""
         return self._sessions.get(node_id)
+
+    async def wait_connected(self, node_id: str) -> Session:
+        """Waits until the node has a session, and returns it."""
+        while node_id not in self._sessions:
+            self._added.clear()
+            await self._added.wait()
+        return self._sessions[node_id]
 
     def image_inspectors(self) -> Iterator[Session]:
         """Returns the sessions of the nodes that can inspect images, sorted by name."""

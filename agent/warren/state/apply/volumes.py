@@ -50,6 +50,7 @@ def remove(state: ClusterState, command: c.RemoveVolume) -> ClusterState:
     volume = existing(state.volumes, command.name, "volume")
     if volume.removing:
         return state
+    _require_not_moving(volume)
     if command.expected_version:
         expect_version(volume, command.expected_version, f"volume {command.name}")
     users = mounts.users(state, command.name)
@@ -80,6 +81,7 @@ def release(state: ClusterState, command: c.ReleaseVolume) -> ClusterState:
     volume = existing(state.volumes, command.name, "volume")
     if command.expected_version:
         expect_version(volume, command.expected_version, f"volume {command.name}")
+    _require_not_moving(volume)
     mounted_by = sorted(
         task.name for task in mounts.live_tasks(state, command.name) if task.node_id
     )
@@ -95,6 +97,9 @@ def release(state: ClusterState, command: c.ReleaseVolume) -> ClusterState:
         id=command.id if starts_over else volume.id,
         node_id=node.id if node is not None else "",
         node_name=command.node,
+        move=None,
+        # An old copy may now be the only one, so it is no longer deleted.
+        leftovers=tuple(each for each in volume.leftovers if each.is_incoming),
         version=state.index,
         updated_at=command.now,
     )
@@ -137,6 +142,21 @@ def mounted_message(name: str, tasks: tuple[str, ...]) -> str:
     """Returns the message for a volume that cannot be released because tasks have it mounted."""
     noun = "task" if len(tasks) == 1 else "tasks"
     return f"volume {name} is mounted by {noun} {', '.join(tasks)}"
+
+
+def moving_message(volume: Volume) -> str:
+    """Returns the message for a request that conflicts with the volume's live move."""
+    assert volume.move is not None
+    name = volume.spec.name
+    return (
+        f"volume {name} is being moved to {volume.move.target}: wait for the move, or run "
+        f"warren volume move {name} --cancel"
+    )
+
+
+def _require_not_moving(volume: Volume) -> None:
+    if volume.is_moving:
+        raise Rejection("FailedPrecondition", moving_message(volume))
 
 
 def _node(state: ClusterState, name: str) -> Node:

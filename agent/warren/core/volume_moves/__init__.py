@@ -1,0 +1,1 @@
+"""Decides when and where local volumes move. `model/volume_moves.py` defines the phases."""
