@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from warren.core import amounts, names
 from warren.core.placement import eligibility, pinning, slots
 from warren.core.rollouts import capacity
+from warren.core.volume_moves import drains
 from warren.model.nodes import Node, PinnedService
 from warren.model.services import Service
 from warren.model.tasks import Task, TaskState
@@ -18,17 +19,27 @@ from warren.state.cluster import ClusterState
 
 
 def remaining_tasks(state: ClusterState, node: Node) -> tuple[Departure, ...]:
-    """Returns the remaining tasks per service, or nothing if the node is not being vacated."""
+    """Returns the remaining tasks per service and the volumes to move, if the node is vacated."""
     if not eligibility.is_leaving(node):
         return ()
     by_service: dict[str, list[Task]] = {}
     for task in state.tasks_on(node.id):
         if not task.status.state.terminal:
             by_service.setdefault(task.service, []).append(task)
-    return tuple(
+    services = (
         Departure(service=name, tasks=len(tasks), reason=_reason(state, tasks))
         for name, tasks in sorted(by_service.items())
     )
+    volumes = (
+        Departure(service="", tasks=0, volume=group.names[0], reason=drains.progress(group, node))
+        for group in drains.movable_groups(state, node)
+    )
+    return *services, *volumes
+
+
+def moving_volumes(state: ClusterState, node: Node) -> tuple[str, ...]:
+    """Returns the names of the volumes that the node's drain has yet to move."""
+    return tuple(name for group in drains.movable_groups(state, node) for name in group.names)
 
 
 def pinned_services(state: ClusterState, node: Node) -> tuple[PinnedService, ...]:
@@ -63,6 +74,8 @@ def _reason(state: ClusterState, tasks: Sequence[Task]) -> str:
         return "stops after the tasks of other services"
     if service.spec.is_job:
         return f"waiting for run {task.run} to finish"
+    if volume := pinning.awaited_volume(state, service, task):
+        return f"waiting for volume {volume} to move"
     replacements = [
         each for each in state.tasks_of(task.service) if _is_replacement(state, each, task)
     ]

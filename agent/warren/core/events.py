@@ -22,6 +22,7 @@ from warren.model.rollouts import Rollout
 from warren.model.services import HIDDEN, Service
 from warren.model.tasks import DesiredState, Health, Task, TaskState
 from warren.model.views import Change
+from warren.model.volume_moves import MovePhase
 from warren.state import maps
 from warren.state.cluster import ClusterState
 
@@ -45,6 +46,7 @@ def derive(before: ClusterState, after: ClusterState, now: datetime) -> tuple[Ev
         *_node_events(before, after, now),
         *_certificate_events(before, after, now),
         *_edge_events(before, after, now),
+        *_volume_events(before, after, now),
         *_task_events(before, after, now),
     )
 
@@ -105,6 +107,20 @@ def _edge_events(before: ClusterState, after: ClusterState, now: datetime) -> It
         if before.edge_problems.get(what) != why:
             kind = EventKind.ROUTE_PROBLEM
             yield Event(index=after.index, at=now, kind=kind, message=f"{what}: {why}")
+
+
+def _volume_events(before: ClusterState, after: ClusterState, now: datetime) -> Iterator[Event]:
+    """Yields the start of a move, the stop of its tasks, each reason to wait, and its end."""
+    for name in sorted(maps.changed_keys(before.volumes, after.volumes)):
+        old, new = (state.volumes.get(name) for state in (before, after))
+        was, move = old.move if old else None, new.move if new else None
+        if move is None or (move.phase is MovePhase.WAITING and not move.message):
+            continue
+        if was is None or (was.id, was.phase, was.message) != (move.id, move.phase, move.message):
+            ended = EventKind.VOLUME_MOVED if move.checksum else EventKind.VOLUME_MOVE_FAILED
+            kind = EventKind.VOLUME_MOVING if move.live else ended
+            message = f"volume {name} {move.summary}"
+            yield Event(index=after.index, at=now, kind=kind, message=message, node=move.source)
 
 
 def _rollout_change(old: Rollout | None, new: Rollout) -> tuple[EventKind, str] | None:

@@ -228,7 +228,10 @@ class _SlotReconciler:
             if not slot.wanted and not slot.leaving:
                 self._create(slot, revision)
         elif not old.ready:
-            self.stop(old)
+            # Its successor could not start anywhere before the drain has moved the volume.
+            is_current = old.revision == revision and not old.leaving
+            if not (is_current and pinning.awaited_volume(self.state, self.service, old)):
+                self.stop(old)
         elif self._can_stop(old) and (not self.room.obstacle(slot) or self._drain_pinning(old)):
             self._stop_if_allowed(old)
 

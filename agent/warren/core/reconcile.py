@@ -24,6 +24,7 @@ from warren.core.placement import eligibility, loads, scheduler
 from warren.core.rollouts import rollout
 from warren.core.rollouts.prepull import PrepullStatus
 from warren.core.traffic import drain, vips
+from warren.core.volume_moves import phases as volume_moves
 from warren.core.work_queue import SessionFacts, WorkQueue
 from warren.model.tasks import Task
 from warren.state.apply import apply
@@ -146,6 +147,7 @@ class _Pass:
             )
         )
         yield
+        self._apply(volume_moves.decide(self._state, now, inputs.new_id, inputs.unreported))
         yield from self._decide_services()
         self._apply(mesh.decide(self._state, now, inputs.applied))
         scheduled = queue.scheduled

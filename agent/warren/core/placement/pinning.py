@@ -8,7 +8,8 @@ when every other worker is ruled out by one of these:
     a host port that is in use there
 
 Another worker that is down, drained, full or at `max_per_node` does not pin a task: that can
-change, and the drain waits for it. Being on the only worker does not pin a task either.
+change, and the drain waits for it. Being on the only worker does not pin a task either, and neither
+does a local volume if the drain moves volumes.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -18,9 +19,10 @@ from operator import is_
 from warren.core.placement import affinity_filters, filters, loads, volume_filters
 from warren.core.placement.filters import Filter, NodeInfo
 from warren.model import slot_templates
-from warren.model.nodes import NodeRole
+from warren.model.nodes import Node, NodeRole
 from warren.model.services import Service, TaskTemplate
 from warren.model.tasks import Task
+from warren.state import mounts
 from warren.state.cluster import ClusterState
 
 _STATE_FILTERS = (filters.Ready, filters.IsWorker, filters.Available)
@@ -37,14 +39,29 @@ class Pinning:
 
 def for_task(state: ClusterState, service: Service, task: Task) -> Pinning | None:
     """Returns why the task is pinned, or None. During a rollout, both revisions must be pinned."""
-    usage = _node_usage(state)
-    own = usage.by_id[task.node_id]
-    others = [each for each in usage.workers if each is not own]
-    if _for_template(state, service, task.template, own, others) is None:
+    node = state.nodes[task.node_id]
+    if for_template(state, service, task.template, node) is None:
         return None
-    return _for_template(
-        state, service, slot_templates.for_slot(service.spec, task.slot), own, others
-    )
+    return for_template(state, service, slot_templates.for_slot(service.spec, task.slot), node)
+
+
+def for_template(
+    state: ClusterState, service: Service, template: TaskTemplate, node: Node
+) -> Pinning | None:
+    """Returns why a task with this template would be pinned to the node, or None."""
+    usage = _node_usage(state)
+    own = usage.by_id[node.id]
+    others = [each for each in usage.workers if each is not own]
+    return _for_template(state, service, template, own, others)
+
+
+def awaited_volume(state: ClusterState, service: Service, task: Task) -> str:
+    """Returns a volume that the drain of the task's node must move for the task to leave, or ""."""
+    node = state.nodes.get(task.node_id)
+    if node is None or not node.moves_volumes or for_task(state, service, task) is not None:
+        return ""
+    ties = mounts.bindings(state, task.template)
+    return next((tie.volume for tie in ties if not tie.lost_writer), "")
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,9 +95,14 @@ def _for_template(
     if not filters.passes_all(needs, own):
         return None  # The task would not come back to this node.
     name = own.node.spec.name
-    for need in needs:
-        if isinstance(need, volume_filters.OnVolumeNode) and not need.tie.lost_writer:
-            return Pinning(reason=f"volume {need.tie.volume} is on {name}")
+    ties = [
+        need
+        for need in needs
+        if isinstance(need, volume_filters.OnVolumeNode) and not need.tie.lost_writer
+    ]
+    if ties and not own.node.moves_volumes:
+        return Pinning(reason=f"volume {ties[0].tie.volume} is on {name}")
+    needs = tuple(need for need in needs if need not in ties)
     suitable = [each for each in others if filters.passes_all(needs, each)]
     if not suitable:
         is_pinned = others or template.placement.constraints

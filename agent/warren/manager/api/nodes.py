@@ -39,6 +39,7 @@ from warren.model.leases import LeaseClaim
 from warren.model.nodes import Availability, Node, NodeRole, NodeSpec
 from warren.model.views import Change
 from warren.state import leases, routes
+from warren.state.apply.nodes import with_node
 from warren.state.cluster import ClusterState
 from warren.state.commands import Command, PutNodeSpec, RemoveNode, RenameNode
 
@@ -85,26 +86,32 @@ class NodesApi:
             edit = SpecEdit(before=node.spec, after=after, version=node.version)
             expected = request.expected_version or node.version
             deadline = _drain_deadline(node, after, request, self._context.now())
+            moves_volumes = _moves_volumes(node, after, request)
             put: Command = PutNodeSpec(
                 node_id=node.id,
                 spec=after,
                 expected_version=expected,
                 lease=claim,
                 drain_deadline=deadline,
+                moves_volumes=moves_volumes,
             )
             if after.name != node.spec.name:
                 _check_name(state, node, after)
                 put = RenameNode(node_id=node.id, name=after.name, expected_version=expected)
             needed = edit.needed or deadline != node.drain_deadline
+            needed = needed or moves_volumes != node.moves_volumes
             only_lease = _lease_needs_update(state, node, after, claim) and not needed
             is_drained = after.availability is Availability.DRAIN
-            pinned = drain_status.pinned_services(state, node) if is_drained else ()
+            drained = replace(node, moves_volumes=moves_volumes)
+            planned = with_node(state, drained) if drained != node else state
+            pinned = drain_status.pinned_services(planned, drained) if is_drained else ()
             return WriteIntent(
                 command=put if needed or only_lease else None,
                 version=edit.version,
                 respond=lambda changed, _: warren_pb2.ApplyNodeResponse(
                     **edit_fields(edit, changed=changed and not only_lease),
                     pinned=[convert.to_message(each) for each in pinned],
+                    moving_volumes=drain_status.moving_volumes(planned, drained),
                 ),
                 summary=f"node {node.spec.name} changed ({_format_changes(edit.changes())})",
                 prepare=lambda: self._demote(node, after),
@@ -257,6 +264,16 @@ def _drain_deadline(
         return node.drain_deadline
     requested = now + request.drain_deadline.ToTimedelta()
     return min(requested, node.drain_deadline or requested)
+
+
+def _moves_volumes(node: Node, after: NodeSpec, request: warren_pb2.ApplyNodeRequest) -> bool:
+    """Returns whether the node's drain moves its volumes. The setting ends with the drain."""
+    if after.availability is Availability.DRAIN:
+        return request.move_volumes if request.HasField("move_volumes") else node.moves_volumes
+    if request.move_volumes:
+        message = "applies only to drained nodes; also set availability to drain"
+        raise InvalidInput(message, path=f"{after.name}.move_volumes")
+    return False
 
 
 def _is_manager(spec: NodeSpec) -> bool:
