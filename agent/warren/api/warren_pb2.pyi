@@ -13178,6 +13178,7 @@ class LogsRequest(_message.Message):
     PERIOD_FIELD_NUMBER: _builtins.int
     RUN_FIELD_NUMBER: _builtins.int
     NOTICES_FIELD_NUMBER: _builtins.int
+    CONTAINER_FIELD_NUMBER: _builtins.int
     service: _builtins.str
     task: _builtins.str
     follow: _builtins.bool
@@ -13187,6 +13188,8 @@ class LogsRequest(_message.Message):
     """The run of a job. 0 means the newest that had tasks."""
     notices: _builtins.bool
     """With follow, a notice is sent when a task's node is not connected."""
+    container: _builtins.str
+    """The name of a sidecar. The default is the service's own container."""
     @_builtins.property
     def period(self) -> Global___LogPeriod: ...
     def __init__(
@@ -13199,10 +13202,11 @@ class LogsRequest(_message.Message):
         period: Global___LogPeriod | None = ...,
         run: _builtins.int = ...,
         notices: _builtins.bool = ...,
+        container: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["period", b"period"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["follow", b"follow", "notices", b"notices", "period", b"period", "run", b"run", "service", b"service", "tail", b"tail", "task", b"task"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["container", b"container", "follow", b"follow", "notices", b"notices", "period", b"period", "run", b"run", "service", b"service", "tail", b"tail", "task", b"task"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -13302,10 +13306,13 @@ class ExecRequest(_message.Message):
     COMMAND_FIELD_NUMBER: _builtins.int
     TIMEOUT_FIELD_NUMBER: _builtins.int
     USER_FIELD_NUMBER: _builtins.int
+    CONTAINER_FIELD_NUMBER: _builtins.int
     task: _builtins.str
     """A task ID, `web.3`, or a service name, which selects its first running task."""
     user: _builtins.str
     """USER or USER:GROUP, by name or number. The default is the task's user."""
+    container: _builtins.str
+    """The name of a sidecar. `task` may name it instead, as in `web.3/tunnel`."""
     @_builtins.property
     def command(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
@@ -13317,10 +13324,11 @@ class ExecRequest(_message.Message):
         command: _abc.Iterable[_builtins.str] | None = ...,
         timeout: _duration_pb2.Duration | None = ...,
         user: _builtins.str = ...,
+        container: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["timeout", b"timeout"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["command", b"command", "task", b"task", "timeout", b"timeout", "user", b"user"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["command", b"command", "container", b"container", "task", b"task", "timeout", b"timeout", "user", b"user"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -15999,9 +16007,11 @@ class LogsCommand(_message.Message):
     FOLLOW_FIELD_NUMBER: _builtins.int
     TAIL_FIELD_NUMBER: _builtins.int
     PERIOD_FIELD_NUMBER: _builtins.int
+    CONTAINER_FIELD_NUMBER: _builtins.int
     request_id: _builtins.int
     follow: _builtins.bool
     tail: _builtins.int
+    container: _builtins.str
     @_builtins.property
     def task_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
@@ -16014,10 +16024,11 @@ class LogsCommand(_message.Message):
         follow: _builtins.bool = ...,
         tail: _builtins.int = ...,
         period: Global___LogPeriod | None = ...,
+        container: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["period", b"period"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["follow", b"follow", "period", b"period", "request_id", b"request_id", "tail", b"tail", "task_ids", b"task_ids"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["container", b"container", "follow", b"follow", "period", b"period", "request_id", b"request_id", "tail", b"tail", "task_ids", b"task_ids"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
