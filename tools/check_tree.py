@@ -17,6 +17,7 @@ import deletions
 ROOT = Path(__file__).resolve().parent.parent
 POLLING_MODULES = (
     "conditions",
+    "devices",
     "disk_check",
     "host_runtime",
     "acme",

@@ -13,7 +13,7 @@ from dataclasses import dataclass, fields
 from pathlib import Path
 from typing import Any
 
-from warren.model import capabilities, sysctls
+from warren.model import capabilities, devices, sysctls
 from warren.model.errors import InvalidInput
 from warren.model.security import APPARMOR_PROFILE, UNCONFINED, Allowances
 
@@ -67,7 +67,7 @@ class Config:
     allow_capabilities: tuple[str, ...] = ()
     """The capabilities that tasks may add to the default ones, or `ALL`."""
     allow_devices: tuple[str, ...] = ()
-    """The host devices that tasks may use, as paths that include their subpaths."""
+    """The host devices that tasks may use, as paths that include their subpaths, or CDI kinds."""
     allow_sysctls: tuple[str, ...] = ()
     """The sysctls that tasks may set in addition to the safe ones."""
     allow_apparmor_profiles: tuple[str, ...] = ()
@@ -142,10 +142,15 @@ class Config:
             privileged=self.allow_privileged,
             host_network=self.allow_host_network or self.allow_privileged,
             capabilities=self.allow_capabilities,
-            devices=self.allow_devices,
+            devices=tuple(each for each in self.allow_devices if each.startswith("/")),
             sysctls=self.allow_sysctls,
             apparmor_profiles=tuple(dict.fromkeys((*self.allow_apparmor_profiles, *implied))),
         )
+
+    @property
+    def device_kinds(self) -> tuple[str, ...]:
+        """The CDI kinds, such as `nvidia.com/gpu`, whose devices tasks may reserve."""
+        return tuple(each for each in self.allow_devices if not each.startswith("/"))
 
     @property
     def mesh_key_path(self) -> Path:
@@ -259,6 +264,9 @@ def _path_error(text: str) -> str | None:
 
 
 def _device_error(text: str) -> str | None:
+    if not text.startswith(("/", "dev/")):
+        problem = devices.KIND.check(text)
+        return problem and f"{problem}, or a path under /dev"
     below = text.startswith("/dev/") and text != "/dev/"
     return _path_error(text) if below else f"{text!r} is not a path under /dev"
 

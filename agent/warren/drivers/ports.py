@@ -15,6 +15,7 @@ from typing import Protocol
 from warren.copying.roots import ContainerRoot
 from warren.model.assignments import Peer, ServiceTraffic
 from warren.model.callers import Callers, Ipv6Port
+from warren.model.cdi import ContainerEdits
 from warren.model.certificates import RenewalWindow
 from warren.model.images import DiskSpace as DiskSpace
 from warren.model.images import HostImage as HostImage
@@ -81,6 +82,8 @@ class StartRequest:
     mounts: tuple[Mount, ...] = ()
     seccomp: bytes = b""
     """The service's custom seccomp profile, if its security settings specify one."""
+    device_edits: tuple[ContainerEdits, ...] = ()
+    """The additions to the container for the counted devices that the task has reserved."""
     secret_env: Mapping[str, str] = field(default_factory=dict, repr=False)
     """The variables that come from secrets. They must not get into labels, errors or logs."""
 
@@ -124,6 +127,9 @@ class Runtime(Protocol):
 
     async def version(self) -> str:
         """Returns the runtime's name and version, such as `containerd 1.7.24`."""
+
+    async def attaches_devices(self) -> bool:
+        """Returns True if `start` can apply `StartRequest.device_edits`."""
 
     async def instances(self) -> tuple[Instance, ...]:
         """Returns all of this cluster's instances on the host, including exited ones."""

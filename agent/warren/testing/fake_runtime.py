@@ -120,6 +120,10 @@ class FakeRuntime:
         await self._enter("version")
         return "fake 1.0"
 
+    async def attaches_devices(self) -> bool:
+        await self._enter("attaches_devices")
+        return True
+
     async def instances(self) -> tuple[Instance, ...]:
         await self._enter("instances")
         return tuple(self._instances[key] for key in sorted(self._instances))

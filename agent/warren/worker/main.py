@@ -81,6 +81,7 @@ async def _serve(config: Config, member: NodeMembership) -> None:
 
 def _drivers(config: Config, member: NodeMembership) -> Drivers:
     """Creates the drivers. They are imported here, so that other code paths do not load them."""
+    from warren.drivers import cdi
     from warren.drivers.balancer.ipv6 import RelayedPorts
     from warren.drivers.balancer.nftables import Nftables
     from warren.drivers.dns.unbound import Unbound
@@ -110,6 +111,7 @@ def _drivers(config: Config, member: NodeMembership) -> Drivers:
     return Drivers(
         runtime=runtime,
         reserve=runtime.reserve,
+        read_cdi_specs=cdi.read_specs,
         commands=ContainerdCommands(config.runtime_endpoint, config.run_dir / "commands"),
         images=CriImages(config.runtime_endpoint, registry_config_dir=config.registry_config_dir),
         prober=HealthProber(runtime),

@@ -32,6 +32,7 @@ from warren.drivers.ports import (
     TaskFiles,
 )
 from warren.model.assignments import Assignment
+from warren.model.cdi import CdiSpecs
 from warren.model.conditions import Subsystem
 from warren.model.edges import EdgeReport
 from warren.model.errors import WarrenError
@@ -42,6 +43,7 @@ from warren.worker.conditions import ConditionTracker
 from warren.worker.disk_check import DiskCheck
 from warren.worker.host_runtime import HostRuntimeMonitor
 from warren.worker.logs.log_rotation import LogRotator
+from warren.worker.logs.metadata import MetadataWriter
 from warren.worker.logs.reader import LogFileReader
 from warren.worker.metrics import node_metrics, task_metrics
 from warren.worker.metrics.usages import UsageCollector
@@ -54,6 +56,7 @@ from warren.worker.session.assignment_store import AssignmentStore
 from warren.worker.session.command_streams import ExecStreamServer
 from warren.worker.tasks import executor
 from warren.worker.tasks.admission import Admission
+from warren.worker.tasks.devices import DeviceManager
 from warren.worker.tasks.image_calls import ImageRpcClient
 from warren.worker.tasks.image_usage import ImageUsageStore
 from warren.worker.tasks.local_store import ProgressFile
@@ -86,6 +89,8 @@ class Drivers:
     """The image store. None disables image inspection and pruning."""
     reserve: SandboxReserve | None = None
     """The sandbox pool. With None, each task waits for its sandbox to be created."""
+    read_cdi_specs: Callable[[], CdiSpecs] | None = None
+    """Reads the host's CDI specs. With None, the node has no counted devices."""
 
 
 class Worker:
@@ -148,10 +153,18 @@ class Worker:
         self._volumes = VolumeManager(
             drivers.mounts, member.name, config.state_dir / "worker" / "volumes.json"
         )
+        self._devices = DeviceManager(
+            drivers.runtime,
+            read_specs=drivers.read_cdi_specs,
+            allowed_kinds=config.device_kinds,
+            path=config.state_dir / "worker" / "devices.json",
+            running=self._running_tasks,
+        )
         self._executor = executor.Executor(
             executor.ExecutorContext(
                 node_name=member.name,
                 admission=self._admission,
+                devices=self._devices,
                 log_dir=config.log_dir,
                 runtime=drivers.runtime,
                 prober=drivers.prober,
@@ -178,6 +191,7 @@ class Worker:
             drivers.runtime, running=self._executor.running, tasks=self._tasks, now=_now
         )
         self._metrics = MetricsServer(exposition.MetricsRegistry(self._collect_metrics).text)
+        self._log_metadata = MetadataWriter(config.log_dir, member.name)
         self._log_rotation = LogRotator(config.log_dir, drivers.runtime, self._executor.running)
         self._command_streams = ExecStreamServer(
             drivers.commands,
@@ -201,6 +215,7 @@ class Worker:
                 edge_report=self._edge_report,
                 conditions=self._conditions.updates,
                 host_runtime=self._host_runtime.updates,
+                devices=self._devices.updates,
                 requests=requests.RequestServer(
                     requests.RequestContext(
                         logs=LogFileReader(config.log_dir),
@@ -246,6 +261,7 @@ class Worker:
                 group.create_task(self._log_rotation.run()),
                 group.create_task(self._disk_check.run()),
                 group.create_task(self._host_runtime.run()),
+                group.create_task(self._devices.run()),
                 group.create_task(self._volumes.run()),
                 group.create_task(self._command_streams.run()),
                 group.create_task(self._remove_leftovers()),
@@ -315,6 +331,7 @@ class Worker:
         edge_secrets = assignment.edge.secrets if assignment.edge is not None else {}
         if not stale:
             self._files.retain(assignment.tasks, edge_secrets)
+        self._log_metadata.assign(assignment)
         self._volumes.learn(assignment.volumes)
         self._executor.assign(assignment.tasks, assignment.services, stale=stale)
         self._traffic.assign(assignment)
@@ -325,6 +342,10 @@ class Worker:
 
     def _tasks(self) -> tuple[Task, ...]:
         return self._assignment.tasks if self._assignment is not None else ()
+
+    def _running_tasks(self) -> Sequence[Task]:
+        running = {each.task_id for each in self._executor.running() if not each.container}
+        return [task for task in self._tasks() if task.id in running]
 
     def _node_facts(self) -> NodeFacts:
         """Returns the current node facts for rendering config templates."""
@@ -370,6 +391,7 @@ class Worker:
             bind_paths=self._volumes.bind_paths,
             allows=self._admission.allows,
             host_runtime=self._host_runtime.read(),
+            devices=await self._devices.scan(),
         )
         keys = await self._network.mesh.keys()
         return warren_pb2.Hello(

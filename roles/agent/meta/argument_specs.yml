@@ -95,7 +95,9 @@ argument_specs:
         type: raw
         default: []
       warren_allow_devices:
-        description: The host devices that tasks may use. A path includes everything below it.
+        description: >-
+          The host devices that tasks may use, as paths or as CDI kinds such as V(nvidia.com/gpu). A path includes
+          everything below it.
         type: raw
         default: []
       warren_allow_sysctls:

@@ -29,6 +29,7 @@ from warren.drivers.host_mounts import SystemMounts
 from warren.drivers.ports import ExecOutput, HostMounts, Instance, InstanceState, StartRequest
 from warren.drivers.runtime import (
     apparmor,
+    cdi_edits,
     cgroups,
     container_stop,
     containerd_events,
@@ -146,6 +147,10 @@ class Containerd:
         information = await self._status_info()
         directory = json.loads(information.get("cniconfig", "{}")).get("PluginConfDir")
         return Path(directory) if directory else None
+
+    async def attaches_devices(self) -> bool:
+        with cri_errors.translated("check the runtime's support for devices"):
+            return await reserve.has_containerd_api(self._open())
 
     async def instances(self) -> tuple[Instance, ...]:
         starting = frozenset(self._starting)
@@ -413,6 +418,7 @@ class Containerd:
         if sandbox.from_reserve:
             await reserve.set_host_name(self._open(), container_id, task.host_name)
         await image_groups.add(self._open(), container_id, task)
+        await cdi_edits.apply(self._open(), container_id, order.device_edits)
         await self._image_files.fill(self._open(), container_id, order.mounts)
         await volume_owners.claim(self._open(), container_id, order.mounts)
         await runtime.StartContainer(

@@ -24,6 +24,7 @@ from warren.core.cluster import heartbeats
 from warren.model.assignments import Assignment, AssignmentDelta
 from warren.model.clusters import CaTrust, ClusterSpec
 from warren.model.conditions import NodeCondition
+from warren.model.devices import NodeDevices
 from warren.model.edges import EdgeReport
 from warren.model.errors import InvalidInput, WarrenError
 from warren.model.host_runtimes import HostRuntime
@@ -74,6 +75,7 @@ class SessionContext:
     """The ingress status, on an edge node."""
     conditions: LatestValue[tuple[NodeCondition, ...]]
     host_runtime: LatestValue[HostRuntime]
+    devices: LatestValue[NodeDevices]
     requests: RequestServer
     several_starting: Callable[[], bool] = lambda: False
     """Returns True if several tasks are starting on this node."""
@@ -277,6 +279,7 @@ class ManagerSession:
                 group.create_task(self._send_edge_report(sender)),
                 group.create_task(self._send_conditions(sender)),
                 group.create_task(self._send_host_runtime(sender)),
+                group.create_task(self._send_devices(sender)),
                 group.create_task(self._close_gracefully(sender)),
             ]
             messages = aiter(call)
@@ -422,6 +425,12 @@ class ManagerSession:
         while True:
             runtime = await self._context.host_runtime.wait_update()
             await sender.send(warren_pb2.WorkerMessage(host_runtime=convert.to_message(runtime)))
+
+    async def _send_devices(self, sender: "_Sender") -> None:
+        """Sends changed devices. If they are lost with the session, the next Hello has them."""
+        while True:
+            devices = await self._context.devices.wait_update()
+            await sender.send(warren_pb2.WorkerMessage(devices=convert.to_message(devices)))
 
     async def _report(self, sender: "_Sender") -> None:
         """Sends all task statuses, and then batches of changes.

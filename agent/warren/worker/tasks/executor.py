@@ -25,6 +25,7 @@ from warren.retrying import RetryBackoff
 from warren.worker.conditions import Check, ignore
 from warren.worker.logs import task_logs
 from warren.worker.tasks.admission import Admission
+from warren.worker.tasks.devices import DeviceManager
 from warren.worker.tasks.images import MAX_CONCURRENT_PULLS, ImagePuller
 from warren.worker.tasks.local_store import ProgressFile
 from warren.worker.tasks.observer import Observer
@@ -61,6 +62,8 @@ class ExecutorContext:
     image_store: ImageStore | None = None
     admission: Admission | None = None
     """The admission check. None rejects every task that needs the owner's permission."""
+    devices: DeviceManager | None = None
+    """The node's counted devices. With None, it has none."""
     max_concurrent_pulls: int = MAX_CONCURRENT_PULLS
     runtime_checked: Check = ignore
     """Receives the result of each attempt to list the containers."""
@@ -93,6 +96,7 @@ class Executor:
             files=context.files,
             volumes=context.volumes,
             admission=context.admission or Admission(context.node_name, Allowances()),
+            devices=context.devices or DeviceManager(context.runtime),
         )
         self._tasks: dict[str, Task] = {}
         self._services: Mapping[str, ServiceTraffic] = {}
@@ -170,6 +174,7 @@ class Executor:
         """Starts a runner for each task that has files on this host."""
         context = self._context
         found = context.progress_file.task_ids() | task_logs.task_ids(context.log_dir)
+        found |= context.devices.task_ids()
         for task_id in sorted(found | context.files.task_ids() | context.volumes.task_ids()):
             self._ensure_runner(task_id)
 

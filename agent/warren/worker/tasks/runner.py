@@ -29,6 +29,7 @@ from warren.model.tasks import DesiredState, Task
 from warren.retrying import RetryBackoff
 from warren.worker.logs import task_logs
 from warren.worker.tasks.admission import Admission
+from warren.worker.tasks.devices import DeviceManager
 from warren.worker.tasks.health_checks import HealthCheckLoop, ProbeTarget
 from warren.worker.tasks.images import ImagePuller
 from warren.worker.tasks.local_store import ProgressFile
@@ -76,6 +77,7 @@ class RunnerContext:
     files: TaskFileStore
     volumes: VolumeManager
     admission: Admission
+    devices: DeviceManager
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -178,6 +180,7 @@ class TaskRunner:
                 health_checks[container].set_target(self._probe_target(container, check))
             if self._progress.status.state.terminal and not self.running:
                 self._context.files.remove(self._task_id)
+                self._context.devices.release(self._task_id)
                 await self._context.volumes.remove(self._task_id)
             if isinstance(step.action, lifecycle.Purge):
                 await self._context.volumes.remove(self._task_id)
@@ -280,6 +283,7 @@ class TaskRunner:
         self._context.observer.forget(self._task_id)
         self._context.reporter.forget(self._task_id)
         self._context.files.remove(self._task_id)
+        self._context.devices.release(self._task_id)
         task_logs.remove(self._context.log_dir, self._task_id)
         self._context.progress_file.forget(self._task_id)
         log.info("task %s cleaned up", self._task_id)
@@ -404,6 +408,7 @@ class TaskRunner:
             async with asyncio.timeout(None) as self._interrupt:
                 await files.wait(template, report)
                 await volumes.wait(task, report)
+                device_edits = await self._context.devices.acquire(view, report)
                 await self._context.network_ready.wait()
                 # A mount may hang, so it must not hold one of the few start slots.
                 if template.sidecars and not action.sandbox_id:
@@ -432,6 +437,7 @@ class TaskRunner:
                     sandbox_id=action.sandbox_id,
                     node_name=self._context.node_name,
                     mounts=mounts,
+                    device_edits=device_edits,
                     seccomp=files.seccomp(view),
                     secret_env=files.variables(view.template),
                     log_path=task_logs.path_of(self._context.log_dir, log_key, action.attempt),
