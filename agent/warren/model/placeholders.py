@@ -31,11 +31,6 @@ def reference(name: str) -> str:
     return f"$({name})"
 
 
-def escape(text: str) -> str:
-    """Returns text that expands to `text`."""
-    return _PLACEHOLDER.sub(lambda found: f"{found[1]}$$({found[2]})", text)
-
-
 def names_in(text: str) -> tuple[str, ...]:
     """Returns the names of the text's placeholders, including unknown ones."""
     return tuple(name for escaped, name in _PLACEHOLDER.findall(text) if not escaped)

@@ -7,6 +7,7 @@ instead.
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
+from warren.compose.converting import templates
 from warren.compose.quantities import duration_text
 from warren.model import image_names
 from warren.swarm import host_paths
@@ -37,10 +38,7 @@ _HEALTH_TIMES = {
     "StartPeriod": "start_period",
     "StartInterval": "start_interval",
 }
-_TEMPLATE_HINT = (
-    "Warren supports placeholders only in configs: a config with template: true can use {{ "
-    "node.name }}, {{ service.name }}, {{ task.name }} and {{ task.slot }}"
-)
+_TEMPLATE_HINT = f"Warren has placeholders only for {templates.SUPPORTED}"
 
 
 def to_compose(spec: ApiObject, path: str, scope: StackScope) -> dict[str, Any]:
@@ -78,7 +76,7 @@ def _environment(value: Any, path: str, scope: StackScope) -> dict[str, Any]:
     found: dict[str, str | None] = {}
     for entry in value:
         name, given, text = entry.partition("=")
-        if _TEMPLATE in text:
+        if not templates.is_convertible(text):
             scope.require_decision(
                 f"{path}.environment.{name}", f"{text} is not imported. {_TEMPLATE_HINT}"
             )
@@ -88,7 +86,7 @@ def _environment(value: Any, path: str, scope: StackScope) -> dict[str, Any]:
 
 
 def _hostname(value: str, path: str, scope: StackScope) -> dict[str, Any]:
-    if _TEMPLATE not in value:
+    if templates.is_convertible(value):
         return {"hostname": value}
     text = f"{value} is not imported: tasks get hostnames from the service name, such as web.1"
     scope.note(f"{path}.hostname", text)
@@ -210,7 +208,7 @@ def _mounts(value: Any, path: str, scope: StackScope) -> dict[str, Any]:
 def _mount(value: ApiObject, path: str, scope: StackScope) -> Iterator[dict[str, Any]]:
     kind, source = value.get("Type", "volume"), str(value.get("Source") or "")
     target = str(value.get("Target") or "")
-    if _TEMPLATE in source:
+    if _TEMPLATE in source and not (kind == "volume" and templates.slot_volume_source(source, "-")):
         text = f"{source} is not imported: give each task its own volume or directory"
         scope.require_decision(path, text)
         return

@@ -66,7 +66,7 @@ def web() -> dict[str, Any]:
     container = {
         "Image": "registry.example/shop:1.6",
         "Args": ["serve", "--port", "8080"],
-        "Env": ["CURRENCY=EUR", "HOST={{.Node.Hostname}}"],
+        "Env": ["CURRENCY=EUR", "HOST={{.Node.Platform.OS}}"],
         "Healthcheck": {"Test": ["CMD-SHELL", "exit 0"], "Interval": 10 * SECOND, "Retries": 3},
         "Configs": [reference("Config", "shop_settings", "/etc/shop.ini")],
         "Secrets": [reference("Secret", "shop_db_password", "db_password")],

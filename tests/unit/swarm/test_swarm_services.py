@@ -61,7 +61,7 @@ def test_a_service_matches_its_original_stack_file() -> None:
             },
         },
     }
-    left_out = "{{.Node.Hostname}} is not imported. Warren supports placeholders only in configs: "
+    left_out = "{{.Node.Platform.OS}} is not imported. Warren has placeholders only for "
     assert [note.path for note in scope.notes] == ["services.web.environment.HOST"]
     assert scope.notes[0].text.startswith(left_out)
 
@@ -75,6 +75,12 @@ def file(source: str, target: str) -> dict[str, str]:
     [
         ({"Command": ["/a", "b"]}, {"entrypoint": ["/a", "b"]}),
         ({"Env": ["A=b=c", "B=", "C"]}, {"environment": {"A": "b=c", "B": "", "C": None}}),
+        ({"Env": ["ID={{.Task.Slot}}"]}, {"environment": {"ID": "{{.Task.Slot}}"}}),
+        ({"Hostname": "{{.Node.Hostname}}"}, {"hostname": "{{.Node.Hostname}}"}),
+        (
+            {"Mounts": [{"Type": "volume", "Source": "a{{.Task.Slot}}", "Target": "/a"}]},
+            {"volumes": [{"type": "volume", "source": "a{{.Task.Slot}}", "target": "/a"}]},
+        ),
         ({"Hosts": ["10.0.0.1 a b"]}, {"extra_hosts": ["a=10.0.0.1", "b=10.0.0.1"]}),
         ({"TTY": False, "ReadOnly": True, "Init": False}, {"read_only": True, "init": False}),
         ({"CapabilityAdd": ["CAP_NET_ADMIN"]}, {"cap_add": ["NET_ADMIN"]}),
@@ -117,9 +123,9 @@ def test_a_container_spec_is_converted_to_compose_keys(
     ("given", "note"),
     [
         (
-            {"Hostname": "{{.Node.Hostname}}"},
-            "services.a.hostname: {{.Node.Hostname}} is not imported: tasks get hostnames from "
-            "the service name, such as web.1",
+            {"Hostname": "{{.Node.Platform.OS}}"},
+            "services.a.hostname: {{.Node.Platform.OS}} is not imported: tasks get hostnames "
+            "from the service name, such as web.1",
         ),
         (
             {"Privileges": {"CredentialSpec": {"Config": "x"}}},

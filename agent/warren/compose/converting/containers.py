@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Any
 
-from warren.compose.converting import names
+from warren.compose.converting import names, templates
 from warren.compose.converting.scopes import ComposeService, Manifest, Rule
 from warren.model import capabilities, sysctls
 
@@ -26,9 +26,10 @@ def _entrypoint(value: Any, _path: str, _subject: ComposeService) -> Manifest:
     return {"command": [str(word) for word in value]}
 
 
-def _environment(value: Any, _path: str, _subject: ComposeService) -> Manifest:
+def _environment(value: Any, path: str, service: ComposeService) -> Manifest:
     """Converts `environment`. A variable without a value is left unset."""
-    return {"env": {name: _text(text) for name, text in value.items() if text is not None}}
+    env = {name: _text(text) for name, text in value.items() if text is not None}
+    return templates.environment(env, path, service)
 
 
 def _text(value: Any) -> str:
@@ -48,6 +49,8 @@ def _platform(value: Any, _path: str, _subject: ComposeService) -> Manifest:
 
 
 def _hostname(value: Any, path: str, service: ComposeService) -> Manifest:
+    if templates.is_expanded(str(value), path, service):
+        return templates.hostname(str(value), path, service)
     name = names.label(str(value).partition(".")[0])
     if name != value:
         service.diagnostics.converted(

@@ -9,7 +9,7 @@ import posixpath
 from collections.abc import Mapping
 from typing import Any
 
-from warren.compose.converting import names, quantities
+from warren.compose.converting import names, quantities, templates
 from warren.compose.converting.files import LocalFile, PathContents, is_private
 from warren.compose.converting.folders import Folder
 from warren.compose.converting.references import content_of
@@ -95,6 +95,9 @@ def _volume(mount: Mapping[str, Any], path: str, service: ComposeService) -> Man
         text = "a volume is on one node, but a global service has a task on every node"
         service.diagnostics.rejected(path, f"{text}: use a node path, such as /srv/NAME")
         return {}
+    written = templates.volume_name(source, definition)
+    if templates.is_expanded(written, path, service):
+        return _slot_volumes(written, mount, path, service, has_driver="type" in options)
     if not source:
         name = names.project_scoped(scope.project, f"{service.key}-{mount['target']}")
         scope.volumes.setdefault(name, {"name": name})
@@ -103,6 +106,28 @@ def _volume(mount: Mapping[str, Any], path: str, service: ComposeService) -> Man
     is_copied = "type" not in options and not (mount.get("volume") or {}).get("nocopy")
     result = _volume_mount(name, mount)
     return {"mounts": [{**result["mounts"][0], **({"from_image": True} if is_copied else {})}]}
+
+
+def _slot_volumes(
+    written: str, mount: Mapping[str, Any], path: str, service: ComposeService, *, has_driver: bool
+) -> Manifest:
+    """Converts a volume whose name has `{{.Task.Slot}}` to a per-slot mount."""
+    source = templates.slot_volume_source(written, service.name)
+    if not source or has_driver:
+        text = "only a local volume named after {{.Task.Slot}} and {{.Service.Name}} is converted"
+        service.diagnostics.rejected(path, f"{written}: {text}")
+        return {}
+    text = f"{written} becomes the volumes {source}-1, {source}-2 and so on"
+    if service.scope.from_swarm:
+        advice = "the plan does not copy their data: create them, and fill them with warren cp"
+        service.diagnostics.rejected(path, f"{text}, but {advice}")
+    else:
+        service.diagnostics.converted(path, text)
+    is_copied = not (mount.get("volume") or {}).get("nocopy")
+    result = {"source": source, "target": mount["target"], "per_slot": True}
+    return {"stateful": True} | _mounted(
+        result | ({"from_image": True} if is_copied else {}), mount
+    )
 
 
 def _volume_mount(name: str, mount: Mapping[str, Any]) -> Manifest:

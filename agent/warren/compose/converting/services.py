@@ -13,6 +13,7 @@ from warren.compose.converting import (
     names,
     networks,
     references,
+    volumes,
 )
 from warren.compose.converting.keys import SERVICE, Support
 from warren.compose.converting.scopes import ComposeService, Manifest, Rule, merged, nest
@@ -67,6 +68,7 @@ def convert_service(service: ComposeService, aliases: Sequence[str]) -> Manifest
     found |= {"security": security, "open_ports": True} | networks.hostname_aliases(service)
     if aliases:
         found["aliases"] = list(aliases)
+    found = volumes.with_slot_owners(found)
     overrides = compose.get(EXTENSION_KEY)
     if isinstance(overrides, Mapping):
         found = overlay(modes.adapt(found, overrides, service), overrides)

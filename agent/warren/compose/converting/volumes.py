@@ -21,6 +21,8 @@ def declared(scope: ProjectScope, services: Sequence[Manifest]) -> Iterator[Mani
     for key, definition in scope.project.volumes.items():
         if not definition.get("external") and not _is_mount(definition):
             name = names.resource_name(scope.project, key, definition)
+            if "{{" in str(definition.get("name")) and not any(_mounts(s, name) for s in services):
+                continue  # Warren creates the volumes of a per-slot mount.
             result[name] = {**references.named(name, definition), **_driver(key, definition, scope)}
     for name, volume in result.items():
         writers = [each for each in services if name in _written(each)]
@@ -29,6 +31,16 @@ def declared(scope: ProjectScope, services: Sequence[Manifest]) -> Iterator[Mani
         if len(writers) > 1 or any(_tasks(each) > 1 for each in writers):
             volume["shared"] = True
         yield volume
+
+
+def with_slot_owners(service: Manifest) -> Manifest:
+    """Returns the service with the owner for new volumes in each of its per-slot mounts."""
+    if not service.get("stateful"):
+        return service
+    mounts = [
+        each | _owner([service]) if each.get("per_slot") else each for each in service["mounts"]
+    ]
+    return {**service, "mounts": mounts}
 
 
 def with_stop_first(services: Iterable[Manifest], stored: Iterable[Manifest]) -> list[Manifest]:
@@ -91,7 +103,14 @@ def _written(service: Manifest) -> set[str]:
         mount["source"]
         for mount in service.get("mounts") or ()
         if mount.get("type", "volume") == "volume" and not mount.get("read_only")
+        if not mount.get("per_slot")
     }
+
+
+def _mounts(service: Manifest, name: str) -> bool:
+    return any(
+        m.get("source") == name and not m.get("per_slot") for m in service.get("mounts") or ()
+    )
 
 
 def _tasks(service: Manifest) -> int:
