@@ -13,7 +13,7 @@ from warren.core import index
 from warren.core.cluster import mesh
 from warren.core.index import TaskIndex
 from warren.core.placement import eligibility
-from warren.core.traffic import edge_tables, network_policy, pins, shares, slot_names
+from warren.core.traffic import edge_tables, network_policy, pins, port_lists, shares, slot_names
 from warren.core.traffic.edge_tables import EdgeTables
 from warren.model.assignments import (
     Assignment,
@@ -26,7 +26,7 @@ from warren.model.clusters import ClusterSpec
 from warren.model.edges import EdgeTable
 from warren.model.errors import NotFound
 from warren.model.nodes import Node, NodeState
-from warren.model.services import Port, Service
+from warren.model.services import NetworkMode, Service
 from warren.model.tasks import DesiredState, Health, Task, TaskState
 from warren.model.volumes import Volume
 from warren.state import maps
@@ -173,15 +173,6 @@ def _with_traffic(
     return maps.put(services, name, traffic)
 
 
-def _ports(service: Service) -> tuple[Port, ...]:
-    """Returns the service's ports, unpublished during removal because another service may own
-    them.
-    """
-    if service.removing:
-        return tuple(replace(port, published=0) for port in service.spec.ports)
-    return service.spec.ports
-
-
 def _traffic(
     state: ClusterState,
     service: Service,
@@ -200,10 +191,12 @@ def _traffic(
     pin = pins.for_rollout(rollout)
     new_revision = shares.new_revision(rollout)
     starting = filter(_is_starting, ordered) if needs_starting else ()
+    ports, scoped_ports = port_lists.for_service(service)
     return ServiceTraffic(
         name=service.spec.name,
         vip=service.vip,
-        ports=_ports(service),
+        ports=ports,
+        scoped_ports=scoped_ports,
         affinity=service.spec.affinity,
         endpoints=tuple(
             endpoint(
@@ -226,7 +219,7 @@ def _traffic(
         ),
         stack="" if service.spec.is_job else service.spec.stack,
         aliases=service.spec.aliases,
-        open_ports=service.spec.open_ports,
+        open_ports=service.spec.open_ports and service.spec.network_mode is not NetworkMode.HOST,
         labels=service.spec.labels,
         holders=slot_names.holders(state, ordered) if service.spec.stateful else (),
     )

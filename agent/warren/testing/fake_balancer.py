@@ -5,6 +5,7 @@ from collections.abc import Mapping
 from ipaddress import IPv4Address, IPv4Network
 
 from warren.drivers.ports import BalancerConfig, HeldPort
+from warren.model import port_spans
 from warren.model.assignments import Endpoint, PinnedSources, ServiceTraffic
 from warren.model.errors import WarrenError
 from warren.model.services import Port, PortMode, Protocol
@@ -39,13 +40,15 @@ class FakeBalancer:
         return tuple(
             HeldPort(
                 service=name,
-                port=port.published,
-                protocol=port.protocol,
-                holder=self.held[port.published, port.protocol],
+                port=number,
+                protocol=protocol,
+                holder=holder,
             )
             for name, service in sorted(services.items())
-            for port in service.ports
-            if (port.published, port.protocol) in self.held and self._answers_here(service, port)
+            for port in (*service.ports, *service.scoped_ports)
+            for (number, protocol), holder in self.held.items()
+            if port_spans.is_published([port], number, protocol)
+            and self._answers_here(service, port)
         )
 
     def answering(
@@ -58,25 +61,36 @@ class FakeBalancer:
     ) -> tuple[Endpoint, ...] | None:
         """Returns the endpoints that receive connections from `source` to `address`.
 
-        Without an address, the port is a published port on this host. An empty result means that
-        connections are rejected, and None means that the balancer does not handle the port.
+        Without an address, the port is a published port on this host. An address that is no virtual
+        IP counts as one of this host. An empty result means that connections are rejected, and None
+        means that the balancer does not handle the port.
         """
         for service in self.services.values():
             if address and service.vip == address and service.open_ports:
                 return _receiving(service.endpoints, service.pin, source)
-            for each in service.ports:
-                if each.protocol is not protocol:
-                    continue
-                if address and (service.vip, each.target) == (address, port):
+            for each in (*service.ports, *service.scoped_ports):
+                is_target = port_spans.bound(each).covers(port, protocol)
+                if address and service.vip == address and is_target:
                     return _receiving(service.endpoints, service.pin, source)
-                if not address and each.published == port:
-                    return self._published(service, each, source)
+                is_published = port_spans.is_published([each], port, protocol)
+                if is_published and self._is_on(each, address, source):
+                    is_held = (port, protocol) in self.held
+                    return None if is_held else self._published(service, each, source)
         return None
+
+    def _is_on(self, port: Port, address: str, source: str) -> bool:
+        """Returns True if the client reaches the published port through this address."""
+        if port_spans.is_loopback(address):
+            return port.address == address and port_spans.is_loopback(source)
+        if port.address or not address:
+            return port.address == address
+        assert self.config is not None, "services exist only after an apply"
+        return IPv4Address(address) not in IPv4Network(self.config.vip_network)
 
     def _published(
         self, service: ServiceTraffic, port: Port, source: str
     ) -> tuple[Endpoint, ...] | None:
-        if (port.published, port.protocol) in self.held or not self._answers_here(service, port):
+        if not self._answers_here(service, port):
             return None
         endpoints = service.endpoints if port.mode is PortMode.MESH else self._local(service)
         return _receiving(endpoints, service.pin, source)

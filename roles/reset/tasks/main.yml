@@ -97,7 +97,7 @@
 - name: Remove the cluster's nftables tables, routes and addresses
   ansible.builtin.shell:
     cmd: |
-      for table in "ip warren" "ip warren_guard" "inet warren_ipv6"; do
+      for table in "ip warren" "ip warren_guard" "ip warren_ports" "inet warren_ipv6"; do
         if nft list table $table > /dev/null 2>&1; then
           nft delete table $table
           echo removed

@@ -6,14 +6,15 @@ the IPv6 networks that it lists. `worker/network/traffic.py` calls this, and
 `drivers/balancer/ipv6.py` applies the result.
 """
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from ipaddress import IPv6Network, collapse_addresses
 
 from warren.model.assignments import ServiceTraffic
 from warren.model.callers import Ipv6Port
 from warren.model.nodes import HeldPort
-from warren.model.services import PortMode, Protocol
+from warren.model.port_spans import EXPANDED_MAX
+from warren.model.services import Port, PortMode, Protocol
 from warren.state import maps
 
 _Claims = Mapping[tuple[Protocol, int], Ipv6Port | None]
@@ -50,13 +51,15 @@ def update(
 
 def without_held(ports: tuple[Ipv6Port, ...], held: Iterable[HeldPort]) -> tuple[Ipv6Port, ...]:
     """Omits the ports that a process on the host is using on IPv4."""
-    taken = {(each.protocol, each.port) for each in held}
-    return tuple(p for p in ports if (p.protocol, p.port) not in taken) if taken else ports
+    taken = {(each.service, each.protocol, each.port) for each in held}
+    if not taken:
+        return ports
+    return tuple(p for p in ports if (p.service, p.protocol, p.port) not in taken)
 
 
 def _claims(service: ServiceTraffic, node_id: str) -> _Claims:
     claims: dict[tuple[Protocol, int], Ipv6Port | None] = {}
-    for port in service.ports:
+    for port in (*service.ports, *_ports_in_ranges(service)):
         if port.published and (
             port.mode is PortMode.MESH or any(e.node_id == node_id for e in service.endpoints)
         ):
@@ -68,6 +71,14 @@ def _claims(service: ServiceTraffic, node_id: str) -> _Claims:
             )
             claims[port.protocol, port.published] = answered if service.endpoints else None
     return claims
+
+
+def _ports_in_ranges(service: ServiceTraffic) -> Iterator[Port]:
+    """Yields each port of the small ranges. Large ones, and ports on one address, are IPv4 only."""
+    for port in service.scoped_ports:
+        if port.published and not port.address and port.count <= EXPANDED_MAX:
+            for number in range(port.target, port.target + port.count):
+                yield Port(target=number, published=number, protocol=port.protocol, mode=port.mode)
 
 
 def _clients(allow_from: tuple[str, ...]) -> tuple[str, ...] | None:

@@ -15,16 +15,19 @@ agent has died, so its connections are kept for as long as it responds.
 
 import logging
 import re
-from collections.abc import Callable, Iterable, Mapping, Set
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Mapping, Sequence, Set
 from ipaddress import IPv4Address, IPv4Network
 from pathlib import Path
 from typing import NamedTuple
 
 from warren.drivers.balancer.plan import ANY_PORT, Frontend
 from warren.drivers.balancer.route import local_addresses
+from warren.drivers.balancer.scoped_plan import ScopedFrontend
 from warren.drivers.commands import run
 from warren.drivers.ports import BalancerConfig
 from warren.model.errors import DriverError
+from warren.model.port_spans import is_loopback
 from warren.model.services import Protocol
 
 log = logging.getLogger(__name__)
@@ -60,13 +63,15 @@ class Conntrack:
     def __init__(self, command: str = "conntrack") -> None:
         self._command = command
 
-    async def reconcile(self, config: BalancerConfig, endpoints: Endpoints) -> int:
+    async def reconcile(
+        self, config: BalancerConfig, endpoints: Endpoints, scoped: Sequence[ScopedFrontend] = ()
+    ) -> int:
         """Deletes stale UDP flows and returns the number of distinct `Flow` values deleted."""
         flows = set(_parse_flows(await self._list(Protocol.UDP)))
         if not flows:
             return 0
-        found = stale_flows(flows, config, endpoints, await local_addresses())
-        await self._delete(found, Protocol.UDP)
+        found = stale_flows(flows, config, endpoints, await local_addresses(), scoped)
+        await self._delete(found, flows, Protocol.UDP)
         return len(found)
 
     async def end_connections(
@@ -83,7 +88,7 @@ class Conntrack:
         responsive = responsive_addresses(stdout, _established_seconds())
         found = dangling_connections(flows, config, task_exists, await local_addresses())
         remaining = {flow for flow in found if flow.reply_address in responsive}
-        await self._delete(found - remaining, Protocol.TCP)
+        await self._delete(found - remaining, flows, Protocol.TCP)
         return not remaining
 
     async def _list(self, protocol: Protocol) -> str:
@@ -94,15 +99,31 @@ class Conntrack:
             raise DriverError(f"cannot list conntrack entries: {stderr}")
         return stdout
 
-    async def _delete(self, flows: Set[Flow], protocol: Protocol) -> None:
+    async def _delete(self, flows: Set[Flow], every: Set[Flow], protocol: Protocol) -> None:
         """Deletes all entries that match these flows. Exit code 1 (no match) is not an error."""
-        for flow in sorted(flows):
-            to = ("--orig-dst", flow.destination, "--orig-port-dst", str(flow.port))
-            of = ("--reply-src", flow.reply_address)
-            await run((self._command, "-D", "-p", protocol.value, *to, *of))
+        for selector in selectors(flows, every):
+            await run((self._command, "-D", "-p", protocol.value, *selector))
         if flows:
             name = protocol.value.upper()
             log.info("deleted stale %s conntrack entries for %d destinations", name, len(flows))
+
+
+def selectors(flows: Set[Flow], every: Set[Flow]) -> Iterable[tuple[str, ...]]:
+    """Yields the arguments of `conntrack -D` that match `flows`, but no other flow in `every`.
+
+    A task behind a port range can have thousands of flows, and each call takes milliseconds. If all
+    flows from a destination to a task are deleted, one call therefore covers all of their ports.
+    """
+    kept = {(flow.destination, flow.reply_address) for flow in every - flows}
+    ports: defaultdict[tuple[str, str], list[int]] = defaultdict(list)
+    for flow in sorted(flows):
+        ports[flow.destination, flow.reply_address].append(flow.port)
+    for (destination, replier), numbers in ports.items():
+        to, of = ("--orig-dst", destination), ("--reply-src", replier)
+        if len(numbers) > 1 and destination != replier and (destination, replier) not in kept:
+            yield *to, *of
+        else:
+            yield from ((*to, "--orig-port-dst", str(number), *of) for number in numbers)
 
 
 def _parse_flows(stdout: str) -> Iterable[Flow]:
@@ -127,7 +148,11 @@ def responsive_addresses(stdout: str, established_seconds: int) -> set[str]:
 
 
 def stale_flows(
-    flows: Iterable[Flow], config: BalancerConfig, endpoints: Endpoints, local: Set[str]
+    flows: Iterable[Flow],
+    config: BalancerConfig,
+    endpoints: Endpoints,
+    local: Set[str],
+    scoped: Sequence[ScopedFrontend] = (),
 ) -> set[Flow]:
     """Returns the UDP flows that no longer match the rules. `local` is this host's addresses."""
     vips, is_task = IPv4Network(config.vip_network), _task_address_test(config)
@@ -135,12 +160,19 @@ def stale_flows(
     for flow in flows:
         destination = IPv4Address(flow.destination)
         target = (flow.reply_address, flow.reply_port)
+        is_local = flow.destination in local or destination.is_loopback
+        frontend = _scoped_frontend(flow, config, scoped, is_local=is_local)
+        if frontend is not None:
+            port = flow.port if frontend.target == ANY_PORT else frontend.target
+            if flow.reply_address not in frontend.addresses or flow.reply_port != port:
+                found.add(flow)
+            continue
         if destination in vips:
             expected = endpoints.get(Frontend(flow.destination, Protocol.UDP, flow.port), ())
             every = endpoints.get(Frontend(flow.destination, Protocol.UDP, ANY_PORT), ())
             if flow.reply_port == flow.port and (flow.reply_address, ANY_PORT) in every:
                 continue
-        elif flow.destination in local:
+        elif is_local:
             published = endpoints.get(Frontend("", Protocol.UDP, flow.port))
             translated = flow.reply_address != flow.destination
             if published is None and not (translated and is_task(flow.reply_address)):
@@ -151,6 +183,18 @@ def stale_flows(
         if target not in expected:
             found.add(flow)
     return found
+
+
+def _scoped_frontend(
+    flow: Flow, config: BalancerConfig, scoped: Sequence[ScopedFrontend], *, is_local: bool
+) -> ScopedFrontend | None:
+    address = flow.destination
+    is_excluded = (
+        is_loopback(address) or address.startswith("169.254.") or address == config.gateway
+    )
+    addresses = (address, "") if is_local and not is_excluded else (address,)
+    found = (each for each in scoped if each.span.address in addresses and each.covers(flow.port))
+    return next((each for each in found if is_local or each.is_virtual), None)
 
 
 def dangling_connections(
@@ -167,11 +211,18 @@ def dangling_connections(
         if not task_exists(flow.reply_address)
         and is_task(flow.reply_address)
         and flow.reply_address != flow.destination
-        and (flow.destination in local or IPv4Address(flow.destination) in vips)
+        and (
+            flow.destination in local
+            or is_loopback(flow.destination)
+            or IPv4Address(flow.destination) in vips
+        )
     }
 
 
 def _task_address_test(config: BalancerConfig) -> Callable[[str], bool]:
-    """Returns a function that tells whether an address is in one of the task networks."""
-    networks = [IPv4Network(network) for network in config.task_networks]
+    """Returns a function that tells whether an address can belong to a task.
+
+    A task in its node's network has the node's mesh address.
+    """
+    networks = [IPv4Network(each) for each in (*config.task_networks, config.mesh_network) if each]
     return lambda address: any(IPv4Address(address) in network for network in networks)

@@ -44,15 +44,15 @@ class Listeners:
         """The IPV6_V6ONLY flag of each socket on [::], by inode."""
 
     async def held(
-        self, requested: Set[ProtocolPort], *, excluding: str
+        self, requested: Set[ProtocolPort], *, excluding: str, address: str = ""
     ) -> dict[ProtocolPort, str]:
         """Returns the given ports that are in use, each with its process, such as `sshd (pid 812)`.
 
-        Sockets bound to the address `excluding` are ignored.
+        Sockets bound to the address `excluding` are ignored. If `address` is given, only the
+        sockets that receive packets for it count.
         """
-        found = _sockets(
-            requested, ("", "6"), lambda address: _receives_ipv4(address, excluding), self._root
-        )
+        receives = partial(_receives_ipv4, excluding=excluding, only=address)
+        found = _sockets(requested, ("", "6"), receives, self._root)
         dual = {each.inode for each in found if each.address == _WILDCARD_IPV6}
         if not dual <= self._is_ipv6_only.keys():
             ipv6_only = await _ipv6_only_inodes()
@@ -127,13 +127,19 @@ def _listening(table: Path, protocol: Protocol) -> Iterator[tuple[str, int, str]
             yield address, int(port, 16), columns[9]
 
 
-def _receives_ipv4(address: str, excluding: str) -> bool:
-    """Returns True if the address receives packets for a host IPv4 address except `excluding`."""
+def _receives_ipv4(address: str, excluding: str, only: str) -> bool:
+    """Returns True if the address receives packets for `only`, if that is set, and otherwise for
+    any host IPv4 address except `excluding`.
+    """
     if address in _WILDCARDS:
         return True
     if len(address) == 32:
-        return address.startswith("0" * 16 + "FFFF0000") and _receives_ipv4(address[24:], excluding)
+        return address.startswith("0" * 16 + "FFFF0000") and _receives_ipv4(
+            address[24:], excluding, only
+        )
     own = socket.inet_ntoa(bytes.fromhex(address)[::-1])
+    if only:
+        return own == only
     return not own.startswith(("127.", "169.254.")) and own != excluding
 
 

@@ -10,9 +10,9 @@ The table contains a marker, which is a digest of its rules and contents. With o
 process can verify that the table is up to date and leave it untouched. The same query detects rules
 that another program has removed or flushed.
 
-Ports are not published on 127.0.0.1: the kernel translates loopback addresses only with
-`route_localnet`, which would expose them to neighboring hosts. A `drop` in another table still
-takes precedence; the preflight checks look for such rules.
+This table publishes nothing on loopback addresses. Port ranges and ports on one address, including
+127.0.0.1, are in a second table (`scoped_table.py`). A `drop` in another table still takes
+precedence; the preflight checks look for such rules.
 """
 
 import asyncio
@@ -30,6 +30,8 @@ from warren.drivers.balancer.listeners import Listeners, ProtocolPort
 from warren.drivers.balancer.nftables_text import TABLE, Layout, Rules
 from warren.drivers.balancer.plan import BalancerPlan, Frontend, PlanDiff
 from warren.drivers.balancer.route import ensure_route
+from warren.drivers.balancer.scoped_plan import ScopedFrontend
+from warren.drivers.balancer.scoped_table import ScopedTable
 from warren.drivers.balancer.selftest import LAYOUTS
 from warren.drivers.commands import run
 from warren.drivers.ports import BalancerConfig, HeldPort
@@ -62,6 +64,7 @@ class Nftables:
         self._command = tuple(command)
         self._conntrack = conntrack or Conntrack()
         self._listeners = Listeners()
+        self._scoped = ScopedTable(command)
         self._layout = LAYOUTS[layout]() if layout else None
         self._config: BalancerConfig | None = None
         self._rules = Rules("", "")
@@ -113,8 +116,12 @@ class Nftables:
                 self._is_in_kernel = False
                 raise
             self._installed = self._plan.published(services) - self._held.keys()
-            await self._clean_conntrack(config, changes)
-            return self._report()
+            before = self._scoped.frontends
+            try:
+                held = await self._scoped.apply(config, services)
+            finally:
+                await self._clean_conntrack(config, changes, before)
+            return (*self._report(), *held)
 
     async def close(self) -> None:
         """Cancels the running scan. The rules stay in the kernel."""
@@ -240,11 +247,13 @@ class Nftables:
         keys = (key["concat"] for key, _ in found.get("elem", ()))
         return frozenset(Frontend("", Protocol(protocol), port) for protocol, port in keys)
 
-    async def _clean_conntrack(self, config: BalancerConfig, changes: PlanDiff) -> None:
+    async def _clean_conntrack(
+        self, config: BalancerConfig, changes: PlanDiff, before: Sequence[ScopedFrontend]
+    ) -> None:
         """Deletes stale conntrack entries. Errors are only logged, as the rules are in place."""
         failure = ""
         try:
-            await self._reconcile_udp(config, changes)
+            await self._reconcile_udp(config, changes, before)
             await self._end_connections(config, changes)
         except DriverError as error:
             failure = str(error)
@@ -252,14 +261,18 @@ class Nftables:
             log.warning("balancer: cannot delete stale conntrack entries: %s", failure)
         self._conntrack_error = failure
 
-    async def _reconcile_udp(self, config: BalancerConfig, changes: PlanDiff) -> None:
+    async def _reconcile_udp(
+        self, config: BalancerConfig, changes: PlanDiff, before: Sequence[ScopedFrontend]
+    ) -> None:
         """Deletes stale UDP flows after UDP changes, and periodically to catch racing flows."""
         changed = any(f.protocol is Protocol.UDP for f in (*changes.before, *changes.after))
+        scoped = _udp(self._scoped.frontends)
+        changed |= scoped != _udp(before)
         if not changed and (changes or not self._had_udp):
             return
         endpoints = self._plan.udp()
-        await self._conntrack.reconcile(config, endpoints)
-        self._had_udp = bool(endpoints)
+        await self._conntrack.reconcile(config, endpoints, scoped)
+        self._had_udp = bool(endpoints or scoped)
 
     async def _end_connections(self, config: BalancerConfig, changes: PlanDiff) -> None:
         """Deletes the conntrack entries of connections to removed tasks.
@@ -303,6 +316,10 @@ class Nftables:
 
 def _differ(before: Mapping[str, ServiceTraffic], after: Mapping[str, ServiceTraffic]) -> bool:
     return any(before.get(name) != after.get(name) for name in maps.changed_keys(before, after))
+
+
+def _udp(frontends: Sequence[ScopedFrontend]) -> list[ScopedFrontend]:
+    return [each for each in frontends if each.span.protocol is Protocol.UDP]
 
 
 def _port_order(item: tuple[Frontend, str]) -> tuple[int, str]:

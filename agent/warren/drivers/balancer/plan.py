@@ -193,11 +193,7 @@ class BalancerPlan:
 
     def _balance(self, frontend: Frontend, claim: _Claim) -> Distribution:
         service = self._services[claim.service]
-        endpoints, port = self._endpoints_of(frontend, claim), claim.port.target
-        balance = Distribution(shares(endpoints, port), service.affinity is Affinity.SOURCE)
-        if service.pin is None or not (own := tuple(e for e in endpoints if e.pinned)):
-            return balance
-        return balance._replace(pinned=service.pin.networks, pinned_shares=shares(own, port))
+        return distribution(service, self._endpoints_of(frontend, claim), claim.port.target)
 
     def _endpoints_of(self, frontend: Frontend, claim: "_Claim") -> tuple[Endpoint, ...]:
         endpoints = self._services[claim.service].endpoints
@@ -216,6 +212,16 @@ class BalancerPlan:
         self._udp |= {f for f in claimed - self._blocked if f.protocol is Protocol.UDP}
         self._published -= touched
         self._published |= {f for f in claimed if not f.address}
+
+
+def distribution(
+    service: ServiceTraffic, endpoints: tuple[Endpoint, ...], port: int
+) -> Distribution:
+    """Returns how a frontend of the service divides its connections among these endpoints."""
+    balance = Distribution(shares(endpoints, port), service.affinity is Affinity.SOURCE)
+    if service.pin is None or not (own := tuple(e for e in endpoints if e.pinned)):
+        return balance
+    return balance._replace(pinned=service.pin.networks, pinned_shares=shares(own, port))
 
 
 def shares(endpoints: Iterable[Endpoint], port: int) -> tuple[Share, ...]:

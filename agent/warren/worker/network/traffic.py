@@ -251,6 +251,7 @@ class TrafficController:
             task_network=spec.task_network,
             extra_task_networks=spec.extra_task_networks,
             mesh_interface=self._mesh_interface,
+            mesh_network=spec.mesh_network,
             gateway=dns.gateway(desired.assignment.mesh.subnet),
             ends_connections=desired.assignment.tells_draining,
         )

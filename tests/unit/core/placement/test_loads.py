@@ -5,6 +5,7 @@ from dataclasses import replace
 from hypothesis import given
 from warren.core.placement import loads
 from warren.core.placement.loads import Load
+from warren.model.port_spans import PortSpan
 from warren.model.secrets import SecretSpec
 from warren.model.services import Bytes, Port, PortMode, Protocol, ResourceReservations, Resources
 from warren.model.tasks import DesiredState, TaskState
@@ -46,8 +47,8 @@ def test_counts_live_desired_and_pending_tasks() -> None:
 
     found = loads.advance(loads.build(state), apply(state, stopping)[0])
 
-    assert found.live == {"w1": Load(2, 200, 200, {(80, Protocol.TCP): 2})}
-    assert found.wanted == {"w1": Load(1, 100, 100, {(80, Protocol.TCP): 1})}
+    assert found.live == {"w1": Load(2, 200, 200, {PortSpan(80, 80, Protocol.TCP): 2})}
+    assert found.wanted == {"w1": Load(1, 100, 100, {PortSpan(80, 80, Protocol.TCP): 1})}
     assert list(found.pending) == ["web-3-r1"]
 
 
@@ -57,7 +58,7 @@ def test_changed_published_ports_apply_to_existing_tasks() -> None:
 
     found = loads.advance(loads.build(before), after)
 
-    assert found.live == {"w1": Load(2, 200, 200, {(81, Protocol.TCP): 2})}
+    assert found.live == {"w1": Load(2, 200, 200, {PortSpan(81, 81, Protocol.TCP): 2})}
 
 
 def test_a_node_without_tasks_has_no_load() -> None:
