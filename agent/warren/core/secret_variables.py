@@ -5,13 +5,13 @@ may still print one, and its last log line or health check output would carry it
 state and into events.
 """
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterator
 from dataclasses import replace
 
+from warren.core.tasks.lifecycle import AttemptChecked, AttemptEnded, Event
 from warren.model import containers
 from warren.model.secrets import SecretReference
 from warren.model.services import HIDDEN, TaskTemplate
-from warren.model.tasks import TaskStatus
 
 VARIABLE_BYTES_MAX = 128 * 1024
 """The kernel's limit for `NAME=value`, including the terminating NUL."""
@@ -43,27 +43,28 @@ def value_error(variable: str, value: bytes) -> str:
     return f"{reason}, so it cannot be the value of {variable}; mount it as a file"
 
 
-def redact(status: TaskStatus, values: Iterable[str]) -> TaskStatus:
-    """Returns the status with the values hidden in its texts."""
-    if not (status.message or status.last_log or status.health_output):
-        return status
-    lines = {line.strip() for value in values for line in value.splitlines()}
-    secret = [line for line in lines if len(line) >= _HIDDEN_LENGTH_MIN]
-    return replace(
-        status,
-        message=_hide(status.message, secret),
-        last_log=_hide(status.last_log, secret),
-        health_output=_hide(status.health_output, secret),
-    )
+def redact(event: Event, values: Collection[bytes | None]) -> Event:
+    """Returns the event with the values hidden in the program's output.
+
+    None stands for a value that the node does not have, as after a reboot. Output is then dropped.
+    """
+    match event:
+        case AttemptEnded():
+            return replace(event, last_log=hide(event.last_log, values))
+        case AttemptChecked():
+            output = hide(event.outcome.output, values)
+            return replace(event, outcome=replace(event.outcome, output=output))
+        case _:
+            return event
 
 
-def _hide(text: str, secret: Iterable[str]) -> str:
-    """Replaces each run of secret characters. Text that is already hidden stays unchanged."""
-    secret = list(secret)
-    return HIDDEN.join(_hide_in(part, secret) for part in text.split(HIDDEN))
-
-
-def _hide_in(text: str, secret: Iterable[str]) -> str:
+def hide(text: str, values: Collection[bytes | None]) -> str:
+    """Replaces each run of characters that belongs to one of the values."""
+    if not text or None in values:
+        return ""
+    lines = (line for value in values if value for line in value.splitlines())
+    texts = {line.decode(errors="replace").strip() for line in lines}
+    secret = (line for line in texts if len(line) >= _HIDDEN_LENGTH_MIN)
     covered: set[int] = set()
     for line in secret:
         length = min(len(line), _PART_LENGTH)

@@ -4,17 +4,18 @@ import random
 
 import pytest
 from warren.core import secret_variables
-from warren.model.tasks import TaskState, TaskStatus
+from warren.core.tasks.health import HealthResult
+from warren.core.tasks.lifecycle import AttemptChecked, AttemptEnded
 from warren.testing.builders import NOON
 
 
 def redacted(text, *values):
-    status = TaskStatus(
-        state=TaskState.FAILED, since=NOON, message=text, last_log=text, health_output=text
-    )
-    found = secret_variables.redact(status, values)
-    assert found.message == found.last_log == found.health_output
-    return found.message
+    values = [value.encode() for value in values]
+    result = HealthResult(healthy=False, output=text, at=NOON)
+    checked = AttemptChecked(attempt=0, started_at=NOON, outcome=result)
+    ended = secret_variables.redact(AttemptEnded(instance=None, last_log=text), values)
+    assert secret_variables.redact(checked, values).outcome.output == ended.last_log
+    return ended.last_log
 
 
 @pytest.mark.parametrize(
@@ -47,17 +48,16 @@ def test_text_of_several_lines_up_to_the_kernel_limit_is_accepted():
     ],
     ids=["inside a word", "one of its lines", "truncated", "too short"],
 )
-def test_a_value_is_hidden_in_every_text_of_the_status(text, value, expected):
+def test_a_value_is_hidden_in_the_last_log_line_and_in_check_output(text, value, expected):
     assert redacted(text, value) == expected
 
 
-def test_hiding_removes_every_value_and_is_stable():
+def test_hiding_removes_every_value_also_where_they_overlap():
     rng = random.Random(33)
     for _ in range(200):
         values = ["".join(rng.choices("abxy", k=rng.randint(4, 20))) for _ in range(2)]
-        text = "".join(rng.choices([*values, " ", "a", "(hidden)"], k=8))
+        text = "".join(rng.choices([*values, " ", "a"], k=8))
 
-        once = redacted(text, *values, "hidden")
+        hidden = redacted(text, *values)
 
-        assert not any(value in once for value in values), (text, values)
-        assert redacted(once, *values, "hidden") == once
+        assert not any(value in hidden for value in values), (text, values)

@@ -244,7 +244,7 @@ class _RequirementsCache:
 
     def suitable_nodes(self, template: TaskTemplate) -> tuple[filters.NodeInfo, ...]:
         """Returns the nodes that pass all filters whose result does not depend on other tasks."""
-        permitted = (
+        permitted: tuple[filters.Filter, ...] = (
             *permissions.required_permissions(template),
             *feature_filters.filters_for(template),
         )

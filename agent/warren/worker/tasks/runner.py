@@ -258,9 +258,6 @@ class TaskRunner:
 
     def _advance(self, progress: lifecycle.TaskProgress) -> None:
         """Stores the new progress, reports it to the manager and logs status changes."""
-        if self._task is not None and progress.status != self._progress.status:
-            redacted = self._context.files.redact(self._task.template, progress.status)
-            progress = replace(progress, status=redacted)
         self._progress = progress
         if not self._assigned or self._task is None:
             return
@@ -276,7 +273,7 @@ class TaskRunner:
 
     def _handle_event(self, event: lifecycle.Event, container: str = containers.MAIN) -> None:
         if self._task is not None:
-            now = self._context.now()
+            now, event = self._context.now(), self._context.files.redact(self._task.template, event)
             self._advance(sidecars.after(self._task, self._progress, container, event, now))
 
     def _clean_up(self) -> None:

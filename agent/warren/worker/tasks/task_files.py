@@ -14,12 +14,13 @@ from warren.api import convert, warren_pb2
 from warren.core import secret_variables
 from warren.core.specs import file_references, placeholders, security_specs
 from warren.core.specs.placeholders import NodeFacts
+from warren.core.tasks.lifecycle import Event
 from warren.drivers.ports import Mount, PlacedFile, TaskFiles
 from warren.model import registries
 from warren.model.errors import FailedPrecondition, WarrenError
 from warren.model.secrets import ConfigReference, FileKey, FileKind, Reference, TaskFile
 from warren.model.services import RegistryAuth, TaskTemplate
-from warren.model.tasks import Task, TaskStatus
+from warren.model.tasks import Task
 from warren.state import references
 from warren.worker.notify import Notifier
 
@@ -140,12 +141,11 @@ class TaskFileStore:
             found[each.env] = file.data.decode()
         return found
 
-    def redact(self, template: TaskTemplate, status: TaskStatus) -> TaskStatus:
-        """Returns the status without the values of the task's secret variables."""
+    def redact(self, template: TaskTemplate, event: Event) -> Event:
+        """Returns the event without the values of the task's secret variables."""
         keys = map(references.key_of, secret_variables.references_of(template))
-        found = (self._known[key].data for key in keys if key in self._known)
-        values = [each.decode(errors="replace") for each in found]
-        return secret_variables.redact(status, values) if values else status
+        values = [self.secret(key.name, key.number) for key in keys]
+        return secret_variables.redact(event, values) if values else event
 
     def seccomp(self, task: Task) -> bytes:
         """Returns the task's seccomp profile, or b"" if it has none.

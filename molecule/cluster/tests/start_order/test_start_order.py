@@ -53,4 +53,5 @@ def test_the_application_starts_after_the_database_and_the_migration(client, man
     (migration,) = client.get_service("orders-migrate").service.runs
     assert (migration.exit_code, migration.started_by) == (0, "service orders")
     assert migration.ended_at <= task.status.since
-    assert json.loads(run(*apply, "--dry-run", "-o", "json").stdout)["changed"] is False
+    again = json.loads(run(*apply, "--dry-run", "-o", "json").stdout)
+    assert [each["changed"] for each in again] == [False] * 3
