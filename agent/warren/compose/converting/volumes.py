@@ -114,4 +114,8 @@ def _mounts(service: Manifest, name: str) -> bool:
 
 
 def _tasks(service: Manifest) -> int:
+    """Returns the most tasks that the service can have. Invalid values are reported elsewhere."""
+    autoscale = service.get("autoscale")
+    if isinstance(autoscale, Mapping) and str(autoscale.get("max")).isdecimal():
+        return int(autoscale["max"])
     return int(service.get("replicas", 1))

@@ -29,6 +29,8 @@ Shorter gaps are normal. They follow each new task, and each reload of the ingre
 GAP_MAX = timedelta(seconds=30)
 """The longest time between two evaluations after which the earlier ones still count."""
 SUSPENDED = "suspended, because the service was scaled to 0"
+_SLACK_MAX = 0.25
+"""The largest fraction of one task's load that a step up leaves to the other tasks."""
 _ROUNDING = 1e-9
 
 
@@ -119,6 +121,9 @@ class _Demand:
         tasks = _tasks(self.highest)
         if abs(tasks / self.current - 1) <= self.policy.tolerance + _ROUNDING:
             return self.current
+        if tasks > self.current:
+            # If both directions rounded at the same load, noise could add a task and remove it.
+            tasks -= min(_SLACK_MAX, tasks * self.policy.tolerance / 2)
         return math.ceil(min(tasks, self.policy.max + 1) - _ROUNDING)
 
     @property

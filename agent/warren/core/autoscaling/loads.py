@@ -15,6 +15,7 @@ from warren.core.autoscaling import rates
 from warren.core.autoscaling.rates import Counter, Sample
 from warren.model.autoscaling import PrometheusTarget, QueryResult
 from warren.model.nodes import Node, NodeState
+from warren.model.resources import Resources
 from warren.model.services import Service, ServiceSpec
 from warren.model.tasks import Task
 from warren.model.usages import NodeUsage, TaskUsage
@@ -103,12 +104,17 @@ def ready_tasks(state: ClusterState, spec: ServiceSpec) -> list[Task]:
 
 def cpu_basis(spec: ServiceSpec) -> float:
     """Returns the CPUs that are 100 percent for one task, or 0 if there is no such amount."""
-    return spec.resources.reservations.cpus or spec.resources.limits.cpus
+    return sum(each.reservations.cpus or each.limits.cpus for each in running_resources(spec))
 
 
 def memory_basis(spec: ServiceSpec) -> int:
     """Returns the bytes that are 100 percent for one task, or 0 if there is no such amount."""
-    return spec.resources.reservations.memory or spec.resources.limits.memory
+    return sum(each.reservations.memory or each.limits.memory for each in running_resources(spec))
+
+
+def running_resources(spec: ServiceSpec) -> tuple[Resources, ...]:
+    """Returns the resources of each container whose usage counts toward a running task's."""
+    return spec.resources, *(each.resources for each in spec.sidecars if not each.once)
 
 
 _NO_BASIS = "the service's revision has no reservation or limit"

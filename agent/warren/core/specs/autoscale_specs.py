@@ -3,6 +3,7 @@
 `core/plans/services.py` calls this for every apply, including dry runs.
 """
 
+import math
 from collections.abc import Collection
 from dataclasses import replace
 from datetime import timedelta
@@ -73,15 +74,16 @@ def check(spec: ServiceSpec, state: ClusterState) -> None:
 
 def _check_percentages(spec: ServiceSpec, policy: AutoscalePolicy, path: str) -> None:
     """Checks that each percentage refers to an amount, and that a task can exceed it."""
-    limits = spec.resources.limits
-    for name, percent, key, basis, limit in (
-        (loads.CPU, policy.cpu_percent, "cpus", loads.cpu_basis(spec), limits.cpus),
-        (loads.MEMORY, policy.memory_percent, "memory", loads.memory_basis(spec), limits.memory),
+    for name, percent, key, basis in (
+        (loads.CPU, policy.cpu_percent, "cpus", loads.cpu_basis(spec)),
+        (loads.MEMORY, policy.memory_percent, "memory", loads.memory_basis(spec)),
     ):
         if percent and not basis:
             message = f"needs resources.reservations.{key} or resources.limits.{key} to refer to"
             raise InvalidInput(message, path=f"{path}.{name}")
-        if limit and percent * (1 + policy.tolerance) >= (highest := 100 * limit / basis):
+        limits = [getattr(each.limits, key) for each in loads.running_resources(spec)]
+        highest = 100 * sum(limits) / basis if all(limits) else math.inf
+        if percent * (1 + policy.tolerance) >= highest:
             message = (
                 f"{percent} would never add a task: resources.limits.{key} holds the usage at "
                 f"{highest:.0f} percent, which must exceed the target by more than the tolerance"
