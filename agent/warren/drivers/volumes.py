@@ -16,6 +16,7 @@ from pathlib import Path
 
 from warren.drivers import volume_fills
 from warren.drivers.host_errors import as_driver_error
+from warren.drivers.moving import places
 from warren.drivers.ports import HostMounts, VolumeDriver
 from warren.model import nfs
 from warren.model.errors import DriverError, InvalidInput
@@ -38,6 +39,8 @@ class LocalVolumes:
         path = self._path(volume)
         try:
             self._directory.mkdir(mode=0o700, parents=True, exist_ok=True)
+            if not path.is_dir():
+                places.adopt(path)
             if not path.is_dir():
                 self._create(volume, path)
         except OSError as error:
@@ -65,6 +68,7 @@ class LocalVolumes:
                 await asyncio.to_thread(shutil.rmtree, trash)
             if path.exists():
                 await asyncio.to_thread(shutil.rmtree, path)
+            await asyncio.to_thread(places.discard, path)
             await asyncio.to_thread(volume_fills.discard, path)
             volume_fills.unmark(path)
         except OSError as error:

@@ -65,6 +65,7 @@ from warren.worker.tasks.reporter import StatusReporter
 from warren.worker.tasks.runner import DnsSettings
 from warren.worker.tasks.sandbox_pool import SandboxPoolController
 from warren.worker.tasks.task_files import TaskFileStore
+from warren.worker.tasks.volume_transfers import VolumeTransfers
 from warren.worker.tasks.volumes import VolumeManager
 
 log = logging.getLogger(__name__)
@@ -160,6 +161,7 @@ class Worker:
             path=config.state_dir / "worker" / "devices.json",
             running=self._running_tasks,
         )
+        self._transfers = VolumeTransfers(config, self._volumes, self._mesh_address)
         self._executor = executor.Executor(
             executor.ExecutorContext(
                 node_name=member.name,
@@ -222,6 +224,7 @@ class Worker:
                         execute=self._executor.execute,
                         measure=self._measure_mesh,
                         volumes=self._volumes,
+                        transfers=self._transfers,
                         pruner=self._pruner,
                         images=self._executor.images,
                         image_store=drivers.images,
@@ -275,6 +278,7 @@ class Worker:
             await asyncio.wait([session_task], timeout=_CLOSE_TIMEOUT_SECONDS)
             for task in (session_task, *others):
                 task.cancel()
+        await self._transfers.close()
         await self._metrics.stop()
         self._save_assignment()
         self._store.close()
@@ -346,6 +350,10 @@ class Worker:
     def _running_tasks(self) -> Sequence[Task]:
         running = {each.task_id for each in self._executor.running() if not each.container}
         return [task for task in self._tasks() if task.id in running]
+
+    def _mesh_address(self) -> str:
+        assignment = self._assignment
+        return assignment.mesh.address if assignment is not None else self._member.mesh_address
 
     def _node_facts(self) -> NodeFacts:
         """Returns the current node facts for rendering config templates."""

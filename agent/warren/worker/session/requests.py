@@ -15,6 +15,7 @@ from warren.drivers.ports import ExecOutput, ImageStore
 from warren.model.errors import FailedPrecondition
 from warren.model.services import PullPolicy, RegistryAuth
 from warren.model.views import MeshLink
+from warren.model.volume_moves import TransferOrder
 from warren.model.volumes import Volume
 from warren.worker import failures
 from warren.worker.logs.log_times import Period
@@ -22,6 +23,7 @@ from warren.worker.logs.reader import LogFileReader
 from warren.worker.metrics.usages import UsageCollector
 from warren.worker.tasks.images import ImagePuller
 from warren.worker.tasks.pruner import Pruner
+from warren.worker.tasks.volume_transfers import VolumeTransfers
 from warren.worker.tasks.volumes import VolumeManager
 
 MAX_JOBS = 64
@@ -52,6 +54,7 @@ class RequestContext:
     execute: Execute
     measure: Measure
     volumes: VolumeManager
+    transfers: VolumeTransfers
     pruner: Pruner | None
     images: ImagePuller
     image_store: ImageStore | None
@@ -85,6 +88,7 @@ class SessionRequests:
             "measure": ("measured", self._measure_mesh),
             "measure_volumes": ("volumes", self._measure_volumes),
             "delete_volume": ("volumes", self._delete_volume),
+            "transfer": ("transfer", self._transfer_volume),
             "images": ("images", self._serve_images),
             "examine_image": ("image_examined", self._inspect_image),
             "fetch_image": ("image_fetched", self._fetch_image),
@@ -173,6 +177,14 @@ class SessionRequests:
         self, command: warren_pb2.DeleteVolumeCommand, _: warren_pb2.VolumesAnswer
     ) -> None:
         await self._context.volumes.delete(convert.from_message(command.volume, Volume))
+
+    async def _transfer_volume(
+        self, command: warren_pb2.TransferCommand, response: warren_pb2.TransferAnswer
+    ) -> None:
+        volume = convert.from_message(command.volume, Volume)
+        order = convert.from_message(command.order, TransferOrder)
+        status = await self._context.transfers.perform(volume, order)
+        response.status.CopyFrom(convert.to_message(status))
 
     async def _serve_images(
         self, command: warren_pb2.ImagesCommand, response: warren_pb2.ImagesAnswer

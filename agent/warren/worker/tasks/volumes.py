@@ -38,6 +38,7 @@ MEASURE_TIMEOUT = timedelta(seconds=2)
 MEASURE_INTERVAL = timedelta(minutes=5)
 _UNMOUNT_WAIT = timedelta(seconds=5)
 """The time that a task's removal waits for unmounts, which then continue in the background."""
+_FREEZE_WAIT = timedelta(seconds=30)
 _MEASURE_INTERVAL_RATIO = 20
 """The minimum interval between measurements, as a multiple of the last one's duration."""
 _SHARED, _OWNER_END = "shared.", "+"
@@ -56,6 +57,8 @@ class VolumeManager:
         self._holds = _Holds(holds)
         self._copies = Counter[str]()
         """The number of copies in progress, by the volume's directory."""
+        self._frozen: set[str] = set()
+        """The directories of the volumes whose moves are in their last pass."""
         self._notifier = Notifier()
         self._calls = VolumeCallQueue()
         self._usages: dict[str, VolumeUsage] = {}
@@ -283,12 +286,37 @@ class VolumeManager:
     @asynccontextmanager
     async def mounted(self, volume: Volume) -> AsyncIterator[Path]:
         """Keeps the volume mounted for a copy, and yields its directory."""
+        if volume.directory in self._frozen:
+            raise FailedPrecondition(f"volume {volume.spec.name} is being moved")
         self._copies[volume.directory] += 1
         try:
             yield await self._mount(volume)
         finally:
             self._copies[volume.directory] -= 1
+            self._notifier.notify_all()
             self._calls.submit(volume.directory, "the unmount", partial(self._unmount, volume))
+
+    @asynccontextmanager
+    async def frozen(self, volume: Volume) -> AsyncIterator[None]:
+        """Waits until the caller, who has the volume `mounted`, is its only user. Refuses copies.
+
+        The leader places no task with the volume meanwhile, but a lost task may still be running.
+        """
+
+        def other_user() -> str:
+            copy = "a copy" if self._copies[volume.directory] > 1 else ""
+            return ", ".join(self.holders(volume)) or copy
+
+        self._frozen.add(volume.directory)
+        try:
+            try:
+                async with asyncio.timeout(_FREEZE_WAIT.total_seconds()):
+                    await self._notifier.wait_complete(other_user)
+            except TimeoutError:
+                raise FailedPrecondition(f"the volume is still in use by {other_user()}") from None
+            yield
+        finally:
+            self._frozen.discard(volume.directory)
 
     async def delete(self, volume: Volume) -> None:
         """Deletes the volume's data. Raises FailedPrecondition if it is still in use."""

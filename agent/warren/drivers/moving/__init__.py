@@ -1,0 +1,1 @@
+"""Copies a volume's directory to another node, in a process on each of the two nodes."""
