@@ -90,7 +90,7 @@ def capacity(before: ClusterState, after: ClusterState) -> Iterator[str]:
             stated = replace(stated, order=UpdateOrder.STOP_FIRST)
         floor = amounts.min_healthy(stated, len(within), exclusive=bool(exclusive))
         first = exclusive or policy(service).order is UpdateOrder.STOP_FIRST
-        if first and not policy(service).min_healthy:
+        if first and not policy(service).min_healthy and not service.spec.stateful:
             floor -= _without_place(after, name)
         if has < floor:
             yield f"{name} serves {has} slots instead of {had}, but the minimum is {floor}"
@@ -135,8 +135,17 @@ def parallelism(before: ClusterState, after: ClusterState) -> Iterator[str]:
         known = before.services[name].live_rollout if name in before.services else None
         begun = known is None or known.batches != live.batches
         batch = [slot for slot in live.batch if slot in within]
-        if begun and len(batch) > most:
+        is_down = service.spec.stateful and not _served(
+            before, name, within, _on_silent_nodes(after)
+        )
+        if begun and len(batch) > most and not is_down:
             yield f"{name} replaces slots {batch}, more than {most}"
+
+
+def _on_silent_nodes(state: ClusterState) -> set[str]:
+    """Returns the IDs of the tasks that are on silent nodes or were just lost."""
+    silent = eligibility.silent_nodes(state)
+    return {t.id for t in state.tasks.values() if t.node_id in silent or _is_lost(state, t)}
 
 
 def ends(state: ClusterState) -> Iterator[str]:

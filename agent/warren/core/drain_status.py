@@ -9,6 +9,7 @@ from collections.abc import Sequence
 
 from warren.core import amounts, names
 from warren.core.placement import eligibility, pinning, slots
+from warren.core.placement.headroom import Headroom
 from warren.core.rollouts import capacity
 from warren.core.volume_moves import drains
 from warren.model.nodes import Node, PinnedService
@@ -76,6 +77,8 @@ def _reason(state: ClusterState, tasks: Sequence[Task]) -> str:
         return f"waiting for run {task.run} to finish"
     if volume := pinning.awaited_volume(state, service, task):
         return f"waiting for volume {volume} to move"
+    if service.spec.stateful:
+        return _stateful_reason(state, service, task)
     replacements = [
         each for each in state.tasks_of(task.service) if _is_replacement(state, each, task)
     ]
@@ -85,6 +88,14 @@ def _reason(state: ClusterState, tasks: Sequence[Task]) -> str:
     if not replacement.node_id and (pin := pinning.for_task(state, service, task)):
         return f"{pin.reason}, and {_availability_message(state, service)}"
     return _progress(state, replacement)
+
+
+def _stateful_reason(state: ClusterState, service: Service, task: Task) -> str:
+    """Returns why the task keeps running. Its slot has no replacement until it has stopped."""
+    obstacle = Headroom(state=state, service=service).obstacle(slots.Slot(task.slot, (task,)))
+    if obstacle and pinning.for_task(state, service, task) is None:
+        return f"its replacement could not be placed: {obstacle}"
+    return _availability_message(state, service)
 
 
 def _is_replacement(state: ClusterState, other: Task, task: Task) -> bool:
@@ -107,5 +118,10 @@ def _availability_message(state: ClusterState, service: Service) -> str:
     all_slots, _ = slots.group_by_slot(state, service, state.tasks_of(service.spec.name))
     served = capacity.available_slots(all_slots, eligibility.silent_nodes(state))
     policy = service.live_rollout.policy if service.live_rollout else service.spec.policy
-    least = f" (min_healthy is {policy.min_healthy})" if policy.min_healthy else ""
+    default = amounts.min_healthy(policy, len(all_slots)) if service.spec.stateful else ""
+    least = (
+        f" (min_healthy is {policy.min_healthy or default})"
+        if policy.min_healthy or default
+        else ""
+    )
     return f"{served} of {len(all_slots)} tasks are ready{least}"

@@ -225,7 +225,7 @@ class _SlotReconciler:
     def _replace_in_turn(self, slot: Slot, old: Task | None, revision: int) -> None:
         """Stops the old task of a stateful slot, or creates its successor once it has ended."""
         if old is None:
-            if not slot.wanted and not slot.leaving:
+            if not slot.leaving and not any(task.node_id for task in slot.wanted):
                 self._create(slot, revision)
         elif not old.ready:
             # Its successor could not start anywhere before the drain has moved the volume.

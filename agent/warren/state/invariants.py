@@ -14,7 +14,7 @@ from warren.model import containers
 from warren.model.nodes import Availability, NodeRole, NodeState
 from warren.model.rollouts import UpdateOrder
 from warren.model.secrets import FileKind
-from warren.model.services import Service
+from warren.model.services import Service, SlotOrder
 from warren.model.tasks import Task, TaskState
 from warren.state import mounts, references, routes
 from warren.state.cluster import ClusterState
@@ -252,9 +252,11 @@ def _slots(state: ClusterState) -> Iterator[str]:
                 yield f"{name}.{slot} has {count} desired tasks of revision {revision}"
         if len(tasks) > (2 if service.live_rollout is None else 5):
             yield f"{name}.{slot} has {len(tasks)} desired tasks"
-        if service.removing or (not service.spec.is_global and slot > service.spec.replicas):
+        is_beyond = not service.spec.is_global and slot > service.spec.replicas
+        if service.removing or (is_beyond and service.spec.slot_order is not SlotOrder.ORDERED):
             yield f"slot {name}.{slot} should not exist, but has a desired task"
-        if not staying and (name, slot) not in ended and not service.spec.is_global:
+        is_replaced_first = not (service.spec.is_global or service.spec.stateful or is_beyond)
+        if not staying and (name, slot) not in ended and is_replaced_first:
             yield f"{name}.{slot} is leaving its node, but has no replacement"
     taken = {*desired, *ended, *stopping}
     yield from (
@@ -265,20 +267,23 @@ def _slots(state: ClusterState) -> Iterator[str]:
 def _replica_slots(state: ClusterState) -> Iterator[tuple[str, int]]:
     """Yields the slots 1..replicas of every replicated service.
 
-    `core` determines the slots of global services, and the simulation checks them.
+    `core` determines the slots of global services, and the simulation checks them. An ordered slot
+    may be empty while it waits for its turn.
     """
     for name, service in sorted(state.services.items()):
+        if service.spec.slot_order is SlotOrder.ORDERED:
+            continue
         if not (service.removing or service.spec.is_global or service.spec.is_job):
             yield from ((name, number) for number in range(1, service.spec.replicas + 1))
 
 
 def _stop_first_slots(state: ClusterState) -> Iterator[tuple[str, int]]:
-    """Yields the slots that may be empty because their rollout uses the stop-first order."""
+    """Yields the slots that may be empty because their old task must stop first."""
     for task in state.tasks.values():
-        rollout = state.services[task.service].live_rollout
-        if rollout is None or task.status.state.terminal:
-            continue
-        if rollout.policy.order is UpdateOrder.STOP_FIRST:
+        service = state.services[task.service]
+        rollout = service.live_rollout
+        stops_first = rollout is not None and rollout.policy.order is UpdateOrder.STOP_FIRST
+        if (stops_first or service.spec.stateful) and not task.status.state.terminal:
             yield task.service, task.slot
 
 

@@ -33,7 +33,7 @@ class FakeResolver:
     def ask(self, name: str, kind: str = "A") -> tuple[str, ...] | None:
         """Returns the sorted values of an FQDN's records of this type, or NXDOMAIN if unknown."""
         known = f"{name}." in self._records or any(n.endswith(f".{name}.") for n in self._records)
-        if not f".{name}".endswith(f".{self._domain}") or not known:
+        if not f".{name}".endswith((f".{self._domain}", ".in-addr.arpa")) or not known:
             return NXDOMAIN
         return tuple(sorted(v for k, v in self._records.get(f"{name}.", ()) if k == kind))
 

@@ -9,6 +9,7 @@ import signal
 import threading
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
 from dataclasses import replace
+from ipaddress import IPv4Address
 from pathlib import Path
 from typing import Any
 
@@ -19,7 +20,7 @@ from warren.drivers.dns.unbound import Unbound
 from warren.drivers.ports import Resolver, ResolverConfig, StartRequest
 from warren.drivers.runtime import cri_requests
 from warren.drivers.runtime.cri_requests import HostFacts
-from warren.model.assignments import Endpoint, ServiceTraffic
+from warren.model.assignments import Endpoint, ServiceTraffic, SlotHolder
 from warren.model.errors import DriverError
 from warren.model.services import Port
 from warren.state import maps
@@ -162,6 +163,59 @@ async def test_a_name_between_others_exists_and_an_unknown_one_does_not(
 
     assert await ask("_tcp.web.warren.internal") == ()
     assert await ask("shop.warren.internal") is None
+
+
+def a_stateful(name: str, *addresses: str) -> ServiceTraffic:
+    """Returns a stateful service whose tasks have these addresses, and are not ready."""
+    holders = (
+        SlotHolder(slot=slot, task_id=f"{name}-{slot}", address=address, host_name=f"{name}.{slot}")
+        for slot, address in enumerate(addresses, 1)
+    )
+    return ServiceTraffic(name=name, vip="10.92.0.9", holders=tuple(holders))
+
+
+async def test_the_slots_of_a_stateful_service_are_found_before_they_are_ready(
+    resolver: Resolver, ask: Ask
+) -> None:
+    await resolver.apply(*given(CONFIG, {"mq": a_stateful("mq", "10.88.1.2", "10.88.2.3", "")}))
+
+    assert await ask("2.tasks.mq.warren.internal") == ("10.88.2.3",)
+    assert await ask("mq.2.tasks.mq.warren.internal") == ("10.88.2.3",)
+    assert await ask("peers.mq.warren.internal") == ("10.88.1.2", "10.88.2.3")
+    assert await ask("3.2.88.10.in-addr.arpa", "PTR") == ("2.tasks.mq.warren.internal.",)
+    assert await ask("tasks.mq.warren.internal") == ()
+    assert await ask("3.tasks.mq.warren.internal") is None
+
+
+@pytest.mark.parametrize("address", ["10.88.1.2", "100.64.1.2"])
+async def test_a_reverse_name_follows_its_address_to_another_service(
+    resolver: Resolver, ask: Ask, address: str
+) -> None:
+    """The second address is in a task network that this node's settings do not mention."""
+    cache, reverse = RecordCache(), IPv4Address(address).reverse_pointer
+    mq, db = a_stateful("mq", address), a_stateful("db", address)
+    answers = []
+
+    for services in ({}, {"mq": mq}, {"mq": mq, "db": db}, {"db": db}):
+        await resolver.apply(CONFIG, cache.of(CONFIG.domain, {"web": WEB, **services}))
+        answers += [await ask(reverse, "PTR")] if services else []
+
+    names = ("1.tasks.db.warren.internal.", "1.tasks.mq.warren.internal.")
+    assert answers == [names[1:], names, names[:1]]
+    assert await ask("web.warren.internal") == ("10.92.0.7",)
+
+
+async def test_a_new_agent_removes_a_reverse_name_that_its_predecessor_added(
+    running: UnboundProcess, unbound: Unbound, tmp_path: Path
+) -> None:
+    await unbound.apply(*given(CONFIG, {"mq": a_stateful("mq", "10.88.1.2", "10.88.2.3")}))
+    successor = Unbound(tmp_path, restart=running.restart, resolv_conf=tmp_path / "resolv.conf")
+
+    await successor.apply(*given(CONFIG, {"mq": a_stateful("mq", "10.88.1.2")}))
+
+    assert await dig("2.1.88.10.in-addr.arpa", "PTR") == ("1.tasks.mq.warren.internal.",)
+    assert await dig("3.2.88.10.in-addr.arpa", "PTR") is None
+    assert running.starts == 1
 
 
 async def test_a_change_is_answered_at_once(resolver: Resolver, ask: Ask) -> None:
