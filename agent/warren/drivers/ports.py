@@ -666,6 +666,8 @@ class RouteStats:
     """The number of open sessions."""
     responses: Mapping[str, int] = field(default_factory=dict)
     """The number of responses by status class, such as `2xx`."""
+    requests: int = 0
+    """The number of requests received, including open ones. With TLS passthrough, connections."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

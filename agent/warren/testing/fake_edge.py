@@ -1,7 +1,7 @@
 """Provides an in-memory `drivers.ports.Ingress` for tests."""
 
 import zlib
-from collections import deque
+from collections import Counter, deque
 from dataclasses import dataclass, replace
 from ipaddress import IPv4Address, IPv4Network
 
@@ -30,6 +30,7 @@ class FakeIngress:
         self.failures: deque[WarrenError] = deque()
         """The errors that the next calls to `apply` raise, one per call."""
         self.applied = 0
+        self._requests = Counter[str]()
 
     async def kept(self) -> ProxyConfig:
         return replace(self.served, sites={})
@@ -43,7 +44,10 @@ class FakeIngress:
         return self.report
 
     async def figures(self) -> IngressStats:
-        routes = {site.route.id: RouteStats() for site in self.served.sites.values()}
+        routes = {
+            site.route.id: RouteStats(requests=self._requests[site.name])
+            for site in self.served.sites.values()
+        }
         return IngressStats(routes=routes)
 
     def ask(
@@ -58,6 +62,7 @@ class FakeIngress:
             return FakeResponse(status=503)
         if mode is RouteMode.SECURE and not tls:
             return FakeResponse(status=308, location=f"https://{host}{path}")
+        self._requests[site.name] += 1
         if site.route.redirect:
             return FakeResponse(status=308, location=f"{site.route.redirect.rstrip('/')}{path}")
         pool = site.name + (NEW if self._uses_new_pool(site, source) else "")

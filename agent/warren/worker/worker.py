@@ -190,7 +190,11 @@ class Worker:
         )
         self._pruner = self._new_pruner(drivers.images) if drivers.images is not None else None
         self._usages = UsageCollector(
-            drivers.runtime, running=self._executor.running, tasks=self._tasks, now=_now
+            drivers.runtime,
+            running=self._executor.running,
+            tasks=self._tasks,
+            now=_now,
+            ingress=drivers.traffic.ingress,
         )
         self._metrics = MetricsServer(exposition.MetricsRegistry(self._collect_metrics).text)
         self._log_metadata = MetadataWriter(config.log_dir, member.name)

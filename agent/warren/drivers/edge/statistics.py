@@ -20,6 +20,7 @@ def parse(stat: str, old_processes: int, names: Mapping[str, str]) -> IngressSta
         routes={
             route: RouteStats(
                 sessions=_sum(rows, "scur"),
+                requests=_sum(rows, "stot"),
                 responses={each: _sum(rows, f"hrsp_{each}") for each in _CLASSES},
             )
             for route, rows in sorted(found.items())

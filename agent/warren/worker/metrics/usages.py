@@ -4,11 +4,11 @@ Usage is measured only on request and is not stored. A caller computes rates fro
 """
 
 import os
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from datetime import datetime
 from pathlib import Path
 
-from warren.drivers.ports import Instance, Runtime
+from warren.drivers.ports import Ingress, Instance, Runtime
 from warren.model import containers
 from warren.model.tasks import Task
 from warren.model.usages import HostUsage, NodeUsage, TaskUsage
@@ -29,6 +29,7 @@ class UsageCollector:
         running: Callable[[], Sequence[Instance]],
         tasks: Callable[[], Iterable[Task]],
         now: Callable[[], datetime],
+        ingress: Ingress | None = None,
         proc: Path = Path("/proc"),
     ) -> None:
         """`tasks` returns this node's assigned tasks, and `running` their running instances."""
@@ -36,10 +37,20 @@ class UsageCollector:
         self._running = running
         self._tasks = tasks
         self._now = now
+        self._ingress = ingress
         self._proc = proc
 
-    async def measure(self) -> NodeUsage:
-        """Returns the current usage. The manager fills in the node name."""
+    async def measure(
+        self, services: Collection[str] = (), routes: Collection[str] = ()
+    ) -> NodeUsage:
+        """Returns the current usage. The manager fills in the node name.
+
+        If services or routes are given, only those are measured.
+        """
+        if services or routes:
+            tasks = await self.of_tasks(services) if services else ()
+            requests = await self._requests(routes)
+            return NodeUsage(node="", measured_at=self._now(), tasks=tasks, requests=requests)
         found = await self.of_tasks()
         host = of_host(
             (self._proc / "stat").read_text(),
@@ -48,9 +59,10 @@ class UsageCollector:
         )
         return NodeUsage(node="", measured_at=self._now(), host=host, tasks=found)
 
-    async def of_tasks(self) -> tuple[TaskUsage, ...]:
+    async def of_tasks(self, services: Collection[str] = ()) -> tuple[TaskUsage, ...]:
         """Returns the usage of running tasks, sorted by name. Names may repeat during a rollout."""
-        running = self._running()
+        selected = {task.id for task in self._tasks() if not services or task.service in services}
+        running = [each for each in self._running() if each.task_id in selected]
         instances = {each.task_id: each for each in running if not each.container}
         found = await self._runtime.usages(running)
         measured = [task for task in self._tasks() if task.id in found and task.id in instances]
@@ -65,6 +77,12 @@ class UsageCollector:
             )
             for task in sorted(measured, key=lambda task: (task.name, task.created_at))
         )
+
+    async def _requests(self, routes: Collection[str]) -> Mapping[str, int]:
+        if not routes or self._ingress is None:
+            return {}
+        served = (await self._ingress.figures()).routes
+        return {route: served[route].requests for route in routes if route in served}
 
 
 def of_host(stat: str, meminfo: str, *, ticks: int) -> HostUsage:

@@ -212,9 +212,10 @@ class SessionRequests:
         await self._context.images.fetch(command.image, policy, _auth_of(command))
 
     async def _measure_usage(
-        self, _: warren_pb2.UsageCommand, response: warren_pb2.UsageAnswer
+        self, command: warren_pb2.UsageCommand, response: warren_pb2.UsageAnswer
     ) -> None:
-        response.usage.CopyFrom(convert.to_message(await self._context.usages.measure()))
+        usage = await self._context.usages.measure(frozenset(command.services), command.routes)
+        response.usage.CopyFrom(convert.to_message(usage))
 
 
 def _auth_of(

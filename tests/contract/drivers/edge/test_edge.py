@@ -125,6 +125,7 @@ async def test_each_route_has_metrics(either: Edge, asked: Ask) -> None:
     figures = await either.ingress.figures()
 
     assert list(figures.routes) == [site.route.id for site in either.served.sites.values()]
+    assert [route.requests for route in figures.routes.values()] == [1]
 
 
 async def test_maintenance_or_a_missing_certificate_gives_503(either: Edge, asked: Ask) -> None:
