@@ -1,0 +1,249 @@
+"""Tests that the etcd of docs/stateful.md loses no acknowledged write, whatever its nodes do.
+
+The tests run in order on one etcd cluster, to which a client writes throughout. After each
+disruption, every member must have every key that etcd has acknowledged.
+"""
+
+import base64
+import json
+import shutil
+import threading
+import time
+import urllib.request
+from collections.abc import Callable, Iterable, Iterator
+from datetime import timedelta
+from http.client import HTTPException
+from itertools import count, pairwise
+from pathlib import Path
+from typing import Any
+
+import pytest
+from conftest import FLEET, REGISTRY, run, wait_until
+from support.volumes import remove_service
+from warren.client import drains, volumes
+from warren.client.client import Client, connect
+from warren.client.waits import wait_service
+from warren.model import manifest
+from warren.model.errors import WaitFailed, WarrenError
+from warren.model.nodes import Availability
+from warren.model.tasks import TaskState
+
+from tests import debs, documented
+from tests.fleet import base
+
+IMAGE = f"{REGISTRY}/etcd:debian"
+PORT = 12379
+SLOTS = (1, 2, 3)
+TIMEOUT = timedelta(minutes=3)
+Fleet = Callable[..., str]
+
+
+class Writer:
+    """Writes one new key after another through the published port, and records the results."""
+
+    def __init__(self, addresses: Iterable[str]) -> None:
+        self.acknowledged: dict[str, float] = {}
+        """The time at which etcd acknowledged each key."""
+        self.failures = 0
+        self.stopped = threading.Event()
+        self._addresses = list(addresses)
+
+    def run(self) -> None:
+        for number in count():
+            if self.stopped.wait(0.02):
+                return
+            key = f"key-{number:07}"
+            encoded = base64.b64encode(key.encode()).decode()
+            body = json.dumps({"key": encoded, "value": encoded}).encode()
+            url = f"http://{self._addresses[self.failures % len(self._addresses)]}:{PORT}/v3/kv/put"
+            try:
+                with urllib.request.urlopen(url, body, timeout=2) as response:
+                    if "revision" in json.load(response)["header"]:
+                        self.acknowledged[key] = time.monotonic()
+            except (OSError, HTTPException):
+                self.failures += 1
+
+    def wait_writes(self) -> None:
+        """Waits until etcd has acknowledged more writes."""
+        enough = len(self.acknowledged) + 20
+        wait_until(lambda: len(self.acknowledged) >= enough, seconds=90)
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Client]:
+    push_image(tmp_path_factory.mktemp("etcd"))
+    with connect(context=FLEET) as client:
+        try:
+            deploy(client)
+            yield client
+        finally:
+            remove_service(client, "etcd")
+            for slot in SLOTS:
+                volumes.remove(client, f"etcd-data-{slot}", timeout=TIMEOUT)
+
+
+@pytest.fixture(scope="module")
+def running_writer(cluster: Client, addresses: dict[str, str]) -> Iterator[Writer]:
+    writer = Writer(addresses.values())
+    thread = threading.Thread(target=writer.run)
+    thread.start()
+    yield writer
+    writer.stopped.set()
+    thread.join()
+
+
+@pytest.fixture
+def writer(running_writer: Writer) -> Iterator[Writer]:
+    """Yields the writer, and prints what it experienced during the test."""
+    running_writer.wait_writes()
+    began, failures = time.monotonic(), running_writer.failures
+    yield running_writer
+    times = [began, *(at for at in list(running_writer.acknowledged.values()) if at > began)]
+    pause = max((later - earlier for earlier, later in pairwise(times)), default=0)
+    failed = running_writer.failures - failures
+    print(f"\n{len(times) - 1} writes acknowledged, {failed} failed, longest pause {pause:.1f} s")
+
+
+def test_a_rolling_update_keeps_every_member_with_its_data(cluster: Client, writer: Writer) -> None:
+    before, tasks = nodes_of(cluster), task_ids(cluster)
+
+    deploy(cluster, ETCD_SNAPSHOT_COUNT="5000")
+
+    assert nodes_of(cluster) == before
+    assert not tasks & task_ids(cluster)
+    assert_nothing_is_lost(cluster, writer)
+
+
+def test_a_second_drain_waits_for_the_first_member_to_return(
+    cluster: Client, writer: Writer
+) -> None:
+    before = nodes_of(cluster)
+    first, second = before[1], before[2]
+
+    try:
+        drains.set_availability(cluster, first, Availability.DRAIN)
+        drains.wait_drained(cluster, first, timeout=TIMEOUT)
+        drains.set_availability(cluster, second, Availability.DRAIN)
+        writer.wait_writes()
+        with pytest.raises(WaitFailed, match=r"2 of 3 tasks are ready \(min_healthy is 2\)"):
+            drains.wait_drained(cluster, second, timeout=timedelta(seconds=3))
+        drains.set_availability(cluster, first, Availability.ACTIVE)
+        drains.wait_drained(cluster, second, timeout=TIMEOUT)
+        writer.wait_writes()
+    finally:
+        for node in (first, second):
+            drains.set_availability(cluster, node, Availability.ACTIVE)
+
+    assert_nothing_is_lost(cluster, writer)
+    assert nodes_of(cluster) == before
+
+
+def test_writes_continue_while_the_leader_has_no_power(
+    cluster: Client, writer: Writer, fleet: Fleet
+) -> None:
+    before = nodes_of(cluster)
+    slot = next(each for each in SLOTS if is_leader(cluster, each))
+
+    fleet("kill", before[slot])
+    try:
+        wait_until(lambda: is_pending(cluster, slot), seconds=120)
+        writer.wait_writes()
+    finally:
+        fleet("start", before[slot])
+
+    assert_nothing_is_lost(cluster, writer)
+    assert nodes_of(cluster) == before
+
+
+def test_the_members_find_each_other_after_all_have_lost_power(
+    cluster: Client, writer: Writer, fleet: Fleet
+) -> None:
+    before = nodes_of(cluster)
+
+    for node in before.values():
+        fleet("kill", node)
+    for node in before.values():
+        fleet("start", node)
+
+    assert_nothing_is_lost(cluster, writer)
+    assert nodes_of(cluster) == before
+
+
+def push_image(directory: Path) -> None:
+    """Builds an image from Debian's etcd programs and the C library that they need."""
+    root, unpacked = directory / "root", directory / "unpacked"
+    for package in ("etcd-server", "etcd-client"):
+        for deb in debs.fetched(package).glob(f"{package}_*.deb"):
+            run("dpkg-deb", "--extract", str(deb), str(unpacked))
+    system = next(base.ready(debs.RELEASE).glob("usr/lib/*-gnu"))
+    (loader,) = system.glob("ld-linux*")
+    for target, files in {
+        "usr/bin": (unpacked / "usr/bin/etcd", unpacked / "usr/bin/etcdctl"),
+        "lib": (loader, system / "libc.so.6", system / "libresolv.so.2"),
+        "lib64": (loader,),
+    }.items():
+        (root / target).mkdir(parents=True)
+        for file in files:
+            shutil.copy(file, root / target)
+    (directory / "Containerfile").write_text('FROM scratch\nCOPY root /\nCMD ["/usr/bin/etcd"]\n')
+    places = ("--root", str(directory / "storage"), "--runroot", str(directory / "run"))
+    buildah = ("buildah", *places, "--storage-driver", "vfs")
+    run(*buildah, "build", "--isolation=chroot", "--timestamp=0", "--tag", IMAGE, str(directory))
+    run(*buildah, "push", "--tls-verify=false", IMAGE)
+
+
+def deploy(client: Client, **env: str) -> None:
+    """Applies the guide's manifest with the test's image, and with a port for the writer."""
+    service: dict[str, Any] = documented.services_in("stateful.md")[0]
+    service["image"] = IMAGE
+    service["ports"][0]["published"] = PORT
+    service["env"] |= env
+    client.apply_service(*manifest.parse_service(service))
+    wait_service(client, "etcd", timeout=TIMEOUT)
+
+
+def assert_nothing_is_lost(client: Client, writer: Writer) -> None:
+    """Waits until all members are back, and compares each one's own keys with the acknowledged."""
+    writer.wait_writes()
+    wait_until(
+        lambda: all(etcdctl(client, slot, "get", "key-0000000", "-w=json") for slot in SLOTS),
+        seconds=180,
+    )
+    wait_service(client, "etcd", timeout=TIMEOUT)
+    acknowledged = set(writer.acknowledged.copy())
+    for slot in SLOTS:
+        # A linearizable read waits until this member has caught up, and then reads its own data.
+        stored = etcdctl(client, slot, "get", "key-", "--prefix", "--keys-only").split()
+        assert acknowledged - set(stored) == set(), f"slot {slot} has lost writes"
+
+
+def etcdctl(client: Client, slot: int, *arguments: str) -> str:
+    """Returns the output of etcdctl for one member, or "" if the member does not respond."""
+    command = ("/usr/bin/etcdctl", *arguments)
+    try:
+        done = client.execute(f"etcd.{slot}", command, timeout=timedelta(seconds=20))
+    except WarrenError:
+        return ""
+    return "" if done.exit_code else done.stdout.decode()
+
+
+def is_leader(client: Client, slot: int) -> bool:
+    status = json.loads(etcdctl(client, slot, "endpoint", "status", "-w=json"))[0]["Status"]
+    return bool(status["leader"] == status["header"]["member_id"])
+
+
+def is_pending(client: Client, slot: int) -> bool:
+    try:
+        tasks = client.get_service("etcd").tasks
+    except WarrenError:  # The managers may be electing a leader.
+        return False
+    return any(task.slot == slot and task.status.state is TaskState.PENDING for task in tasks)
+
+
+def nodes_of(client: Client) -> dict[int, str]:
+    view = client.get_service("etcd")
+    return {t.slot: node for t, node in zip(view.tasks, view.node_names, strict=True) if t.wanted}
+
+
+def task_ids(client: Client) -> set[str]:
+    return {task.id for task in client.get_service("etcd").tasks if task.wanted}
