@@ -25,6 +25,7 @@ options:
     description:
       - Name of the task, such as C(web.3), or its ID. A service name selects the service's first
         running task.
+      - To select a sidecar, append its name, as in C(web.3/tunnel).
       - Exactly one of O(task) and O(volume) is required.
     type: str
   volume:

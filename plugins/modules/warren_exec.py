@@ -24,6 +24,9 @@ options:
         running task.
     type: str
     required: true
+  container:
+    description: Name of a sidecar to run the command in. Defaults to the service's own container.
+    type: str
   cmd:
     description:
       The command as a string, which is split into arguments by shell rules. Exactly one of O(cmd)
@@ -182,6 +185,7 @@ def main() -> None:
     module = WarrenModule(
         {
             "task": {"type": "str", "required": True},
+            "container": {"type": "str"},
             "cmd": {"type": "str"},
             "argv": {"type": "list", "elements": "str"},
             "creates": {"type": "str"},
@@ -263,7 +267,7 @@ def execute(
     """Runs a command in the task, in the `chdir` directory if one is set."""
     directory = module.params["chdir"]
     running = client.run(
-        module.params["task"],
+        "/".join(filter(None, (module.params["task"], module.params["container"]))),
         [*IN_DIRECTORY, directory, *words] if directory else words,
         has_input=stdin is not None,
         timeout=timedelta(seconds=module.params["command_timeout"]),

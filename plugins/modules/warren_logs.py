@@ -28,6 +28,9 @@ options:
     type: list
     elements: str
     default: []
+  container:
+    description: Name of a sidecar to get the logs of. Defaults to the service's own container.
+    type: str
   since:
     description:
       - Return only lines from this time on. Accepts a timestamp such as V(2026-06-01T12:00), which
@@ -142,6 +145,7 @@ def main() -> None:
         {
             "services": {"type": "list", "elements": "str", "default": []},
             "tasks": {"type": "list", "elements": "str", "default": []},
+            "container": {"type": "str"},
             "since": {"type": "str"},
             "until": {"type": "str"},
             "tail": {"type": "int", "default": 0},
@@ -160,6 +164,7 @@ def read(module: WarrenModule) -> dict[str, Any]:
     query = argparse.Namespace(
         follow=False,
         tail=tail,
+        container=module.params["container"] or "",
         since=parse_time(module, "since"),
         until=parse_time(module, "until"),
     )

@@ -16,6 +16,7 @@ class TaskCalls(RpcCalls):
         *,
         service: str = "",
         task: str = "",
+        container: str = "",
         run: int = 0,
         follow: bool = False,
         tail: int = 0,
@@ -28,9 +29,10 @@ class TaskCalls(RpcCalls):
 
         A `tail` of 0 means all retained lines. For a job, `run` selects a run other than the
         latest. `on_notice` is called when the node of a followed task is not connected.
+        `container` selects a sidecar instead of the service's own container.
         """
         request = warren_pb2.LogsRequest(
-            service=service, task=task, run=run, follow=follow, tail=tail
+            service=service, task=task, run=run, follow=follow, tail=tail, container=container
         )
         request.notices = on_notice is not None
         if since is not None:

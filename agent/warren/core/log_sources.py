@@ -4,6 +4,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from warren.model import containers
 from warren.model.tasks import Task
 
 if TYPE_CHECKING:  # The CLI imports this module, and should not load the state.
@@ -19,6 +20,8 @@ class LogSelector:
     name: str = ""
     """The name that the tasks of one slot share, such as `web.1`."""
     task_id: str = ""
+    container: str = ""
+    """The name of a sidecar that the tasks must have."""
 
     def tasks(self, state: "ClusterState") -> list[Task]:
         """Returns the selected tasks that have or had a node."""
@@ -29,6 +32,7 @@ class LogSelector:
             and self.run in (0, task.run)
             and self.name in ("", task.name)
             and self.task_id in ("", task.id)
+            and (not self.container or containers.has_sidecar(task.template, self.container))
         ]
 
     def is_finished(self, state: "ClusterState") -> bool:

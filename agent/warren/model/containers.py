@@ -56,6 +56,26 @@ def path_of(spec: ServiceSpec, container: str) -> str:
     return f"{spec.name}.sidecars[{[each.name for each in spec.sidecars].index(container)}]"
 
 
+def qualified(task: str, container: str) -> str:
+    """Returns the name of a task's container, such as `web.1/tunnel`, or `web.1` for its own.
+
+    Commands and copies name their target this way, so that an older manager or node reports an
+    unknown task instead of using the wrong container.
+    """
+    return f"{task}/{container}" if container else task
+
+
+def split(name: str) -> tuple[str, str]:
+    """Returns the task and the container of a `qualified` name."""
+    task, _, container = name.partition("/")
+    return task, container
+
+
+def has_sidecar(template: TaskTemplate, name: str) -> bool:
+    """Returns whether the template has a sidecar with this name."""
+    return any(each.name == name for each in template.sidecars)
+
+
 def main_of(template: T) -> T:
     """Returns the view of the service's own container."""
     return replace(template, sidecars=()) if template.sidecars else template

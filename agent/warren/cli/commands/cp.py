@@ -9,11 +9,13 @@ import re
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from warren.cli import common
 from warren.cli.common import Options, Subparsers
 from warren.cli.output.progress import ProgressLine
+from warren.model import containers
 from warren.model.copies import CONTENTS, CopyOrder
 from warren.model.errors import InvalidInput
 from warren.model.units import format_bytes_short
@@ -48,6 +50,8 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     parser.add_argument("--parents", action="store_true", help=help_text)
     help_text = "node on which to create a volume that has no node yet"
     parser.add_argument("--node", default="", metavar="NODE", help=help_text)
+    help_text = "copy to or from this sidecar of the task"
+    parser.add_argument("--container", default="", metavar="NAME", help=help_text)
     parser.add_argument("--dry-run", action="store_true", help="list the changes without copying")
     parser.add_argument("-q", "--quiet", action="store_true", help="do not show progress")
 
@@ -60,6 +64,10 @@ def copy(options: Options) -> int:
     origin, source = _parse(options.source, options.node)
     target, destination = _parse(options.destination, options.node)
     remote = _require_one_remote(origin, target)
+    if options.container:
+        if not remote.task:
+            raise InvalidInput("is only valid for a task, not for a volume", path="container")
+        remote = replace(remote, task=containers.qualified(remote.task, options.container))
     order = CopyOrder(
         path=destination,
         name=packing.name_of(source) if options.source != ARCHIVE else CONTENTS,

@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, Any
 
 from warren.cli import common
 from warren.cli.common import Options, Subparsers
-from warren.model import exit_codes
+from warren.model import containers, exit_codes
 from warren.model.errors import InvalidInput, Unsupported
 
 if TYPE_CHECKING:
@@ -60,6 +60,9 @@ def register(commands: Subparsers, shared: argparse.ArgumentParser) -> None:
         help="user to run the command as, by name or ID (default: the task's user)",
     )
     parser.add_argument(
+        "--container", default="", metavar="NAME", help="run the command in this sidecar"
+    )
+    parser.add_argument(
         "--exec-timeout",
         type=common.duration,
         metavar="DURATION",
@@ -72,6 +75,7 @@ def execute(options: Options) -> int:
     command = options.command[1:] if options.command[:1] == ["--"] else options.command
     if not command:
         raise InvalidInput("is required; usage: warren exec NAME -- COMMAND", path="command")
+    target = containers.qualified(options.service, options.container)
     has_input = not options.no_stdin and _can_read_stdin()
     terminal = _terminal(options, has_input=has_input)
     timeout = options.exec_timeout
@@ -80,7 +84,7 @@ def execute(options: Options) -> int:
     with common.client(options) as client:
         try:
             running = client.run(
-                options.service,
+                target,
                 command,
                 has_input=has_input,
                 terminal=terminal,
@@ -96,7 +100,7 @@ def execute(options: Options) -> int:
                 raise Unsupported(message) from None
             if terminal:
                 common.print_stderr(f"{cause}: running the command without stdin or a TTY")
-            return _exec_without_stdin(client, options.service, command, timeout or TIMEOUT)
+            return _exec_without_stdin(client, target, command, timeout or TIMEOUT)
         interrupted = threading.Event()
         with _raw_terminal(running) if terminal else _forward_signals(running, interrupted):
             if has_input:

@@ -49,6 +49,9 @@ def add_options(parser: argparse.ArgumentParser) -> None:
             help=f"only show lines {what} this time: relative, such as 10m, or absolute, such as "
             "2026-06-01T12:00 (UTC unless a zone is given)",
         )
+    parser.add_argument(
+        "--container", default="", metavar="NAME", help="show the logs of this sidecar"
+    )
     parser.add_argument("-t", "--timestamps", action="store_true", help="show timestamps")
 
 

@@ -49,6 +49,7 @@ def _lines_of(
         yield from client.logs(
             service=source.service,
             task=source.task,
+            container=options.container,
             run=source.run,
             follow=options.follow,
             tail=options.tail,

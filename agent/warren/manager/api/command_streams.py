@@ -17,10 +17,11 @@ import grpc
 from warren.api import convert, status, warren_pb2
 from warren.core.placement import volume_nodes
 from warren.manager.api import writes
-from warren.manager.api.tasks import exec_timeout, running_task
+from warren.manager.api.tasks import exec_target, exec_timeout, running_container
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
 from warren.manager.workers.sessions import Session, Sessions
+from warren.model import containers
 from warren.model.errors import (
     DeadlineExceeded,
     InvalidInput,
@@ -81,7 +82,9 @@ class StreamRelays:
         self, request: warren_pb2.ExecRequest, caller: ApiCaller
     ) -> warren_pb2.ExecResponse:
         """Runs the command over a stream, because the runtime's synchronous call has no user."""
-        start = warren_pb2.ExecStart(task=request.task, command=request.command, user=request.user)
+        start = warren_pb2.ExecStart(
+            task=exec_target(request), command=request.command, user=request.user
+        )
         start.timeout.FromTimedelta(exec_timeout(request))
 
         async def requests() -> AsyncIterator[bytes]:
@@ -101,15 +104,16 @@ class StreamRelays:
         return response
 
     async def _prepare_task(self, start: warren_pb2.ExecStart, caller: ApiCaller) -> Session:
-        task = running_task(await self._context.store.barrier(), start.task)
+        task, container = running_container(await self._context.store.barrier(), start.task)
+        name = containers.qualified(task.name, container)
         session = self._session(task.node_id, task.name, start)
-        start.task = task.id
+        start.task = containers.qualified(task.id, container)
         if start.HasField("copy"):
-            _log_copy(caller, start.copy.order, task.name)
+            _log_copy(caller, start.copy.order, name)
         else:
             # The arguments are not logged, because they may contain a password.
             user = f" as user {start.user!r}" if start.user else ""
-            logger.info("%s runs %s in %s%s", caller.name, start.command[0], task.name, user)
+            logger.info("%s runs %s in %s%s", caller.name, start.command[0], name, user)
         return session
 
     async def _prepare_volume(self, start: warren_pb2.ExecStart, caller: ApiCaller) -> Session:

@@ -57,6 +57,7 @@ class LogStreamOpener:
         self._context = context
         self._sessions = sessions
         self._period = request.period
+        self._container = request.container
         self._follow = follow
         self._unread = [_Position(task, request.tail) for task in tasks]
         self._wants_notices = request.notices
@@ -115,6 +116,7 @@ class LogStreamOpener:
             follow=self._follow,
             tail=0 if since else group[0].tail,
             period=period,
+            container=self._container,
             have_ended=lambda: self._follow and self._have_ended(positions),
         )
         try:

@@ -1,7 +1,7 @@
 """Handles Logs, Exec and StopTask. Logs and Exec go to the workers that run the tasks."""
 
 import logging
-from collections.abc import AsyncGenerator, Sequence
+from collections.abc import AsyncGenerator, Iterable, Sequence
 from contextlib import aclosing
 from datetime import UTC, timedelta
 
@@ -14,7 +14,9 @@ from warren.manager.api.writes import WriteIntent, WriteOptions, execute_write
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
 from warren.manager.workers.sessions import Sessions
+from warren.model import containers
 from warren.model.errors import FailedPrecondition, InvalidInput, NotFound, Unavailable
+from warren.model.services import TaskTemplate
 from warren.model.tasks import Task, TaskState
 from warren.state.cluster import ClusterState
 from warren.state.commands import ReplaceTask
@@ -62,13 +64,21 @@ class TasksApi:
         if request.user:
             raise InvalidInput("requires the ExecAsUser method", path="user")
         timeout = exec_timeout(request)
-        task = running_task(await self._context.store.barrier(), request.task)
+        state = await self._context.store.barrier()
+        task, container = running_container(state, exec_target(request))
         session = self._sessions.get(task.node_id)
         if session is None:
             raise Unavailable(f"the worker of {task.name} is not connected")
         # The arguments are not logged, because they may contain a password.
-        logger.info("%s runs %s in %s", caller.name, request.command[0], task.name)
-        response = await session.execute(task.id, request.command, timeout)
+        logger.info(
+            "%s runs %s in %s",
+            caller.name,
+            request.command[0],
+            containers.qualified(task.name, container),
+        )
+        response = await session.execute(
+            containers.qualified(task.id, container), request.command, timeout
+        )
         response.task_id = task.id
         return response
 
@@ -106,16 +116,23 @@ def _log_sources(
 ) -> tuple[LogSelector, Sequence[Task]]:
     """Returns the request's selector, and the tasks to start reading from."""
     if not request.task:
-        state.require_service(request.service)
-        selector = LogSelector(service=request.service, run=request.run)
+        service = state.require_service(request.service)
+        templates = (service.spec, *(task.template for task in state.tasks_of(request.service)))
+        _require_sidecar(request.service, templates, request.container)
+        selector = LogSelector(
+            service=request.service, run=request.run, container=request.container
+        )
         return selector, log_sources.current(selector.tasks(state))
     task = _find_task(state, request.task)
+    _require_sidecar(task.name, [task.template], request.container)
     if not task.node_id:
         detail = f": {task.status.message}" if task.status.message else ""
         raise FailedPrecondition(f"{task.name} has not run yet{detail}")
     if request.task == task.id:
         return LogSelector(service=task.service, task_id=task.id), [task]
-    selector = LogSelector(service=task.service, run=task.run, name=task.name)
+    selector = LogSelector(
+        service=task.service, run=task.run, name=task.name, container=request.container
+    )
     running = [each for each in selector.tasks(state) if each.status.state is TaskState.RUNNING]
     return selector, running or [task]
 
@@ -128,6 +145,40 @@ def exec_timeout(request: warren_pb2.ExecRequest) -> timedelta:
     if not timedelta() < timeout <= EXEC_TIMEOUT_MAX:
         raise InvalidInput("must be greater than 0 and at most 1h", path="timeout")
     return timeout
+
+
+def exec_target(request: warren_pb2.ExecRequest) -> str:
+    """Returns the qualified name of the container in which the request's command runs."""
+    return containers.qualified(request.task, request.container)
+
+
+def running_container(state: ClusterState, name: str) -> tuple[Task, str]:
+    """Returns the task and the container that a qualified name refers to.
+
+    A sidecar may run while its task does not, so only the node knows whether it is running.
+    """
+    name, container = containers.split(name)
+    if not container:
+        return running_task(state, name), container
+    found = state.tasks_of(name) if name in state.services else [_find_task(state, name)]
+    live = [task for task in found if task.node_id and not task.status.state.terminal]
+    if not live:
+        raise FailedPrecondition(f"no container of {name} is running")
+    _require_sidecar(name, [task.template for task in live], container)
+    task = min(
+        (task for task in live if containers.has_sidecar(task.template, container)),
+        key=lambda task: (task.status.state is not TaskState.RUNNING, task.slot, task.id),
+    )
+    return task, container
+
+
+def _require_sidecar(owner: str, templates: Iterable[TaskTemplate], container: str) -> None:
+    if not container:
+        return
+    names = dict.fromkeys(each.name for template in templates for each in template.sidecars)
+    if container not in names:
+        known = f"its sidecars are {', '.join(names)}" if names else "it has none"
+        raise InvalidInput(f"{owner} has no sidecar {container}: {known}", path="container")
 
 
 def running_task(state: ClusterState, name: str) -> Task:

@@ -22,6 +22,7 @@ from warren.manager.gateway.authentication import Authenticator
 from warren.manager.gateway.endpoints import CONTROL, RestEndpoint
 from warren.manager.gateway.error_responses import json_response
 from warren.manager.rpc.router import Router
+from warren.model import containers
 from warren.model.errors import InvalidInput
 from warren.state.cluster import ClusterState
 
@@ -69,6 +70,9 @@ class RestHandlers:
         response_type = message_factory.GetMessageClass(schema.output_type)
         if not schema.server_streaming:
             timeout = LONG_TIMEOUTS.get(endpoint.method, TIMEOUT)
+            if endpoint.method == "Exec":  # An older leader would ignore the container.
+                message.task = containers.qualified(message.task, message.container)
+                message.ClearField("container")
             data = message.SerializeToString()
             found = await self.router.handle(_method(endpoint, message), data, caller, timeout)
             if endpoint.is_list:

@@ -177,6 +177,7 @@ class Session:
         follow: bool,
         tail: int,
         period: warren_pb2.LogPeriod | None = None,
+        container: str = "",
         have_ended: Callable[[], bool] = lambda: False,
     ) -> AsyncGenerator[warren_pb2.LogLine, None]:
         """Yields the log lines of tasks on this node.
@@ -186,7 +187,12 @@ class Session:
         """
         with _Request(self) as request:
             command = warren_pb2.LogsCommand(
-                request_id=request.id, task_ids=task_ids, follow=follow, tail=tail, period=period
+                request_id=request.id,
+                task_ids=task_ids,
+                follow=follow,
+                tail=tail,
+                period=period,
+                container=container,
             )
             self.send(warren_pb2.ManagerMessage(logs=command))
             while True:

@@ -33,12 +33,20 @@ class LogFileReader:
         self._log_dir = log_dir
 
     async def read(
-        self, task_ids: Sequence[str], *, tail: int, follow: bool, period: Period = ALWAYS
+        self,
+        task_ids: Sequence[str],
+        *,
+        tail: int,
+        follow: bool,
+        period: Period = ALWAYS,
+        container: str = "",
     ) -> AsyncIterator[Lines]:
         """Yields chunks of lines in the period. A `tail` of 0 means all. Cancel to stop
         following.
         """
-        cursors = [LogCursor(self._log_dir, task_id, tail, period) for task_id in task_ids]
+        cursors = [
+            LogCursor(self._log_dir, task_id, tail, period, container) for task_id in task_ids
+        ]
         while True:
             new = heapq.merge(*(cursor.new_lines(last=not follow) for cursor in cursors), key=_time)
             for lines in _chunks(new):
@@ -52,9 +60,12 @@ class LogFileReader:
 class LogCursor:
     """The read position in one task's log files. Files are tracked by inode, across renames."""
 
-    def __init__(self, log_dir: Path, task_id: str, tail: int, period: Period) -> None:
+    def __init__(
+        self, log_dir: Path, task_id: str, tail: int, period: Period, container: str = ""
+    ) -> None:
         self._log_dir = log_dir
         self._task_id = task_id
+        self._key = task_logs.key_of(task_id, container)
         self._attempt = -1
         self._partial: dict[bool, LogRecord] = {}
         """The partial line of each stream, keyed by whether the stream is stderr."""
@@ -107,7 +118,7 @@ class LogCursor:
         yield from map(self._message, sorted(partial.values(), key=lambda record: record.time))
 
     def _segments(self) -> tuple[Path, ...]:
-        return task_logs.segments(self._log_dir, self._task_id)
+        return task_logs.segments(self._log_dir, self._key)
 
     def _read_file(self, path: Path) -> Iterator[warren_pb2.LogLine]:
         try:

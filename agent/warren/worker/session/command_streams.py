@@ -16,7 +16,7 @@ import grpc
 
 from warren.api import convert, status, warren_pb2, warren_pb2_grpc
 from warren.drivers.ports import CommandRequest, Commands, Instance, RunningCommand
-from warren.model import signals
+from warren.model import containers, signals
 from warren.model.copies import CopyOrder
 from warren.model.errors import DeadlineExceeded, FailedPrecondition, InvalidInput
 from warren.model.units import format_duration
@@ -157,7 +157,7 @@ class _Stream:
                 asyncio.timeout(timeout.total_seconds() or None),
                 begin(start) as command,
             ):
-                await self._send(warren_pb2.ExecOutput(started=start.task))
+                await self._send(warren_pb2.ExecOutput(started=containers.split(start.task)[0]))
                 if start.input:
                     await self._grant_window(WINDOW)
                 return await self._relay(command)

@@ -16,6 +16,7 @@ from pathlib import Path
 
 from warren.core.tasks.lifecycle import TaskProgress
 from warren.drivers.ports import ExecOutput, ImageStore, Prober, Runtime
+from warren.model import containers
 from warren.model.assignments import ServiceTraffic
 from warren.model.errors import FailedPrecondition, NotFound
 from warren.model.instances import Instance
@@ -152,15 +153,13 @@ class Executor:
         """Returns the local progress of each task, by task ID."""
         return {task_id: runner.progress for task_id, runner in self._runners.items()}
 
-    async def execute(
-        self, task_id: str, command: Sequence[str], timeout: timedelta, container: str = ""
-    ) -> ExecOutput:
-        """Runs a command in a task on this node, or in one of its sidecars."""
-        instance = self.instance_of(task_id, container)
-        return await self._context.runtime.execute(instance, command, timeout)
+    async def execute(self, task_id: str, command: Sequence[str], timeout: timedelta) -> ExecOutput:
+        """Runs a command in a task on this node. `task_id` is as for `instance_of`."""
+        return await self._context.runtime.execute(self.instance_of(task_id), command, timeout)
 
-    def instance_of(self, task_id: str, container: str = "") -> Instance:
-        """Returns the running instance of a task on this node, or of one of its sidecars."""
+    def instance_of(self, task_id: str) -> Instance:
+        """Returns the running instance of a task on this node, or of a sidecar for `ID/NAME`."""
+        task_id, container = containers.split(task_id)
         runner = self._runners.get(task_id)
         if runner is None:
             raise NotFound(f"task {task_id} is not on node {self._context.node_name}")
