@@ -142,6 +142,7 @@ class SessionRequests:
             tail=command.tail,
             follow=command.follow,
             period=convert.from_message(command.period, Period),
+            container=command.container,
         ):
             chunk = warren_pb2.LogChunk(request_id=command.request_id, lines=lines)
             await self._send(warren_pb2.WorkerMessage(logs=chunk))
