@@ -62,6 +62,10 @@ nodes:
     - C(description.host_runtime) has the C(name) of the node's runtime (V(system) or V(portable)).
       For a portable runtime, it also has the C(id) and the time when it was last C(updated), or a
       C(message) that says why the agent cannot read them.
+    - C(description.devices.groups) lists the node's GPUs and other counted devices by C(kind), with
+      their C(names) and the reason why they are C(withheld) from tasks, if any.
+      C(description.devices.problems) lists the errors in its CDI specs, and C(reserved.devices) has
+      the number in use by kind.
     - With O(images=true), C(images) has the same format as a node's entry in the result of
       M(warren.core.warren_prune).
   returned: success

@@ -18,8 +18,8 @@ volumes: {data: }
 secrets: {key: {environment: KEY}}
 """
 LOGGING = (
-    "services.web.logging: is ignored: logs are stored on the node, and warren compose logs "
-    "shows them"
+    "services.web.logging: is ignored: logs stay on the node for warren compose logs; to ship "
+    "them, see docs/log-shipping.md"
 )
 
 

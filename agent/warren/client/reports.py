@@ -440,7 +440,11 @@ def node(view: NodeView) -> dict[str, Any]:
         "description": manifest.to_dict(value.description),
         "tasks": view.tasks,
         "departures": [manifest.to_dict(each) for each in view.departures],
-        "reserved": {"cpus": view.reserved_cpus, "memory_bytes": view.reserved_memory},
+        "reserved": {
+            "cpus": view.reserved_cpus,
+            "memory_bytes": view.reserved_memory,
+            "devices": dict(sorted(view.reserved_devices.items())),
+        },
     }
 
 

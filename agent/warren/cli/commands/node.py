@@ -165,6 +165,7 @@ def ls(options: Options) -> int:
     with common.client(options) as client:
         views = client.list_nodes(stale=options.stale)
     has_portable = any(view.node.description.host_runtime.is_portable for view in views)
+    has_devices = any(view.node.description.devices.groups for view in views)
     headers = (
         "NAME",
         "ROLES",
@@ -173,12 +174,14 @@ def ls(options: Options) -> int:
         "TASKS",
         "CPUS",
         "MEMORY",
+        *(("DEVICES",) if has_devices else ()),
         "ADDRESS",
         *(("RUNTIME",) if has_portable else ()),
         "MESSAGE",
     )
     data = [reports.node(view) if listing.needs_data(options) else {} for view in views]
-    listing.show(options, data, headers, [_row(view, with_runtime=has_portable) for view in views])
+    rows = [_row(view, with_runtime=has_portable, with_devices=has_devices) for view in views]
+    listing.show(options, data, headers, rows)
     if options.output == "table" and not options.quiet and (hint := _refresh_hint(views)):
         sys.stdout.flush()  # The hint must follow the table if both streams go to one pipe.
         common.print_stderr(hint)
@@ -354,7 +357,9 @@ def systemd_units(roles: tuple[NodeRole, ...]) -> str:
     return "warren-manager warren-worker" if NodeRole.MANAGER in roles else "warren-worker"
 
 
-def _row(view: NodeView, *, with_runtime: bool = False) -> tuple[str, ...]:
+def _row(
+    view: NodeView, *, with_runtime: bool = False, with_devices: bool = False
+) -> tuple[str, ...]:
     node = view.node
     roles = ",".join(role.value for role in node.spec.roles)
     memory = units.format_bytes_short
@@ -363,7 +368,9 @@ def _row(view: NodeView, *, with_runtime: bool = False) -> tuple[str, ...]:
     problems = [each.summary for each in current if each.state is not ConditionState.OK]
     state = node.status.state.value if node.status.silent_since is None else "silent"
     runtime, ports = node.description.host_runtime, map(_port_conflict, node.held_ports)
-    messages = (node.status.message, *problems, disk, *ports, runtime.message)
+    devices = node.description.devices
+    unusable = (*(group.withheld for group in devices.groups), *devices.problems[:1])
+    messages = (node.status.message, *problems, disk, *ports, runtime.message, *unusable)
     return (
         node.spec.name,
         f"{roles} (leader)" if view.leader else roles,
@@ -372,10 +379,18 @@ def _row(view: NodeView, *, with_runtime: bool = False) -> tuple[str, ...]:
         str(view.tasks),
         f"{view.reserved_cpus:g}/{node.description.cpus:g}",
         f"{memory(view.reserved_memory)}/{memory(node.description.memory)}",
+        *((_devices(view),) if with_devices else ()),
         node.description.address or node.mesh.endpoint.rpartition(":")[0],
         *((_runtime(runtime),) if with_runtime else ()),
         "; ".join(filter(None, messages)),
     )
+
+
+def _devices(view: NodeView) -> str:
+    """Returns the reserved and offered devices of each kind, such as `nvidia.com/gpu 1/2`."""
+    devices, reserved = view.node.description.devices, view.reserved_devices
+    kinds = sorted({*(group.kind for group in devices.groups), *reserved})
+    return ", ".join(f"{kind} {reserved.get(kind, 0)}/{devices.offered(kind)}" for kind in kinds)
 
 
 def _runtime(runtime: HostRuntime) -> str:

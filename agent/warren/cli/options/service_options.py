@@ -195,6 +195,14 @@ def _add_shared(parser: argparse.ArgumentParser) -> None:
         "--reserve-memory", metavar="SIZE", help="memory to reserve for each task"
     )
     resources.add_argument("--reserve-cpus", metavar="N", help="CPUs to reserve for each task")
+    resources.add_argument("--gpus", metavar="N|all", help="NVIDIA GPUs to reserve for each task")
+    resources.add_argument(
+        "--reserve-device",
+        action="append",
+        default=[],
+        metavar="KIND=N|all",
+        help="devices of a CDI kind, such as amd.com/gpu, to reserve for each task (repeatable)",
+    )
     where = parser.add_argument_group("placement, restarts and labels")
     where.add_argument(
         "--constraint",
@@ -331,7 +339,12 @@ def _manifest(options: Options, name: str) -> dict[str, Any]:
                 "cpus": options.limit_cpus,
                 "pids": options.limit_pids,
             },
-            "reservations": {"memory": options.reserve_memory, "cpus": options.reserve_cpus},
+            "reservations": {
+                "memory": options.reserve_memory,
+                "cpus": options.reserve_cpus,
+                "gpus": options.gpus,
+                "devices": common.parse_pairs(options.reserve_device, "--reserve-device"),
+            },
         },
         "placement": {
             "constraints": options.constraint,

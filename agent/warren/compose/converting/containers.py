@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Any
 
-from warren.compose.converting import names, templates
+from warren.compose.converting import devices, names, templates
 from warren.compose.converting.scopes import ComposeService, Manifest, Rule
 from warren.model import capabilities, sysctls
 
@@ -135,6 +135,8 @@ def _devices(value: Any, path: str, service: ComposeService) -> Manifest:
     found = []
     for index, device in enumerate(value):
         source = str(device.get("source"))
+        if devices.cdi_kind(source):
+            continue
         if not source.startswith("/dev/"):
             text = f"{source} is not a device file: list the device files instead, such as /dev/dri"
             service.diagnostics.rejected(f"{path}[{index}]", text)
@@ -148,7 +150,7 @@ def _devices(value: Any, path: str, service: ComposeService) -> Manifest:
     if found:
         paths = ", ".join(device["path"] for device in found)
         _note_node_policy(service, path, f"warren_allow_devices: [{paths}]")
-    return {"security": {"devices": found}}
+    return {"security": {"devices": found}} if found else {}
 
 
 def _note_node_policy(service: ComposeService, path: str, setting: str) -> None:

@@ -112,7 +112,7 @@ def _mode(value: Any, path: str, service: ComposeService) -> Manifest:
     return {"mode": "global"} if value == "global" else {}
 
 
-def _resources(value: Any, path: str, service: ComposeService) -> Manifest:
+def _resources(value: Any, _path: str, _subject: ComposeService) -> Manifest:
     found: Manifest = {}
     for kind in ("limits", "reservations"):
         given = value.get(kind) or {}
@@ -125,13 +125,6 @@ def _resources(value: Any, path: str, service: ComposeService) -> Manifest:
             part["pids"] = int(given["pids"])
         if part:
             found[kind] = part
-        for name in ("devices", "generic_resources"):
-            if given.get(name):
-                text = (
-                    "Warren does not schedule by device: list the device files under the "
-                    "service's devices"
-                )
-                service.diagnostics.rejected(f"{path}.{kind}.{name}", text)
     return {"resources": found} if found else {}
 
 

@@ -85,7 +85,7 @@ SERVICE: Mapping[str, KeySupport] = {
     "deploy": _converted("see below"),
     "develop": _ignored("this key is only for local development"),
     "device_cgroup_rules": _rejected("list the device files under devices instead"),
-    "devices": _converted("`security.devices`"),
+    "devices": _converted("`security.devices`; a CDI name becomes a counted device"),
     "dns": _ignored(_DNS),
     "dns_opt": _ignored(_DNS),
     "dns_search": _ignored(_DNS),
@@ -97,7 +97,7 @@ SERVICE: Mapping[str, KeySupport] = {
     "extends": _converted("resolved when the file is loaded"),
     "external_links": _rejected("use the other service's name in the cluster, such as shop-db"),
     "extra_hosts": _converted("`extra_hosts`; `host-gateway` is ignored"),
-    "gpus": _rejected("list the GPU's device files under devices instead"),
+    "gpus": _converted("`resources.reservations.gpus`; no two tasks share a GPU"),
     "group_add": _rejected("specify the group with the user, as in user: '1000:44'"),
     "healthcheck": _converted("`health`, with Docker's defaults and an unlimited `start_period`"),
     "hostname": _converted(
@@ -112,7 +112,9 @@ SERVICE: Mapping[str, KeySupport] = {
     "label_file": _converted("`labels`; resolved when the file is loaded"),
     "labels": _converted("`labels`; Traefik labels have no effect"),
     "links": _converted("an entry in the other service's `aliases`"),
-    "logging": _ignored("logs are stored on the node, and warren compose logs shows them"),
+    "logging": _ignored(
+        "logs stay on the node for warren compose logs; to ship them, see docs/log-shipping.md"
+    ),
     "mac_address": _rejected("Warren assigns task addresses: remove this key"),
     "mem_limit": _converted("`resources.limits.memory`"),
     "mem_reservation": _converted("`resources.reservations.memory`"),
@@ -150,7 +152,9 @@ SERVICE: Mapping[str, KeySupport] = {
         "completion, and `any` if `deploy` has keys other than `resources`"
     ),
     "runtime": _rejected(
-        "Warren has only one runtime: remove this key", "runc", "io.containerd.runc.v2"
+        "Warren has only one runtime: remove this key, and request GPUs with gpus",
+        "runc",
+        "io.containerd.runc.v2",
     ),
     "scale": _converted("`replicas`"),
     "secrets": _converted("`secrets`, readable by the service's user"),
@@ -187,7 +191,9 @@ DEPLOY: Mapping[str, KeySupport] = {
     "mode": _converted("`mode`; Swarm jobs become services whose tasks run to completion"),
     "placement": _converted("`placement`"),
     "replicas": _converted("`replicas`"),
-    "resources": _converted("`resources`; GPUs and generic resources are rejected"),
+    "resources": _converted(
+        "`resources`; `devices` and `generic_resources` become counted devices"
+    ),
     "restart_policy": _converted("`restart`"),
     "rollback_config": _ignored("rollbacks use the settings in update_config"),
     "update_config": _converted("`update`; omitted fields use Warren's defaults, not Swarm's"),

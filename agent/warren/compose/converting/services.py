@@ -7,6 +7,7 @@ from typing import Any
 from warren.compose.converting import (
     containers,
     deployments,
+    devices,
     healthchecks,
     modes,
     mounts,
@@ -30,7 +31,15 @@ RULES: Mapping[str, Rule] = {
     **networks.RULES,
     **references.RULES,
 }
-HANDLED_ELSEWHERE = ("cpu_period", "depends_on", "env_file", "extends", "label_file", "profiles")
+HANDLED_ELSEWHERE = (
+    "cpu_period",
+    "depends_on",
+    "env_file",
+    "extends",
+    "gpus",
+    "label_file",
+    "profiles",
+)
 """The converted keys that have no rule here, because the loader or another step handles them."""
 _SOURCES = {
     "env": "environment",
@@ -63,6 +72,7 @@ def convert_service(service: ComposeService, aliases: Sequence[str]) -> Manifest
         if not key.startswith("x-"):
             found = merged(found, _field(key, value, f"{path}.{key}", service))
     found = merged(found, deployments.default_restart(service))
+    found = merged(found, devices.convert(service))
     # As in Docker, services can connect to each other on any port, and `sudo` works.
     security = {"no_new_privileges": False, **found.get("security", {})}
     found |= {"security": security, "open_ports": True} | networks.hostname_aliases(service)

@@ -34,6 +34,7 @@ const COLUMNS = [
   ["Tasks", row => row.tasks],
   ["CPUs", row => html`<${Reservation} used=${row.reserved.cpus} all=${row.description.cpus} />`],
   ["Memory", row => html`<${Reservation} used=${row.reserved.memory_bytes} all=${parseBytes(row.description.memory)} show=${size} />`],
+  ["Devices", row => html`<${Devices} node=${row} />`],
   ["Mesh", row => row.mesh.address],
   ["Version", row => row.description.warren],
   ["Runtime", row => html`<${Runtime} runtime=${row.description.host_runtime} />`],
@@ -43,7 +44,16 @@ const RUNTIME_DAYS_MAX = 60;
 
 function columnsFor(nodes) {
   const hasPortable = nodes.some(node => node.description.host_runtime.name === "portable");
-  return COLUMNS.filter(([name]) => hasPortable || name !== "Runtime");
+  const hasDevices = nodes.some(({description: {devices}}) => devices.groups.length + devices.problems.length > 0);
+  return COLUMNS.filter(([name]) => (hasPortable || name !== "Runtime") && (hasDevices || name !== "Devices"));
+}
+
+function Devices({node}) {
+  const {groups, problems} = node.description.devices;
+  return html`${groups.map(group => html`<div key=${group.kind}>${group.withheld
+      ? html`<span class="why">${group.withheld}</span>`
+      : `${group.kind}: ${node.reserved.devices[group.kind] || 0} of ${group.names.length}`}</div>`)}
+    ${problems.map(problem => html`<div key=${problem} class="why">${problem}</div>`)}`;
 }
 
 function Runtime({runtime}) {
