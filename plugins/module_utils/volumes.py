@@ -11,9 +11,10 @@ from ansible_collections.warren.core.plugins.module_utils import imports
 from ansible_collections.warren.core.plugins.module_utils.services import changed_lines
 
 try:
-    from warren.client import reports, volumes
-    from warren.model.errors import NotFound
+    from warren.client import reports, volume_moves, volumes
+    from warren.model.errors import InvalidInput, NotFound
     from warren.model.manifest import parse_volume
+    from warren.model.views import Change
 except ImportError as error:
     imports.failed(error)
 
@@ -24,10 +25,10 @@ if TYPE_CHECKING:
 SPEC_OPTIONS = ("driver", "options", "node", "uid", "gid", "mode", "shared", "labels")
 
 
-def present(module: WarrenModule) -> dict[str, Any]:
+def present(module: WarrenModule, options: tuple[str, ...] = SPEC_OPTIONS) -> dict[str, Any]:
     """Creates or updates the volume from the module options."""
     params = module.params
-    given = {name: params[name] for name in SPEC_OPTIONS if params[name] is not None}
+    given = {name: params[name] for name in options if params[name] is not None}
     spec, fields = parse_volume({"name": params["name"], **given})
     with module.client() as client:
         applied = client.apply_volume(
@@ -46,6 +47,40 @@ def present(module: WarrenModule) -> dict[str, Any]:
         )
 
 
+def moved(module: WarrenModule) -> dict[str, Any]:
+    """Creates or updates the volume, and moves it to the specified node."""
+    name, node = module.params["name"], module.params["node"]
+    if module.params["state"] != "present":
+        raise InvalidInput("requires state=present", path="move")
+    with module.client() as client:
+        try:
+            # A move that is refused must not leave the other settings changed.
+            plan = client.move_volume(name, node, dry_run=True)
+        except NotFound:
+            return present(module)
+        result = present(module, tuple(each for each in SPEC_OPTIONS if each != "node"))
+        if plan.source == plan.target:
+            return result
+        if not module.check_mode:
+            plan = client.move_volume(name, node)
+            if plan.id:
+                volume_moves.wait(client, plan, timeout=_timeout(module, 3600))
+        change = Change(path="node", before=plan.source, after=plan.target)
+        diff = result["diff"]
+        for side, place in (("before", plan.source or "(none)"), ("after", plan.target)):
+            diff[side] += f"node: {place}\n"
+            diff[side] += "".join(f"node of volume {each}: {place}\n" for each in plan.volumes[1:])
+        details = {key: getattr(plan, key) for key in ("source", "target", "size")}
+        return _result(
+            module,
+            client,
+            changed=True,
+            changes=[*result["changes"], *reports.changes((change,))],
+            diff=diff,
+            moved={**details, "volumes": list(plan.volumes), "tasks": list(plan.tasks)},
+        )
+
+
 def absent(module: WarrenModule) -> dict[str, Any]:
     """Deletes the volume and its data."""
     params = module.params
@@ -55,7 +90,7 @@ def absent(module: WarrenModule) -> dict[str, Any]:
             name, expected_version=params["expected_version"], dry_run=module.check_mode
         )
         if not module.check_mode:
-            timeout = timedelta(seconds=params["wait_timeout"])
+            timeout = _timeout(module, 60)
             changed = volumes.remove(client, name, timeout=timeout) or changed
         before = f"name: {name}\n" if changed else ""
         diff = {"before": before, "after": ""}
@@ -77,6 +112,11 @@ def released(module: WarrenModule) -> dict[str, Any]:
             "after": f"node: {after.node_name or '(none)'}\n",
         }
         return _result(module, client, changed=before != after, changes=[], diff=diff)
+
+
+def _timeout(module: WarrenModule, default: int) -> timedelta:
+    seconds = module.params["wait_timeout"]
+    return timedelta(seconds=default if seconds is None else seconds)
 
 
 def _result(module: WarrenModule, client: Client, **result: Any) -> dict[str, Any]:

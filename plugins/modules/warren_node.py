@@ -60,6 +60,14 @@ options:
       - A later run can shorten the deadline. It is cleared when the drain ends.
     type: str
     version_added: 0.2.0
+  move_volumes:
+    description:
+      - With O(availability=drain), whether to move the node's local volumes to other nodes,
+        together with their tasks. A service has one move at a time, and keeps its C(min_healthy).
+      - O(wait) and O(wait_drained) then also wait for the volumes, so allow for that in
+        O(wait_timeout). The setting is cleared when the drain ends.
+    type: bool
+    version_added: 0.2.0
   weight:
     description:
       - Load balancing weight of this node's tasks relative to those on other nodes, from 0 to 1000.
@@ -201,6 +209,12 @@ pinned:
   type: list
   elements: dict
   version_added: 0.2.0
+moving_volumes:
+  description: The volumes that the drain moves to other nodes. Also returned in check mode.
+  returned: success with O(state=present)
+  type: list
+  elements: str
+  version_added: 0.2.0
 membership:
   description:
     - The membership information stored on this host. Empty in check mode if the host is not a
@@ -255,6 +269,7 @@ def main() -> None:
             "labels": {"type": "dict"},
             "availability": {"type": "str", "choices": ["active", "pause", "drain"]},
             "drain_deadline": {"type": "str"},
+            "move_volumes": {"type": "bool"},
             "mesh_keepalive": {"type": "str", "no_log": False},
             "weight": {"type": "int"},
             "edge": {"type": "bool"},
@@ -295,6 +310,7 @@ def present(module: WarrenModule) -> dict[str, Any]:
             dry_run=module.check_mode,
             lease=lease,
             drain_deadline=module.duration("drain_deadline") if has_deadline else None,
+            move_volumes=module.params["move_volumes"],
         )
         for warning in drains.warnings(applied):
             module.warn(warning)
@@ -308,11 +324,15 @@ def present(module: WarrenModule) -> dict[str, Any]:
         else:
             view = client.get_node(name)
     before, after = changed_lines(applied.changes)
+    if applied.changed:
+        before += "".join(f"volume {each}: on {name}\n" for each in applied.moving_volumes)
+        after += "".join(f"volume {each}: on another node\n" for each in applied.moving_volumes)
     return {
         "changed": applied.changed,
         "node": {**reports.node(view), **to_dict(applied.after)},
         "changes": reports.changes(applied.changes),
         "pinned": [to_dict(each) for each in applied.pinned],
+        "moving_volumes": list(applied.moving_volumes),
         "diff": _diff(name, before, after),
     }
 

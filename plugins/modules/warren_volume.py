@@ -10,8 +10,9 @@ module: warren_volume
 short_description: Manage volumes in a Warren cluster
 version_added: 0.1.0
 description:
-  - Creates, updates or removes a volume. A volume is a persistent directory that outlives the tasks
-    that mount it. Services reference it by name in O(warren.core.warren_service#module:mounts).
+  - Creates, updates, moves or removes a volume. A volume is a persistent directory that outlives
+    the tasks that mount it. Services reference it by name in
+    O(warren.core.warren_service#module:mounts).
   - A volume with the V(local) driver is stored on one node, and tasks that mount it run only there.
     This is the node where the volume is first used, unless O(node) is set.
   - Nothing is created on a node until a task needs the volume.
@@ -46,8 +47,19 @@ options:
     type: dict
   node:
     description:
-      - Name of the node that stores a local volume. It can only be changed with O(state=released).
+      - Name of the node that stores a local volume. It can only be changed with O(move=true) or
+        O(state=released).
     type: str
+  move:
+    description:
+      - With O(state=present), whether to move the volume and its data to O(node) if it is on
+        another node. The data is copied while the volume's tasks run. The tasks then stop briefly,
+        and are replaced on O(node).
+      - Other local volumes that these tasks mount move as well.
+      - If the move fails, the volume stays in use on its old node.
+    type: bool
+    default: false
+    version_added: 0.2.0
   uid:
     description: User ID that owns the directory when it is created. Immutable.
     type: int
@@ -74,9 +86,10 @@ options:
     type: int
     default: 0
   wait_timeout:
-    description: Maximum time to wait for a removal to finish, in seconds.
+    description:
+      - Maximum time to wait for a removal or a move to finish, in seconds. Defaults to 60 for a
+        removal, and to 3600 for a move. Both continue after a timeout.
     type: int
-    default: 60
 extends_documentation_fragment:
   - warren.core.connection
   - warren.core.attributes
@@ -119,6 +132,12 @@ EXAMPLES = r"""
     options: {server: 192.0.2.30, path: /export/uploads}
     shared: true
 
+- name: Move the database and its data to another node
+  warren.core.warren_volume:
+    name: pg-data
+    node: w2
+    move: true
+
 - name: Release a volume from a lost node so that it starts empty on another one
   warren.core.warren_volume:
     name: pg-data
@@ -142,6 +161,13 @@ changes:
   returned: success
   type: list
   elements: dict
+moved:
+  description:
+    - The move, with C(source), C(target), the C(volumes) that move together, the C(tasks) that
+      stop, and the C(size) in bytes. Also returned in check mode.
+  returned: when O(move=true) changes the node of the volume
+  type: dict
+  version_added: 0.2.0
 duration:
   description: Time that the module took, in seconds.
   returned: always
@@ -177,20 +203,24 @@ def main() -> None:
             "driver": {"type": "str"},
             "options": {"type": "dict"},
             "node": {"type": "str"},
+            "move": {"type": "bool", "default": False},
             "uid": {"type": "int"},
             "gid": {"type": "int"},
             "mode": {"type": "str"},
             "shared": {"type": "bool"},
             "labels": {"type": "dict"},
             "expected_version": {"type": "int", "default": 0},
-            "wait_timeout": {"type": "int", "default": 60},
-        }
+            "wait_timeout": {"type": "int"},
+        },
+        required_if=[("move", True, ["node"])],
     )
     run(module, lambda: reconcile(module))
 
 
 def reconcile(module: WarrenModule) -> dict[str, Any]:
-    """Creates, updates, releases or removes the volume."""
+    """Creates, updates, moves, releases or removes the volume."""
+    if module.params["move"]:
+        return volumes.moved(module)
     match module.params["state"]:
         case "absent":
             return volumes.absent(module)

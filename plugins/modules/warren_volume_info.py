@@ -50,6 +50,8 @@ volumes:
     - The matching volumes. Empty if there is no volume with that name. C(path) and C(size) (in
       bytes) are reported by the node, and are empty if it does not respond or the directory does
       not exist yet.
+    - C(move) is the current or last move, and C(leftover_nodes) are the nodes that have yet to
+      delete a copy that a move left behind.
   returned: success
   type: list
   elements: dict
@@ -65,6 +67,8 @@ volumes:
       labels: {}
       id: 5k2ha
       removing: false
+      move: null
+      leftover_nodes: []
       services: [pg]
       tasks: [pg.1]
       path: /var/lib/warren-volumes/pg-data.5k2ha

@@ -36,6 +36,8 @@ class NodeApplied:
     after: NodeSpec
     changes: tuple[Change, ...]
     pinned: tuple[PinnedService, ...] = ()
+    moving_volumes: tuple[str, ...] = ()
+    """The volumes that the node's drain has yet to move."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -14,7 +14,7 @@ from warren.model.errors import DeadlineExceeded, Unavailable, WaitFailed
 from warren.model.leases import LeaseClaim
 from warren.model.nodes import Availability, NodeSpec
 from warren.model.units import format_duration
-from warren.model.views import NodeView
+from warren.model.views import Departure, NodeView
 
 _POLL_INTERVAL = 0.3
 """The polling interval, in seconds."""
@@ -45,6 +45,7 @@ def apply_availability(
     *,
     lease: LeaseClaim | None = None,
     deadline: timedelta | None = None,
+    move_volumes: bool | None = None,
     dry_run: bool = False,
 ) -> NodeApplied:
     """Sets a node's availability and returns the manager's full response."""
@@ -54,6 +55,7 @@ def apply_availability(
         ("availability",),
         lease=lease,
         drain_deadline=deadline,
+        move_volumes=move_volumes,
         dry_run=dry_run,
     )
 
@@ -107,12 +109,15 @@ def describe_remaining_tasks(view: NodeView) -> str:
     none.
     """
     if view.departures:
-        return "; ".join(
-            f"{each.service} has {each.tasks} task{'s' if each.tasks > 1 else ''}"
-            + (f" ({each.reason})" if each.reason else "")
-            for each in view.departures
-        )
+        return "; ".join(map(_describe, view.departures))
     return f"{view.tasks} tasks" if view.tasks else ""  # Older managers report only a count.
+
+
+def _describe(departure: Departure) -> str:
+    if departure.volume:
+        return departure.reason
+    tasks = f"{departure.service} has {departure.tasks} task{'s' if departure.tasks > 1 else ''}"
+    return f"{tasks} ({departure.reason})" if departure.reason else tasks
 
 
 # These names were released and remain as aliases.

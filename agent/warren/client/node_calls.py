@@ -23,11 +23,13 @@ class NodeCalls(RpcCalls):
         dry_run: bool = False,
         lease: LeaseClaim | None = None,
         drain_deadline: timedelta | None = None,
+        move_volumes: bool | None = None,
     ) -> answers.NodeApplied:
         """Updates the spec of an existing node.
 
         With `lease`, the call is rejected if someone else now holds that lease. For a drain,
-        `drain_deadline` is the time after which tasks are stopped even without a replacement.
+        `drain_deadline` is the time after which tasks are stopped even without a replacement, and
+        `move_volumes` moves the node's local volumes to other nodes.
         """
         return self._rpc(
             "ApplyNode",
@@ -39,6 +41,7 @@ class NodeCalls(RpcCalls):
             dry_run=dry_run,
             lease=lease,
             drain_deadline=drain_deadline,
+            move_volumes=move_volumes,
         )
 
     def get_node(self, name: str, *, stale: bool = False) -> NodeView:

@@ -43,6 +43,7 @@ from warren.model.views import (
     ServiceView,
     VolumeView,
 )
+from warren.model.volume_moves import VolumeMove
 
 
 def service(view: ServiceView) -> dict[str, Any]:
@@ -177,6 +178,8 @@ def volume(view: VolumeView) -> dict[str, Any]:
         "node": volume.node_name,
         "id": volume.id,
         "removing": volume.removing,
+        "move": volume_move(volume.move) if volume.move is not None else None,
+        "leftover_nodes": [each.node_name for each in volume.leftovers],
         "created_at": time_text(volume.created_at),
         "updated_at": time_text(volume.updated_at),
         "services": list(view.services),
@@ -185,6 +188,23 @@ def volume(view: VolumeView) -> dict[str, Any]:
         "size": usage.size if usage is not None else None,
         "trouble": view.trouble,
         "expected_version": volume.version,
+    }
+
+
+def volume_move(move: VolumeMove) -> dict[str, Any]:
+    """Returns the progress or the outcome of a volume's move."""
+    return {
+        "id": move.id,
+        "phase": move.phase.value,
+        "source": move.source,
+        "target": move.target,
+        "copied_bytes": move.copied_bytes,
+        "total_bytes": move.total_bytes,
+        "checksum": move.checksum,
+        "message": move.message,
+        "started_at": time_text(move.started_at),
+        "stopped_at": time_text(move.stopped_at) if move.stopped_at is not None else None,
+        "ended_at": time_text(move.ended_at) if move.ended_at is not None else None,
     }
 
 
@@ -439,6 +459,7 @@ def node(view: NodeView) -> dict[str, Any]:
         "mesh": _node_mesh(value),
         "description": manifest.to_dict(value.description),
         "tasks": view.tasks,
+        "move_volumes": value.moves_volumes,
         "departures": [manifest.to_dict(each) for each in view.departures],
         "reserved": {
             "cpus": view.reserved_cpus,

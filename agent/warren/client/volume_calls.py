@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from warren.api import convert
 from warren.client.rpc import RpcCalls
 from warren.model.views import VolumeApplied, VolumeView
+from warren.model.volume_moves import VolumeMovePlan
 from warren.model.volumes import Volume, VolumeSpec
 
 
@@ -46,6 +47,26 @@ class VolumeCalls(RpcCalls):
         return self._rpc_changed(
             "DeleteVolume", name=name, expected_version=expected_version, dry_run=dry_run
         )
+
+    def move_volume(
+        self, name: str, node: str, *, expected_version: int = 0, dry_run: bool = False
+    ) -> VolumeMovePlan:
+        """Starts to move a local volume to a node. `volume_moves.wait` waits for the result.
+
+        Raises FailedPrecondition if the volume cannot leave its node, or the target cannot take it.
+        """
+        return self._rpc(
+            "MoveVolume",
+            VolumeMovePlan,
+            name=name,
+            node=node,
+            expected_version=expected_version,
+            dry_run=dry_run,
+        )
+
+    def cancel_volume_move(self, name: str, *, dry_run: bool = False) -> bool:
+        """Cancels the move of a volume. Returns False if it is not being moved."""
+        return self._rpc_changed("CancelVolumeMove", name=name, dry_run=dry_run)
 
     def release_volume(
         self, name: str, node: str = "", *, expected_version: int = 0, dry_run: bool = False

@@ -19,12 +19,12 @@ from warren.model.errors import FailedPrecondition, NotFound, WaitFailed, Warren
 from warren.model.services import ServiceSpec
 from warren.model.units import format_duration
 from warren.model.views import ServiceView, VolumeView
-from warren.model.volumes import LOCAL
+from warren.model.volumes import HOLD_LABEL, LOCAL
 
 if TYPE_CHECKING:
     from warren.client import Client
 
-LABEL = "warren.replicas-of/"
+LABEL = HOLD_LABEL
 """The prefix of the volume labels that store each stopped service's original replica count."""
 _POLL_INTERVAL = 0.2
 _OUTPUT_MAX = 300
@@ -76,6 +76,8 @@ def check(holding: Holding, quiesce: Quiesce, *, exclusive: bool = False) -> Non
         )
     if volume.removing:
         raise FailedPrecondition(f"volume {name} is being removed")
+    if volume.move is not None and volume.move.live:
+        raise FailedPrecondition(f"volume {name} {volume.move.summary}; wait for the move to end")
     if quiesce is Quiesce.STOP:
         for service in holding.services:
             _check_stoppable(service, name)

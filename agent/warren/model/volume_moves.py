@@ -70,12 +70,16 @@ class VolumeMove:
         return self.phase in (MovePhase.STOPPING, MovePhase.FINISHING)
 
     @property
+    def percent(self) -> int:
+        """The share of the data that has been copied."""
+        return 100 * self.copied_bytes // max(1, self.total_bytes)
+
+    @property
     def summary(self) -> str:
         """The progress or the outcome, as it follows the volume's name in a message."""
         match self.phase:
             case MovePhase.COPYING if self.total_bytes:
-                percent = 100 * self.copied_bytes // self.total_bytes
-                step = f"copied {percent} % of {format_bytes_short(self.total_bytes)}"
+                step = f"copied {self.percent} % of {format_bytes_short(self.total_bytes)}"
             case MovePhase.COPYING:
                 step = "starting to copy"
             case MovePhase.WAITING:

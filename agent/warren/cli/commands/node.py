@@ -79,7 +79,13 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
         type=common.duration,
         metavar="DURATION",
         help="time after which the command fails and the node's availability is restored "
-        "(default: 10m plus --deadline)",
+        "(default: 10m, or 1h with --move-volumes, plus --deadline)",
+    )
+    parser.add_argument(
+        "--move-volumes",
+        action="store_const",
+        const=True,
+        help="move local volumes to other nodes, together with their tasks",
     )
     deadline_group = parser.add_mutually_exclusive_group()
     deadline_group.add_argument(
@@ -229,7 +235,7 @@ def drain(options: Options) -> int:
     name, deadline = options.node, options.deadline
     timeout = options.wait_timeout
     if timeout is None:
-        timeout = timedelta(minutes=10) + (deadline or timedelta())
+        timeout = timedelta(minutes=60 if options.move_volumes else 10) + (deadline or timedelta())
     with common.client(options) as client:
         applied = drains.apply_availability(
             client,
@@ -237,11 +243,13 @@ def drain(options: Options) -> int:
             Availability.DRAIN,
             lease=options.lease,
             deadline=deadline,
+            move_volumes=options.move_volumes,
             dry_run=options.dry_run,
         )
         _warn_about_pinned(applied)
         if options.dry_run:
-            print(f"{name}: would be drained")
+            moves = "".join(f"; volume {each} would move" for each in applied.moving_volumes)
+            print(f"{name}: would be drained{moves}")
             return 0
         before = applied.before.availability
         try:

@@ -5,13 +5,15 @@ from collections.abc import Iterable
 from typing import Any
 
 from warren.cli import common
-from warren.cli.commands import volume_backup
+from warren.cli.commands import volume_backup, volume_move
 from warren.cli.common import Options, Subparsers
 from warren.cli.output import listing
 from warren.model.errors import AlreadyExists, NotFound
 from warren.model.manifest import parse_volume
 from warren.model.units import format_bytes_short
 from warren.model.views import VolumeView
+from warren.model.volume_moves import MovePhase
+from warren.model.volumes import Volume
 
 HEADERS = ("NAME", "DRIVER", "NODE", "SIZE", "SHARED", "SERVICES")
 
@@ -49,6 +51,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--dry-run", action="store_true", help="show the planned changes without applying them"
     )
+    volume_move.register(commands, shared)
     volume_backup.register(commands, shared)
 
 
@@ -108,13 +111,22 @@ def rows(views: Iterable[VolumeView]) -> list[tuple[str, ...]]:
         (
             view.volume.spec.name,
             view.volume.spec.driver,
-            view.volume.node_name,
+            _location(view.volume),
             format_bytes_short(view.usage.size) if view.usage is not None else "-",
             "yes" if view.volume.spec.shared else "no",
             "being removed" if view.volume.removing else ", ".join(view.services),
         )
         for view in views
     ]
+
+
+def _location(volume: Volume) -> str:
+    move = volume.move
+    if move is None or not move.live:
+        return volume.node_name
+    is_copying = move.phase is MovePhase.COPYING and move.total_bytes
+    step = f"{move.percent} %" if is_copying else move.phase.value
+    return f"{volume.node_name} -> {move.target} ({step})"
 
 
 def inspect(options: Options) -> int:

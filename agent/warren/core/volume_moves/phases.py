@@ -1,6 +1,7 @@
 """Advances live moves, in the same pass as the controllers for services.
 
     any phase   a node of the move is down or gone         -> FAILED
+    before STOPPING, the drain that started it has ended   -> CANCELED
     WAITING     the target can no longer take the tasks    -> FAILED
                 a rollout, a job or min_healthy is in the way -> wait, and say why
                 otherwise                                  -> STOPPING, and stop the tasks
@@ -105,6 +106,9 @@ def _advance(
 
     if problem := _lost_node(state, volumes[0]):
         return enter(MovePhase.FAILED, problem)
+    is_drained = state.nodes[volumes[0].node_id].moves_volumes
+    if move.drain_version and not is_drained and not move.blocks_tasks:
+        return enter(MovePhase.CANCELED)
     if move.phase not in (MovePhase.WAITING, MovePhase.STOPPING):
         return ()
     group = groups.of_volume(state, volumes[0])

@@ -1,0 +1,78 @@
+"""`warren volume move`: moves a local volume and its tasks to another node."""
+
+import argparse
+from typing import TYPE_CHECKING
+
+from warren.cli import common
+from warren.cli.common import Options, Subparsers
+from warren.model.errors import InvalidInput
+from warren.model.units import format_bytes_short
+from warren.model.volume_moves import VolumeMovePlan
+
+if TYPE_CHECKING:
+    from warren.client import Client
+
+
+def register(commands: Subparsers, shared: argparse.ArgumentParser) -> None:
+    """Registers `volume move`."""
+    parser = common.add_command(
+        commands, shared, "move", "move a local volume and its tasks to another node", move
+    )
+    parser.add_argument("volume_name", metavar="VOLUME")
+    parser.add_argument("node", metavar="NODE", nargs="?", help="node to move the volume to")
+    parser.add_argument(
+        "--cancel", action="store_true", help="cancel the move; the volume stays where it is"
+    )
+    parser.add_argument(
+        "-d", "--detach", action="store_true", help="start the move without waiting for it"
+    )
+    parser.add_argument(
+        "--dry-run", action="store_true", help="show the planned changes without applying them"
+    )
+
+
+def move(options: Options) -> int:
+    """Starts a move and follows it. An interrupt cancels it."""
+    name = options.volume_name
+    if options.cancel == bool(options.node):
+        raise InvalidInput(f"give either a node to move {name} to, or --cancel")
+    with common.client(options) as client:
+        if options.cancel:
+            return _cancel(client, name, dry_run=options.dry_run)
+        plan = client.move_volume(name, options.node, dry_run=options.dry_run)
+        print(f"{name}: {_description(plan)}{' (dry run)' if options.dry_run else ''}", flush=True)
+        if plan.id and not options.detach and not options.dry_run:
+            _follow(client, plan)
+    return 0
+
+
+def _cancel(client: "Client", name: str, *, dry_run: bool) -> int:
+    changed = client.cancel_volume_move(name, dry_run=dry_run)
+    outcome = "move canceled" if changed else "is not being moved"
+    print(f"{name}: {outcome}{' (dry run)' if dry_run else ''}")
+    return 0
+
+
+def _description(plan: VolumeMovePlan) -> str:
+    if plan.source == plan.target:
+        return f"already on {plan.target}"
+    if not plan.source:
+        return f"has no data yet; assigned to {plan.target}"
+    size = f" {format_bytes_short(plan.size)}" if plan.size else ""
+    others = f", together with {', '.join(plan.volumes[1:])}" if plan.volumes[1:] else ""
+    tasks = f"; {', '.join(plan.tasks)} will stop briefly" if plan.tasks else ""
+    return f"moving{size} from {plan.source} to {plan.target}{others}{tasks}"
+
+
+def _follow(client: "Client", plan: VolumeMovePlan) -> None:
+    from warren.client import volume_moves
+
+    name = plan.volumes[0]
+    try:
+        volume = volume_moves.wait(client, plan, on_progress=common.print_stderr)
+    except KeyboardInterrupt:
+        if plan.changed and client.cancel_volume_move(name):
+            common.print_stderr(f"{name}: move canceled; the volume stays on {plan.source}")
+        raise
+    assert volume.move is not None
+    print(f"volume {name} {volume.move.summary}")
