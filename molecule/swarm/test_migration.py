@@ -67,8 +67,6 @@ def test_the_recorded_answers_give_the_same_manifests_as_the_real_api(tmp_path: 
 def test_the_first_step_copies_a_volume_after_its_last_write() -> None:
     secrets = (OUT / "secrets.example.yml").read_text()
     shell("\n".join(re.findall(r"^ *#   ((?:umask|ssh) .*)", secrets, re.MULTILINE)))
-    port = {"target": 9100, "published": 9100, "mode": "host"}
-    decide("swarm", "swarm-exporter", ports=[port])
 
     carry_out(1)
 

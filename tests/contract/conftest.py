@@ -31,6 +31,7 @@ from tests.contract.support.log_engines import Engines, new_log
 from tests.contract.support.log_members import ThreeMembers
 from tests.contract.support.manager_processes import Host
 from tests.contract.support.private_containerd import PrivateContainerd
+from tests.fleet import base, foreign
 
 CLUSTER = "contract"
 HAPROXY_RELEASES = {"haproxy2.6": "bookworm", "haproxy3.0": "trixie"}
@@ -72,7 +73,11 @@ class FileScheduler(LoadFileScheduling):  # type: ignore[misc]  # xdist has no t
 
 @pytest.fixture(scope="package", autouse=True)
 def private_network(
-    crun: Path, haproxies: Mapping[str, Path], apparmor_parser: Path, unpacked_etcd: None
+    crun: Path,
+    haproxies: Mapping[str, Path],
+    apparmor_parser: Path,
+    unpacked_etcd: None,
+    oldest_nft: Path,
 ) -> Iterator[None]:
     """Runs all tests of this process in a private network namespace.
 
@@ -150,6 +155,19 @@ def crun(tmp_path_factory: pytest.TempPathFactory) -> Path:
 def apparmor_parser(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Returns Debian's parser. The rest of its package is unpacked into the same directory."""
     return debs.program("apparmor", tmp_path_factory.mktemp("apparmor"), "usr/sbin/apparmor_parser")
+
+
+@pytest.fixture(scope="session")
+def oldest_nft(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Returns a command that runs the nft of the foreign host, the oldest that Warren supports."""
+    root = base.ready(foreign.NAME)
+    libraries = next(root.glob("usr/lib/*-gnu"))
+    (loader,) = libraries.glob("ld-2*.so")
+    command = tmp_path_factory.mktemp("nft") / "nft"
+    words = f"{loader} --library-path {libraries} {root}/usr/sbin/nft"
+    command.write_text(f'#!/bin/sh\nexec {words} "$@"\n')
+    command.chmod(0o755)
+    return command
 
 
 @pytest.fixture(scope="session")

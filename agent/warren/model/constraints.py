@@ -391,6 +391,7 @@ Constraint = (
     | WithPlaceholders
     | ImageName
     | Account
+    | Group
     | Signal
     | Capability
     | Sysctl

@@ -11,10 +11,12 @@ _MANAGERS = 3
 """The number of managers once there are that many hosts, so that one manager can fail."""
 
 
-def addition(swarm: Swarm, joined: Sequence[SwarmNode], paths: Sequence[str]) -> Iterator[str]:
+def addition(
+    swarm: Swarm, joined: Sequence[SwarmNode], paths: Sequence[str], *, host_network: bool = False
+) -> Iterator[str]:
     """Yields the inventory lines for the last joined host, and for any new managers.
 
-    `paths` are the host paths that services mount.
+    `paths` are the host paths that services mount. `host_network` is True if one uses that.
     """
     if managers := new_managers(joined):
         yield "warren_managers:"
@@ -23,9 +25,12 @@ def addition(swarm: Swarm, joined: Sequence[SwarmNode], paths: Sequence[str]) ->
     yield "warren_workers:"
     yield "  hosts:"
     yield f"    {joined[-1].name}: {_flow(_variables(swarm, joined[-1]))}"
-    if len(joined) == 1 and paths:
+    if len(joined) == 1 and (paths or host_network):
         yield "all:"
         yield "  vars:"
+    if len(joined) == 1 and host_network:
+        yield "    warren_allow_host_network: true  # a service uses the host network"
+    if len(joined) == 1 and paths:
         yield f"    warren_bind_paths: {json.dumps(list(paths))}  # host paths that services mount"
 
 

@@ -36,6 +36,7 @@ class Manifests:
     """The Warren names of the services that need a decision from the user."""
     bind_paths: frozenset[str] = frozenset()
     """The host paths that services mount."""
+    uses_host_network: bool = False
     refusals: tuple[Note, ...] = ()
     """The problems that the user must resolve."""
     notes: tuple[Note, ...] = ()
@@ -62,9 +63,6 @@ def generate(
         _service(swarm, each, keys[each["name"]], requirements)
         for each in converted.sections["services"]
     ]
-    for service in services:
-        if stack.project.services[stack.keys[keys[service["name"]]]].get("network_mode") == "host":
-            service.pop("allow_from", None)  # It would block the clients of the ports to be added.
     ready, waiting = _partition(services, undecided_services)
     known, unknown = _partition(volumes, undecided_volumes)
     configs = [
@@ -86,6 +84,7 @@ def generate(
             for mount in service.get("mounts") or ()
             if mount.get("type") == "bind"
         ),
+        uses_host_network=any(each.get("network_mode") == "host" for each in services),
         refusals=converted.refusals,
         notes=tuple(note for note in converted.warnings if not _is_about_mode(note)),
     )

@@ -28,7 +28,9 @@ def render(
     lines += ["Warren forwards, so reset that too:", "", markdown.block(_leave(step.node, manager))]
     paths = sorted({path for each in stack_manifests.values() for path in each.bind_paths})
     lines += [f"Save this as `$inventory/step-{number}.yml`, then join the host to Warren:", ""]
-    lines += [markdown.block(inventories.addition(swarm, joined, paths), "yaml")]
+    is_on_host = any(each.uses_host_network for each in stack_manifests.values())
+    inventory = inventories.addition(swarm, joined, paths, host_network=is_on_host)
+    lines += [markdown.block(inventory, "yaml")]
     stored = number == 1 and has_secrets(swarm, _started(steps))
     joins = [_playbook("site.yml"), "warren node ls"]
     joins += [f"warren apply -f {secrets_template.NAME}"] if stored else []

@@ -5,7 +5,7 @@ import subprocess
 from collections.abc import Callable, Iterator
 
 import pytest
-from conftest import REGISTRY, run, wait_until
+from conftest import REGISTRY, on_host, run, wait_until
 from support.compose_applications import Application, fetch_json, fetch_text
 from warren.client.client import Client
 
@@ -39,9 +39,10 @@ def changed(before: dict[str, int], after: dict[str, int]) -> set[str]:
 def test_a_site_of_php_and_mariadb(application: Applications, addresses: dict[str, str]) -> None:
     blog = application("blog")
 
-    said = blog.run("up")
+    blog.run("up")
 
-    assert "services.db.ports[0]: is not published: 127.0.0.1 belongs to one host" in said
+    greeting = "import socket; print(socket.create_connection(('127.0.0.1', 3306), 10).recv(99))"
+    assert "MariaDB" in on_host("w2", f'python3 -c "{greeting}"')
     site = f"http://{addresses['w2']}:18081"
     assert re.fullmatch(r"What we read: reader 1, 96M, \d{4}-\d\d-\d\d\n", fetch_text(site))
     assert fetch_text(f"{site}/style.css") == "body { margin: 2em }\n"

@@ -49,6 +49,9 @@ def _platform(value: Any, _path: str, _subject: ComposeService) -> Manifest:
 
 
 def _hostname(value: Any, path: str, service: ComposeService) -> Manifest:
+    if service.compose.get("network_mode") == "host":
+        service.diagnostics.ignored(path, "tasks in the host network have their node's host name")
+        return {}
     if templates.is_expanded(str(value), path, service):
         return templates.hostname(str(value), path, service)
     name = names.label(str(value).partition(".")[0])
@@ -104,7 +107,7 @@ def _security_options(value: Any, path: str, service: ComposeService) -> Manifes
             found["apparmor"] = "default"
         elif name == "apparmor" and setting:
             found["apparmor"] = setting
-            _note_node_policy(service, where, f"warren_allow_apparmor_profiles: [{setting}]")
+            note_node_policy(service, where, f"warren_allow_apparmor_profiles: [{setting}]")
         elif name in ("apparmor", "label"):
             service.diagnostics.ignored(where, f"Warren does not set {name} for tasks")
         else:
@@ -115,19 +118,23 @@ def _security_options(value: Any, path: str, service: ComposeService) -> Manifes
 def _added_capabilities(value: Any, path: str, service: ComposeService) -> Manifest:
     restricted = [name for name in map(capabilities.name, value) if name not in capabilities.USUAL]
     if restricted:
-        _note_node_policy(service, path, f"warren_allow_capabilities: [{', '.join(restricted)}]")
+        note_node_policy(service, path, f"warren_allow_capabilities: [{', '.join(restricted)}]")
     return {"security": {"capabilities": {"add": [str(name) for name in value]}}}
 
 
 def _privileged(value: Any, path: str, service: ComposeService) -> Manifest:
-    _note_node_policy(service, path, "warren_allow_privileged: true")
+    note_node_policy(service, path, "warren_allow_privileged: true")
     return {"security": {"privileged": bool(value)}}
+
+
+def _groups(value: Any, _path: str, _subject: ComposeService) -> Manifest:
+    return {"security": {"groups": [str(group) for group in value]}}
 
 
 def _sysctls(value: Any, path: str, service: ComposeService) -> Manifest:
     restricted = [name for name in value if name not in sysctls.SAFE]
     if restricted:
-        _note_node_policy(service, path, f"warren_allow_sysctls: [{', '.join(restricted)}]")
+        note_node_policy(service, path, f"warren_allow_sysctls: [{', '.join(restricted)}]")
     return {"security": {"sysctls": {name: str(setting) for name, setting in value.items()}}}
 
 
@@ -149,11 +156,12 @@ def _devices(value: Any, path: str, service: ComposeService) -> Manifest:
         found.append(result)
     if found:
         paths = ", ".join(device["path"] for device in found)
-        _note_node_policy(service, path, f"warren_allow_devices: [{paths}]")
+        note_node_policy(service, path, f"warren_allow_devices: [{paths}]")
     return {"security": {"devices": found}} if found else {}
 
 
-def _note_node_policy(service: ComposeService, path: str, setting: str) -> None:
+def note_node_policy(service: ComposeService, path: str, setting: str) -> None:
+    """Notes that the key needs a permission from the owner of a node."""
     text = f"tasks run only on nodes whose inventory has {setting}"
     service.diagnostics.converted(path, text)
 
@@ -189,6 +197,7 @@ RULES: Mapping[str, Rule] = {
     "entrypoint": _entrypoint,
     "environment": _environment,
     "extra_hosts": _extra_hosts,
+    "group_add": _groups,
     "hostname": _hostname,
     "labels": labels,
     "platform": _platform,

@@ -98,7 +98,7 @@ SERVICE: Mapping[str, KeySupport] = {
     "external_links": _rejected("use the other service's name in the cluster, such as shop-db"),
     "extra_hosts": _converted("`extra_hosts`; `host-gateway` is ignored"),
     "gpus": _converted("`resources.reservations.gpus`; no two tasks share a GPU"),
-    "group_add": _rejected("specify the group with the user, as in user: '1000:44'"),
+    "group_add": _converted("`security.groups`"),
     "healthcheck": _converted("`health`, with Docker's defaults and an unlimited `start_period`"),
     "hostname": _converted(
         "`hostname`, up to the first dot; the full name is added to `hostname_aliases`"
@@ -124,7 +124,8 @@ SERVICE: Mapping[str, KeySupport] = {
         "Warren does not run models: run the model as a service, and pass its name in environment"
     ),
     "network_mode": _converted(
-        "rejected except for `bridge`: each task has its own network namespace"
+        "`host` becomes [`network_mode: host`](host-networking.md); other modes but `bridge` are "
+        "rejected"
     ),
     "networks": _converted(
         "`aliases` and `allow_from`: a service accepts traffic from those that share a network "
@@ -136,7 +137,7 @@ SERVICE: Mapping[str, KeySupport] = {
     "pids_limit": _converted("`resources.limits.pids`"),
     "platform": _converted("`architectures`"),
     "ports": _converted(
-        "`ports`; a port that is bound to a specific host address is not published"
+        "`ports`, with ranges and IPv4 addresses; a port on one IPv6 address is not published"
     ),
     "post_start": _rejected(_NO_HOOKS),
     "pre_start": _rejected(_NO_HOOKS),

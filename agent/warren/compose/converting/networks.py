@@ -3,10 +3,11 @@
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
-from warren.compose.converting import names
+from warren.compose.converting import containers, names, port_ranges
 from warren.compose.converting.diagnostics import Diagnostics
 from warren.compose.converting.scopes import ComposeService, Manifest, Rule
 from warren.compose.project import Project
+from warren.model import port_spans
 from warren.model.constraints import HOST_NAME, Alias
 
 _WILDCARD_ADDRESSES = ("", "0.0.0.0", "::")
@@ -19,26 +20,26 @@ _ADDRESSES = ("ipv4_address", "ipv6_address", "mac_address")
 
 
 def _ports(value: Any, path: str, service: ComposeService) -> Manifest:
-    found: list[Manifest] = []
-    for index, port in enumerate(value):
-        result = _port(port, f"{path}[{index}]", service)
-        found += [] if result in found else [result]
-    return {"ports": found}
+    if uses_host_network(service.compose):
+        text = "are declared but not published: tasks listen on their node's ports directly"
+        service.diagnostics.converted(path, text)
+        value = [{key: port.get(key) for key in ("target", "protocol", "name")} for port in value]
+    found = (_port(port, f"{path}[{index}]", service) for index, port in enumerate(value))
+    unique = {tuple(port.items()): port for port in found}
+    return {"ports": port_ranges.joined(list(unique.values()), longer_than=_RANGE_MAX)}
 
 
 def _port(port: Mapping[str, Any], path: str, service: ComposeService) -> Manifest:
     result: Manifest = {"target": int(port["target"])}
     first, _, last = str(port.get("published") or "").partition("-")
     address = str(port.get("host_ip") or "").strip("[]")
-    if first and address not in _WILDCARD_ADDRESSES:
-        text = (
-            f"is not published: {address} belongs to one host, but Warren publishes on every node"
-        )
-        service.diagnostics.converted(
-            path, f"{text}. To publish it on every node, use {first}:{port['target']}"
-        )
+    if first and address not in _WILDCARD_ADDRESSES and ":" in address:
+        text = f"is not published: {address} is an IPv6 address; use an IPv4 address or none"
+        service.diagnostics.converted(path, text)
     elif int(first or 0):
         result["published"] = int(first)
+        if address not in _WILDCARD_ADDRESSES:
+            result["address"] = address
         if last:
             service.diagnostics.converted(
                 path, f"{first}-{last} becomes {first}: only one port is published"
@@ -147,10 +148,12 @@ def _networks(value: Any, path: str, service: ComposeService) -> Manifest:
 
 
 def _network_mode(value: Any, path: str, service: ComposeService) -> Manifest:
-    """Rejects modes that share or disable the network. Tasks always behave as with `bridge`."""
+    """Converts `host`, and rejects modes that share another task's network or disable it."""
+    if value == "host":
+        containers.note_node_policy(service, path, "warren_allow_host_network: true")
+        return {"network_mode": "host"}
     kind, _, name = str(value).partition(":")
     instead = {
-        "host": "remove this key, and publish the ports that clients use",
         "none": "remove this key if the service may have network access",
         "service": f"remove this key, and connect to {name} by name instead of localhost",
         "container": "remove this key, and connect to it by name instead of localhost",
@@ -159,6 +162,11 @@ def _network_mode(value: Any, path: str, service: ComposeService) -> Manifest:
         text = f"{value}: each task has its own network namespace"
         service.diagnostics.rejected(path, f"{text}: {instead}")
     return {}
+
+
+def uses_host_network(compose: Mapping[str, Any]) -> bool:
+    """Returns True if the Compose service runs in the network of its node."""
+    return compose.get("network_mode") == "host"
 
 
 # ------------------------------------------------------------------ network policy
@@ -186,13 +194,14 @@ def with_allow_from(project: Project, services: Iterable[tuple[str, Manifest]]) 
     """Adds `allow_from` to each manifest, so that only services on a shared network can connect.
 
     `services` pairs each Compose key with its manifest. A service with a published port accepts any
-    client, including tasks.
+    client, including tasks, unless the port is on loopback. Warren cannot restrict the clients of
+    a service in the host network.
     """
     result = dict(services)
     found = []
     for key, manifest in result.items():
         own = _networks_of(project, key)
-        is_published = any(port.get("published") for port in manifest.get("ports") or ())
+        is_published = any(map(_is_reachable_from_outside, manifest.get("ports") or ()))
         if is_published or any(_is_shared_network(project, network) for network in own):
             callers = [_ANY_CLIENT]
         else:
@@ -201,9 +210,15 @@ def with_allow_from(project: Project, services: Iterable[tuple[str, Manifest]]) 
                 for name, other in result.items()
                 if name != key and own & _networks_of(project, name)
             ]
-        leave_unchanged = "allow_from" in manifest or not callers
+        leave_unchanged = (
+            "allow_from" in manifest or not callers or manifest.get("network_mode") == "host"
+        )
         found.append(manifest if leave_unchanged else {**manifest, "allow_from": callers})
     return found
+
+
+def _is_reachable_from_outside(port: Manifest) -> bool:
+    return bool(port.get("published")) and not port_spans.is_loopback(str(port.get("address", "")))
 
 
 def _networks_of(project: Project, key: str) -> set[str]:

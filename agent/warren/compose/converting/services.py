@@ -52,6 +52,7 @@ _SOURCES = {
     "security.ulimits": "ulimits",
     "security.sysctls": "sysctls",
     "security.devices": "devices",
+    "security.groups": "group_add",
     "architectures": "platform",
     "placement": "deploy.placement",
     "update": "deploy.update_config",
@@ -76,6 +77,8 @@ def convert_service(service: ComposeService, aliases: Sequence[str]) -> Manifest
     # As in Docker, services can connect to each other on any port, and `sudo` works.
     security = {"no_new_privileges": False, **found.get("security", {})}
     found |= {"security": security, "open_ports": True} | networks.hostname_aliases(service)
+    if networks.uses_host_network(compose):
+        del found["open_ports"]
     if aliases:
         found["aliases"] = list(aliases)
     found = volumes.with_slot_owners(found)

@@ -48,9 +48,10 @@ def rules(config: BalancerConfig, frontends: Sequence[ScopedFrontend]) -> str:
     if config.gateway:
         hooks += _LOOPBACK_HOOKS.format(loopback=_LOOPBACK, gateway=config.gateway)
     body = "".join(_chain(name, each) for name, each in (chains | lists).items())
+    # nft 0.9.8 crashes if the block of a table that was just added declares a set.
     return (
-        f"add table {TABLE}\nflush table {TABLE}\n"
-        f"table {TABLE} {{\n  set {CONTENTS} {{\n    type ipv6_addr\n  }}\n{body}{hooks}}}\n"
+        f"add table {TABLE}\nflush table {TABLE}\ntable {TABLE} {{\n{body}{hooks}}}\n"
+        f"add set {TABLE} {CONTENTS} {{ type ipv6_addr; }}\n"
     )
 
 

@@ -15,7 +15,7 @@ name: shop
 services:
   web:
     image: web:1
-    ports: ["80:8080", "127.0.0.1:9000:9000"]
+    ports: ["80:8080", "[::1]:9000:9000"]
     secrets: [key]
     depends_on:
       db: {condition: service_healthy}
@@ -26,8 +26,8 @@ volumes: {data: }
 secrets: {key: {environment: KEY}}
 """
 NOTES = (
-    "compose.yaml:6: services.web.ports[1]: is not published: 127.0.0.1 belongs to one host, but "
-    "Warren publishes on every node. To publish it on every node, use 9000:9000\n"
+    "compose.yaml:6: services.web.ports[1]: is not published: ::1 is an IPv6 address; use an IPv4 "
+    "address or none\n"
     "compose.yaml:8: services.web.depends_on.db: db has no healthcheck in this file, so it counts "
     "as healthy once it is running\n"
 )

@@ -34,7 +34,7 @@ def text(name: str) -> str:
 
 
 @pytest.mark.parametrize("source", ["the API", "the API without tasks", "saved files"])
-def test_a_service_on_the_host_network_is_undecided(
+def test_a_service_on_the_host_network_keeps_it(
     warren: Run, docker: FakeEngine, source: str
 ) -> None:
     for name in ("services", "nodes", "tasks", "networks"):
@@ -44,9 +44,10 @@ def test_a_service_on_the_host_network_is_undecided(
 
     services = imported(warren, *(("--from", ".") if source == "saved files" else ()))
 
-    assert "name: swarm-exporter" in text("swarm/undecided/other-services.yml")
-    assert "allow_from" not in services["swarm-exporter"]
-    assert "| services.exporter.network_mode | host: " in text("PLAN.md")
+    assert "name: swarm-exporter" in text("swarm/services.yml")
+    assert services["swarm-exporter"]["network_mode"] == "host"
+    assert not {"allow_from", "open_ports"} & services["swarm-exporter"].keys()
+    assert "    warren_allow_host_network: true" in text("PLAN.md")
 
 
 def test_jobs_become_jobs(warren: Run) -> None:

@@ -3,14 +3,12 @@
 from typing import Any
 
 import pytest
+from warren.compose.reading.short_forms import ports
 
 from tests.unit.compose.converting.shop import convert_services, convert_web
 
 PUBLISHED = {"target": 80, "published": "80"}
 PORTS = "compose.yaml:4: services.web.ports"
-ONE_HOST = (
-    "belongs to one host, but Warren publishes on every node. To publish it on every node, use"
-)
 
 
 @pytest.mark.parametrize(
@@ -36,14 +34,50 @@ def test_a_port_is_published_as_the_file_says(
     assert convert_web(ports=[port]) == ({"ports": [manifest], **callers}, [])
 
 
-@pytest.mark.parametrize("address", ["127.0.0.1", "::1", "192.0.2.7"])
-def test_a_port_at_one_address_of_the_host_is_never_published(address: str) -> None:
+@pytest.mark.parametrize(
+    ("address", "callers"), [("127.0.0.1", {}), ("192.0.2.7", {"allow_from": ["0.0.0.0/0"]})]
+)
+def test_a_port_keeps_its_address(address: str, callers: dict[str, Any]) -> None:
     port = {"target": 80, "published": "8080", "host_ip": address}
 
     assert convert_web(ports=[port]) == (
-        {"ports": [{"target": 80}]},
-        [f"{PORTS}[0]: is not published: {address} {ONE_HOST} 8080:80"],
+        {"ports": [{"target": 80, "published": 8080, "address": address}], **callers},
+        [],
     )
+
+
+def test_a_port_on_one_ipv6_address_is_not_published() -> None:
+    assert convert_web(ports=[{"target": 80, "published": "8080", "host_ip": "::1"}]) == (
+        {"ports": [{"target": 80}]},
+        [f"{PORTS}[0]: is not published: ::1 is an IPv6 address; use an IPv4 address or none"],
+    )
+
+
+def test_a_long_run_of_ports_becomes_a_range() -> None:
+    texts = ("5060:5060/udp", "9000-19000:9000-19000/udp", "9000-9001:9000-9001", "80:19001/udp")
+
+    manifest, notes = convert_web(ports=[port for text in texts for port in ports(text)])
+
+    assert manifest["ports"] == [
+        {"target": 5060, "published": 5060, "protocol": "udp"},
+        {"target": "9000-19000", "published": "9000-19000", "protocol": "udp"},
+        {"target": 9000, "published": 9000},
+        {"target": 9001, "published": 9001},
+        {"target": 19001, "published": 80, "protocol": "udp"},
+    ]
+    assert notes == []
+
+
+def test_a_service_in_the_host_network_gets_only_what_works_there() -> None:
+    web = {"image": "web:1", "network_mode": "host", "hostname": "box", "group_add": [44, "video"]}
+
+    converted = convert_services({"web": {**web, "ports": [PUBLISHED]}, "db": {"image": "db:1"}})
+
+    manifest = converted.sections["services"][0]
+    assert (manifest["network_mode"], manifest["ports"]) == ("host", [{"target": 80}])
+    assert manifest["security"]["groups"] == ["44", "video"]
+    assert not {"allow_from", "open_ports", "hostname"} & manifest.keys()
+    assert converted.refusals == ()
 
 
 def test_exposed_ports_are_declared_once() -> None:
