@@ -85,15 +85,30 @@ options:
     elements: dict
     suboptions:
       target:
-        description: Port that the process listens on.
-        type: int
+        description: Port that the process listens on, or a range such as V(8000-8100).
+        type: raw
         required: true
       published:
         description:
           Port on the nodes that is forwarded to the target port. With V(0), the port is not
-          published.
+          published. If the target is a range, this is a range of the same size. A range of more
+          than 128 ports must keep its numbers.
+        type: raw
+        default: 0
+      target_end:
+        description:
+          Last port of a range, as an alternative to writing the range in the target. The published
+          port is then the first one of its range.
         type: int
         default: 0
+        version_added: 0.2.0
+      address:
+        description:
+          IPv4 address of the nodes to publish the port on, such as V(127.0.0.1). By default, it is
+          published on all addresses except loopback.
+        type: str
+        default: ""
+        version_added: 0.2.0
       protocol:
         description: Transport protocol.
         type: str

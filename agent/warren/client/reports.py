@@ -20,7 +20,7 @@ from warren.model.leases import LeaseView
 from warren.model.nodes import Node, NodeState
 from warren.model.rollouts import Rollout
 from warren.model.route_views import RouteView
-from warren.model.services import PortMode, ServiceSpec
+from warren.model.services import NetworkMode, PortMode, ServiceSpec
 from warren.model.stores import EtcdView, StoreMoved, StoreView
 from warren.model.tasks import Task
 from warren.model.views import (
@@ -676,14 +676,19 @@ def changes(values: tuple[Change, ...]) -> list[dict[str, str]]:
 
 
 def endpoints(view: ServiceView, nodes: tuple[NodeView, ...]) -> list[str]:
-    """Returns `address:port` for each published port on each ready node that serves it."""
+    """Returns `address:port` for each published port on each ready node that serves it.
+
+    A range is listed by its first port, and a port on one address is listed once.
+    """
     running = {task.node_id for task in view.tasks if task.ready}
-    found = []
+    is_on_host = view.service.spec.network_mode is NetworkMode.HOST
+    found: list[str] = []
     for port in view.service.spec.ports:
-        for each in nodes:
-            is_served = port.mode is PortMode.MESH or each.node.id in running
-            if port.published and is_served and each.node.status.state is NodeState.READY:
-                found.append(f"{address(each)}:{port.published}")
+        number = port.target if is_on_host else port.published
+        is_everywhere = port.mode is PortMode.MESH and not is_on_host
+        ready = (each for each in nodes if each.node.status.state is NodeState.READY)
+        serving = (each for each in ready if number and (is_everywhere or each.node.id in running))
+        found += dict.fromkeys(f"{port.address or address(each)}:{number}" for each in serving)
     return found
 
 

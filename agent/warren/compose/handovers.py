@@ -7,7 +7,9 @@ stays as it is until its own step, which never comes if a dependency fails.
 
 from collections.abc import Collection, Hashable, Sequence
 
+from warren.model import port_spans
 from warren.model.declarations import Declared
+from warren.model.port_spans import PortSpan
 from warren.model.records import replace
 from warren.model.routes import Route
 from warren.model.services import Port, PortMode, ServiceSpec
@@ -19,7 +21,7 @@ def releases(
 ) -> dict[str, Declared[ServiceSpec]]:
     """Returns, by name, the partial declarations that release what the `deployed` services need."""
     wanted = [each.after for each in planned if each.after.name in deployed]
-    ports = {_port_key(port) for spec in wanted for port in spec.ports if port.published}
+    ports = {span for spec in wanted for span in port_spans.of_service(spec).values()}
     routes = {_route_key(route) for spec in wanted for route in spec.routes}
     aliases = {alias for spec in wanted for alias in spec.aliases}
     found = {}
@@ -38,17 +40,19 @@ def releases(
     return found
 
 
-def _unpublished(ports: Sequence[Port], taken: Collection[Hashable]) -> tuple[Port, ...]:
+def _unpublished(ports: Sequence[Port], taken: Collection[PortSpan]) -> tuple[Port, ...]:
     """Unpublishes the taken ports. They are not removed, because a route may refer to them."""
     kept = (
-        replace(port, published=0, mode=PortMode.MESH) if _port_key(port) in taken else port
+        replace(port, published=0, address="", mode=PortMode.MESH)
+        if _is_taken(port, taken)
+        else port
         for port in ports
     )
     return tuple(dict.fromkeys(kept))
 
 
-def _port_key(port: Port) -> Hashable:
-    return port.published, port.protocol
+def _is_taken(port: Port, taken: Collection[PortSpan]) -> bool:
+    return bool(port.published) and any(map(port_spans.published(port).overlaps, taken))
 
 
 def _route_key(route: Route) -> Hashable:

@@ -16,10 +16,11 @@ from warren.core.jobs import views as job_views
 from warren.core.placement import device_filters, eligibility, slots
 from warren.core.rollouts import failures, views
 from warren.core.traffic import drain, network_policy, vips
-from warren.model import containers, units
+from warren.model import containers, port_spans, units
+from warren.model.features import Feature
 from warren.model.nodes import Availability, HeldPort, Node, NodeState
 from warren.model.pem import certificates_in
-from warren.model.services import Bytes, Service
+from warren.model.services import Bytes, NetworkMode, Service
 from warren.model.tasks import Health, Task, TaskState
 from warren.model.views import ClusterView, NodeView, RolloutView, ServiceStatus, ServiceView
 from warren.state import maps
@@ -118,6 +119,7 @@ def service_status(
         complete=len(complete),
         warnings=(
             *_warnings(state, service),
+            *_unserved_ports(state, service),
             *_unknown_callers(state, service),
             *_autoscale_warnings(service),
             *_global_warnings(state, service, desired, _sort_tasks(held)),
@@ -126,11 +128,10 @@ def service_status(
 
 
 def _warnings(state: ClusterState, service: Service) -> tuple[str, ...]:
-    published = {(port.published, port.protocol) for port in service.spec.ports}
     return tuple(
         _port_warning(held, node)
         for node, held in _node_summary(state).held_ports.get(service.spec.name, ())
-        if (held.port, held.protocol) in published
+        if port_spans.is_published(service.spec.ports, held.port, held.protocol)
     )
 
 
@@ -143,6 +144,8 @@ class _NodeSummary:
     silent: int = 0
     held_ports: Mapping[str, list[tuple[str, HeldPort]]] = field(default_factory=dict)
     """The ports that nodes cannot serve, by service, with the node names in order."""
+    without_scoped_ports: tuple[str, ...] = ()
+    """The names of the ready nodes whose agent is too old for ranges and ports on one address."""
 
 
 def _node_summary(state: ClusterState) -> _NodeSummary:
@@ -156,7 +159,13 @@ def _node_summary(state: ClusterState) -> _NodeSummary:
             held_ports.setdefault(held.service, []).append((node.spec.name, held))
     ready = sum(node.status.state is NodeState.READY for node in state.nodes.values())
     silent = len(eligibility.silent_nodes(state))
-    return state.cache.keep(_NodeSummary(state.nodes, ready, silent, held_ports))
+    older = sorted(
+        node.spec.name
+        for node in state.nodes.values()
+        if node.status.state is NodeState.READY
+        and Feature.SCOPED_PORTS.value not in node.description.features
+    )
+    return state.cache.keep(_NodeSummary(state.nodes, ready, silent, held_ports, tuple(older)))
 
 
 def _port_warning(held: HeldPort, node: str) -> str:
@@ -164,6 +173,21 @@ def _port_warning(held: HeldPort, node: str) -> str:
     if held.ipv6_reason:
         return f"{port} is not served over IPv6 on node {node}: {held.ipv6_reason}"
     return f"{port} is not served on node {node}: {held.holder} on that host is using it"
+
+
+def _unserved_ports(state: ClusterState, service: Service) -> Iterator[str]:
+    """Yields warnings about port settings that are stored, but are not in effect everywhere."""
+    spec = service.spec
+    if spec.network_mode is NetworkMode.HOST:  # A rollback restores only the task template.
+        if spec.allow_from or spec.open_ports or any(port.published for port in spec.ports):
+            yield "published ports, allow_from and open_ports have no effect with network_mode host"
+        return
+    scoped = next(filter(port_spans.is_scoped, spec.ports), None)
+    if scoped is not None and (older := _node_summary(state).without_scoped_ports):
+        span = port_spans.published(scoped) if scoped.published else port_spans.bound(scoped)
+        nodes = older[0] if len(older) == 1 else f"{older[0]} and {len(older) - 1} more"
+        upgrade = f"upgrade the agent for {Feature.SCOPED_PORTS.value}"
+        yield f"port {span} is not served on node {nodes}: {upgrade}"
 
 
 def _unknown_callers(state: ClusterState, service: Service) -> Iterator[str]:

@@ -81,6 +81,11 @@ def is_loopback(address: str) -> bool:
     return address.startswith("127.")
 
 
+def format_published(port: Port) -> str:
+    """Formats the published side of a port without its address, as `80` or `8000-8100`."""
+    return format_range(port.published, port.published + port.count - 1)
+
+
 def format_range(first: int, last: int) -> str:
     """Formats ports as `80` or `8000-8100`."""
     return f"{first}-{last}" if last > first else str(first)

@@ -29,6 +29,8 @@ warren_allow_privileged: false
 warren_allow_capabilities: []
 warren_allow_devices: []
 warren_allow_sysctls: []
+# Whether tasks may use this host's network (network_mode: host). warren_allow_privileged implies it.
+warren_allow_host_network: false
 # The AppArmor profiles that tasks may use in addition to the default one, such as unconfined.
 warren_allow_apparmor_profiles: []
 # The disk usage, in percent, at which a host starts and stops pruning unused images. Set

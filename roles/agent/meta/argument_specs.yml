@@ -90,6 +90,10 @@ argument_specs:
         description: Whether tasks may run in privileged mode, which is equivalent to root on the host.
         type: raw
         default: false
+      warren_allow_host_network:
+        description: Whether tasks may use the host's network, which gives them the network access of a node.
+        type: raw
+        default: false
       warren_allow_capabilities:
         description: The capabilities that tasks may add to the default set.
         type: raw

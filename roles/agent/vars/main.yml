@@ -3,7 +3,7 @@ __agent_answers: >-
   {{ lookup('warren.core.answers', warren_dns=true, warren_bind_paths=[], warren_agent_config={},
             warren_allow_privileged=false, warren_allow_capabilities=[], warren_allow_devices=[],
             warren_allow_sysctls=[], warren_allow_apparmor_profiles=[],
-            warren_gateway_names=[]) }}
+            warren_allow_host_network=false, warren_gateway_names=[]) }}
 __agent_host: "{{ ansible_facts.warren_host }}"
 __agent_runtime: "{{ ansible_facts.warren_host.runtime }}"
 __agent_is_portable: "{{ __agent_runtime.name == 'portable' }}"
@@ -28,6 +28,7 @@ __agent_config:
   published_ipv6: "{{ warren_published_ipv6 }}"
   bind_paths: "{{ __agent_answers.warren_bind_paths }}"
   allow_privileged: "{{ __agent_answers.warren_allow_privileged }}"
+  allow_host_network: "{{ __agent_answers.warren_allow_host_network }}"
   allow_capabilities: "{{ __agent_answers.warren_allow_capabilities }}"
   allow_devices: "{{ __agent_answers.warren_allow_devices }}"
   allow_sysctls: "{{ __agent_answers.warren_allow_sysctls }}"

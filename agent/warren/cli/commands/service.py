@@ -11,9 +11,9 @@ from warren.cli.common import Options, Subparsers
 from warren.cli.options import service_options, wait_options
 from warren.cli.output import listing
 from warren.cli.output.progress import ProgressLine
-from warren.model import manifest
+from warren.model import manifest, port_spans
 from warren.model.errors import AlreadyExists, InvalidInput, NotFound
-from warren.model.services import Port, PortMode, ServiceSpec
+from warren.model.services import NetworkMode, Port, PortMode, ServiceSpec
 from warren.model.tasks import Health, Task, TaskState
 from warren.model.views import RevisionView, ServiceView
 
@@ -312,15 +312,18 @@ def _message(task: Task) -> str:
 
 
 def _ports(spec: ServiceSpec) -> str:
-    return " ".join((*map(_port, spec.ports), *(["open"] if spec.open_ports else [])))
+    notes = ["open"] if spec.open_ports else []
+    notes += ["(host network)"] if spec.network_mode is NetworkMode.HOST else []
+    return " ".join((*map(_port, spec.ports), *notes))
 
 
 def _port(port: Port) -> str:
-    target = f"{port.target}/{port.protocol.value}"
+    target = str(port_spans.bound(port))
     if not port.published:
         return target
     mode = " (host)" if port.mode is PortMode.HOST else ""
-    return f"{port.published}->{target}{mode}"
+    address = f"{port.address}:" if port.address else ""
+    return f"{address}{port_spans.format_published(port)}->{target}{mode}"
 
 
 def truncate(text: str) -> str:

@@ -18,6 +18,8 @@ from warren.model.services import ServiceSpec
 
 HEALTH_CHECK_KINDS = ("http", "tcp", "exec")
 
+_PORT_FORM = "[[ADDRESS:]PUBLISHED:]TARGET[/udp]"
+
 
 def add_create_options(parser: Parser) -> None:
     """Adds the options of `service create`."""
@@ -107,20 +109,20 @@ def _add_shared(parser: argparse.ArgumentParser) -> None:
         help="secret with the registry credentials for pulling the image",
     )
     ports = parser.add_argument_group("ports")
-    form = "[PUBLISHED:]TARGET[/udp]"
     ports.add_argument(
         "-p",
         "--publish",
         action="append",
         default=[],
-        metavar=form,
-        help="declare a port; with PUBLISHED, publish it on all nodes (repeatable)",
+        metavar=_PORT_FORM,
+        help="declare a port or a range such as 8000-8100; with PUBLISHED, publish it on all "
+        "nodes (repeatable)",
     )
     ports.add_argument(
         "--publish-host",
         action="append",
         default=[],
-        metavar=form,
+        metavar=_PORT_FORM,
         help="publish a port only on the nodes that run a task (repeatable)",
     )
     ports.add_argument(
@@ -373,10 +375,12 @@ def _manifest(options: Options, name: str) -> dict[str, Any]:
 
 
 def _port(text: str, mode: str) -> dict[str, Any]:
-    match = re.fullmatch(r"(?:(\d+):)?(\d+)(?:/(\w+))?", text)
+    ports = r"\d+(?:-\d+)?"
+    match = re.fullmatch(rf"(?:(?:(.+):)?({ports}):)?({ports})(?:/(\w+))?", text)
     if match is None:
-        raise InvalidInput(f"expected [PUBLISHED:]TARGET[/udp], got {text!r}", path="--publish")
-    return {"published": match[1], "target": match[2], "protocol": match[3], "mode": mode}
+        raise InvalidInput(f"expected {_PORT_FORM}, got {text!r}", path="--publish")
+    keys = ("address", "published", "target", "protocol")
+    return {**dict(zip(keys, match.groups(), strict=True)), "mode": mode}
 
 
 def _reference(text: str, option: str) -> dict[str, Any]:

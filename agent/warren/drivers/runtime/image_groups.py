@@ -13,13 +13,10 @@ from pathlib import Path
 import grpc
 
 from warren.drivers.host_errors import as_driver_error
-from warren.drivers.runtime import containerd_pb2 as own
-from warren.drivers.runtime import image_files
-from warren.drivers.runtime.containerd_calls import invoke
+from warren.drivers.runtime import image_files, oci_specs
 from warren.model.errors import DriverError
 from warren.model.tasks import Task
 
-_CONTAINERS = "containers.v1.Containers"
 _FILE_BYTES_MAX = 2**20
 _GROUP_MAX = 2**32 - 2
 
@@ -37,13 +34,8 @@ async def add(channel: grpc.aio.Channel, container_id: str, task: Task) -> None:
             raise DriverError(
                 f"cannot start {task.name}: group {name} is not in the image's /etc/group"
             )
-    response = await invoke(channel, f"{_CONTAINERS}/Get", own.GetContainerRequest(id=container_id))
-    spec = own.GetContainerResponse.FromString(response).container.spec
-    spec.value = _with_groups(spec.value, [known[name] for name in names])
-    request = own.UpdateContainerRequest(
-        container=own.Container(id=container_id, spec=spec), update_mask=own.Fields(paths=["spec"])
-    )
-    await invoke(channel, f"{_CONTAINERS}/Update", request)
+    groups = [known[name] for name in names]
+    await oci_specs.update(channel, container_id, lambda spec: _with_groups(spec, groups))
 
 
 def read(layers: Sequence[Path]) -> Mapping[str, int]:

@@ -91,7 +91,7 @@ function ServiceDetails({service}) {
   const facts = [
     ["Image", html`<code>${service.image}</code>`],
     ["Replicas", service.replicas ?? "one per node"],
-    ["Ports", service.ports?.map(port => `${port.published ? `${port.published} → ` : ""}${port.target}${port.protocol === "udp" ? "/udp" : ""}`).join(", ")],
+    ["Ports", service.ports?.map(portText).join(", ")],
     ["Address", service.vip],
     ["Stack", service.stack && html`<a href=${`/services${query({stack: service.stack})}`}>${service.stack}</a>`],
     ["Limits", [limits.cpus && `${limits.cpus} CPUs`, parseBytes(limits.memory) && limits.memory].filter(Boolean).join(", ")],
@@ -121,4 +121,10 @@ function RollbackButton({name, revisions}) {
     body: {revision: last.revision},
     done: "Rollback started.",
   }]} />`;
+}
+
+function portText(port) {
+  const range = first => port.target_end ? `${first}-${first + port.target_end - port.target}` : first;
+  const published = port.published ? `${port.address ? `${port.address}:` : ""}${range(port.published)} → ` : "";
+  return `${published}${range(port.target)}${port.protocol === "udp" ? "/udp" : ""}`;
 }
