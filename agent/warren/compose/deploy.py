@@ -8,7 +8,7 @@ The first wave includes all other objects. It also prunes what the project no lo
 because a removed service may hold a port that another one needs.
 """
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from datetime import timedelta
 from itertools import pairwise
 from typing import Any
@@ -17,12 +17,13 @@ from warren.client import Client, rollouts, runs, waits, watching
 from warren.client.answers import DeclarationApplied
 from warren.compose import handovers, populate
 from warren.compose.converting import Condition, ConvertedProject, convert, folders, waves
-from warren.compose.converting.names import stack
+from warren.compose.converting.names import label, stack
 from warren.compose.project import Project
+from warren.model import containers
 from warren.model.declarations import Declaration, Declared, Ownership
 from warren.model.errors import WaitFailed
 from warren.model.records import replace
-from warren.model.services import ServiceSpec
+from warren.model.services import MountSpec, ServiceSpec
 from warren.model.tasks import TaskState
 from warren.model.units import format_duration
 from warren.model.views import ServiceApplied, ServiceView, VolumeApplied
@@ -39,7 +40,7 @@ def convert_for(client: Client, project: Project, owner: str = "") -> ConvertedP
     specs = (view.service.spec for view in client.list_services(summary=True))
     volumes = (view.volume for view in client.list_volumes(usage=False))
     deployed = folders.DeployedState(
-        mounts={(spec.name, each.target): each for spec in specs for each in spec.mounts},
+        mounts={key: mount for spec in specs for key, mount in _mounts_by_service(spec)},
         volumes=frozenset(
             each.spec.name
             for each in volumes
@@ -47,6 +48,13 @@ def convert_for(client: Client, project: Project, owner: str = "") -> ConvertedP
         ),
     )
     return convert(project, deployed=deployed)
+
+
+def _mounts_by_service(spec: ServiceSpec) -> Iterator[tuple[tuple[str, str], MountSpec]]:
+    """Yields each mount with its Compose service's name in the cluster, and its target."""
+    for container, view in containers.by_name(spec).items():
+        name = label(f"{spec.stack}-{container}") if container else spec.name
+        yield from (((name, mount.target), mount) for mount in view.mounts)
 
 
 def apply(

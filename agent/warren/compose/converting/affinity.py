@@ -6,7 +6,7 @@ if their first users ran on different nodes, so one of those users must be place
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
-from warren.compose.converting.scopes import Manifest
+from warren.compose.converting.scopes import Manifest, all_mounts
 
 
 def required_affinities(
@@ -39,7 +39,7 @@ def mounted_by(services: Iterable[Manifest], local: Iterable[str]) -> Mapping[st
     return {
         service["name"]: [
             mount["source"]
-            for mount in service.get("mounts") or ()
+            for mount in all_mounts(service)
             if mount.get("type", "volume") == "volume" and mount["source"] in known
         ]
         for service in services

@@ -124,8 +124,8 @@ SERVICE: Mapping[str, KeySupport] = {
         "Warren does not run models: run the model as a service, and pass its name in environment"
     ),
     "network_mode": _converted(
-        "`host` becomes [`network_mode: host`](host-networking.md); other modes but `bridge` are "
-        "rejected"
+        "`host` becomes [`network_mode: host`](host-networking.md), and `service:NAME` a "
+        "[sidecar](sidecars.md#compose); `none` and `container:NAME` are rejected"
     ),
     "networks": _converted(
         "`aliases` and `allow_from`: a service accepts traffic from those that share a network "

@@ -148,14 +148,13 @@ def _networks(value: Any, path: str, service: ComposeService) -> Manifest:
 
 
 def _network_mode(value: Any, path: str, service: ComposeService) -> Manifest:
-    """Converts `host`, and rejects modes that share another task's network or disable it."""
+    """Converts `host`, and rejects `none` and `container:`. `sidecars.py` handles `service:`."""
     if value == "host":
         containers.note_node_policy(service, path, "warren_allow_host_network: true")
         return {"network_mode": "host"}
-    kind, _, name = str(value).partition(":")
+    kind = str(value).partition(":")[0]
     instead = {
         "none": "remove this key if the service may have network access",
-        "service": f"remove this key, and connect to {name} by name instead of localhost",
         "container": "remove this key, and connect to it by name instead of localhost",
     }.get(kind)
     if instead is not None:

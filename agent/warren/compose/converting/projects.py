@@ -18,6 +18,7 @@ from warren.compose.converting import (
     networks,
     references,
     services,
+    sidecars,
     start_order,
     volumes,
 )
@@ -125,8 +126,11 @@ def convert(
     aliases = networks.aliases(project, diagnostics)
     networks.report_networks(project, diagnostics)
     sources = list(_compose_services(scope))
-    converted = ((each.key, services.convert_service(each, aliases[each.key])) for each in sources)
-    result = networks.with_allow_from(project, converted)
+    converted = {each.key: services.convert_service(each, aliases[each.key]) for each in sources}
+    stored = list(volumes.declared(scope, list(converted.values())))
+    converted, depends = sidecars.fold(scope, converted, depends)
+    sources = [each for each in sources if each.key in converted]
+    result = networks.with_allow_from(project, converted.items())
     jobs = {each.key for each, one in zip(sources, result, strict=True) if modes.is_job(one)}
     _report_dependencies(project, depends, jobs, diagnostics)
     cluster_names = {each.key: each.name for each in sources}
@@ -137,7 +141,6 @@ def convert(
         for key, conditions in depends.items()
         if conditions
     }
-    stored = list(volumes.declared(scope, result))
     result = _with_volume_affinity(
         volumes.with_stop_first(result, stored), stored, dependencies, diagnostics
     )

@@ -92,6 +92,13 @@ def merged(one: Mapping[str, Any], other: Mapping[str, Any]) -> Manifest:
     return found
 
 
+def all_mounts(service: Mapping[str, Any]) -> list[Manifest]:
+    """Returns the mounts of a service's manifest, including those of its sidecars."""
+    sidecars = service.get("sidecars")
+    containers = (service, *(sidecars if isinstance(sidecars, list) else ()))
+    return [m for each in containers if isinstance(each, Mapping) for m in each.get("mounts") or ()]
+
+
 def nest(field_path: str, value: Any) -> Manifest:
     """Nests a value under a dotted path: `security.init` gives `{"security": {"init": value}}`."""
     first, _, rest = field_path.partition(".")

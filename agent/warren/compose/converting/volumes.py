@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
 from warren.compose.converting import modes, names, references
-from warren.compose.converting.scopes import Manifest, ProjectScope
+from warren.compose.converting.scopes import Manifest, ProjectScope, all_mounts
 
 _NFS = ("nfs", "nfs4")
 _WORLD_WRITABLE = "0777"
@@ -101,16 +101,14 @@ def _owner(writers: Sequence[Manifest]) -> Manifest:
 def _written(service: Manifest) -> set[str]:
     return {
         mount["source"]
-        for mount in service.get("mounts") or ()
+        for mount in all_mounts(service)
         if mount.get("type", "volume") == "volume" and not mount.get("read_only")
         if not mount.get("per_slot")
     }
 
 
 def _mounts(service: Manifest, name: str) -> bool:
-    return any(
-        m.get("source") == name and not m.get("per_slot") for m in service.get("mounts") or ()
-    )
+    return any(m.get("source") == name and not m.get("per_slot") for m in all_mounts(service))
 
 
 def _tasks(service: Manifest) -> int:

@@ -201,7 +201,7 @@ def test_all_errors_are_reported_together_with_line_and_key() -> None:
     converted = convert_services(
         {
             "web": {"build": {"context": "/x"}, "pid": "host", "logging": {"driver": "syslog"}},
-            "api": {"image": "api:1", "network_mode": "service:web", "stop_signal": "SIGTREM"},
+            "api": {"image": "api:1", "network_mode": "container:web", "stop_signal": "SIGTREM"},
             "old": {"image": "old:1", "ulimits": {"nofiles": 9}, "container": "x"},
         }
     )
@@ -210,8 +210,8 @@ def test_all_errors_are_reported_together_with_line_and_key() -> None:
     assert [str(each) for each in converted.refusals] == [
         f"compose.yaml:3: services.web.build: Warren does not build images: {build}",
         "compose.yaml:4: services.web.pid: tasks cannot share a PID namespace: remove this key",
-        "compose.yaml:7: services.api.network_mode: service:web: each task has its own network "
-        "namespace: remove this key, and connect to web by name instead of localhost",
+        "compose.yaml:7: services.api.network_mode: container:web: each task has its own network "
+        "namespace: remove this key, and connect to it by name instead of localhost",
         "compose.yaml:8: services.api.stop_signal: 'SIGTREM' is not a signal (did you mean "
         "SIGTERM?)",
         "compose.yaml:11: services.old.container: this Compose key is not supported: remove it",
