@@ -165,7 +165,8 @@ class SimulatedWorker:
             case "fetch_image":
                 return "image_fetched", warren_pb2.ImageFetched()
             case "measure_usage":
-                usage = self._hosts.usages[self._node.id].pop(0)
+                scripted = self._hosts.usages.get(self._node.id)
+                usage = scripted.pop(0) if scripted else NodeUsage(node="")
                 return "usage", warren_pb2.UsageAnswer(usage=convert.to_message(usage))
         raise AssertionError(f"the simulated worker does not know the request {kind}")
 

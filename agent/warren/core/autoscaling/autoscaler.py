@@ -193,7 +193,7 @@ def _next_count(
     if demand.needed > current:
         return current, _with_bound(demand, current)
     if not demand.is_complete:
-        return current, f"holding: {demand.problem or 'waiting for measurements of ready tasks'}"
+        return current, f"holding: {demand.problem or 'waiting for measurements'}"
     if demand.recommended == current:
         return current, _with_bound(demand, current)
     highest = max(each.replicas for each in windows.within(history, now, policy.scale_down_window))

@@ -145,7 +145,7 @@ def check(spec: ServiceSpec, state: ClusterState) -> None:
         )
         raise InvalidInput(message, path=f"{spec.name}.mode")
     _check_values(before.spec if before is not None else None, spec)
-    autoscale_specs.check(spec, state)
+    autoscale_specs.check(spec)
     sidecar_specs.check(spec)
     device_specs.check(spec)
     port_specs.check(spec)

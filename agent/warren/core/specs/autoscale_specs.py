@@ -1,6 +1,6 @@
 """Validates `autoscale`, and decides the replica count that an apply stores with it.
 
-`core/plans/services.py` calls this for every apply, including dry runs.
+The API calls this for every apply, including dry runs.
 """
 
 import math
@@ -43,7 +43,7 @@ def with_replicas(
     return replace(spec, replicas=policy.bounded(before.replicas))
 
 
-def check(spec: ServiceSpec, state: ClusterState) -> None:
+def check(spec: ServiceSpec) -> None:
     """Raises InvalidInput if the service cannot be autoscaled as its policy says."""
     policy, path = spec.autoscale, f"{spec.name}.autoscale"
     if policy is None:
@@ -66,10 +66,23 @@ def check(spec: ServiceSpec, state: ClusterState) -> None:
     if policy.prometheus is not None and not policy.prometheus.target > 0:
         message = f"{policy.prometheus.target:g} is not above 0"
         raise InvalidInput(message, path=f"{path}.prometheus.target")
-    if policy.requests_per_second and not routes.has_route(state, spec):
-        message = "counts requests at the ingress, but the service has no route: add one to routes"
-        raise InvalidInput(message, path=f"{path}.{loads.REQUESTS}")
     _check_percentages(spec, policy, path)
+
+
+def check_route(spec: ServiceSpec, state: ClusterState, routed: Collection[str]) -> None:
+    """Raises InvalidInput if the change leaves a request target without a route.
+
+    `routed` holds the services to which the same declaration adds a standalone route afterward.
+    Other changes remain possible after a standalone route has been removed.
+    """
+    if spec.autoscale is None or not spec.autoscale.requests_per_second:
+        return
+    stored = state.services.get(spec.name)
+    if stored and (stored.spec.autoscale, stored.spec.routes) == (spec.autoscale, spec.routes):
+        return
+    if spec.name not in routed and not routes.has_route(state, spec):
+        message = "counts requests at the ingress, but the service has no route: add one to routes"
+        raise InvalidInput(message, path=f"{spec.name}.autoscale.{loads.REQUESTS}")
 
 
 def _check_percentages(spec: ServiceSpec, policy: AutoscalePolicy, path: str) -> None:

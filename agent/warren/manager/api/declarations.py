@@ -128,9 +128,10 @@ class DeclarationsApi:
             parts.append(DeclarationPart(ObjectKind.CLUSTER, "", request.cluster, decider))
         # Each service may query a registry, so they are prepared concurrently.
         secrets = {each.spec.name: each.value for each in request.secrets if each.HasField("value")}
+        routed = {each.spec.service for each in request.routes}
         deciders = iter(
             await fan_out.gather(
-                lambda each: found.services.decider(each, secrets), request.services
+                lambda each: found.services.decider(each, secrets, routed), request.services
             )
         )
         parts += await _parts_of(ObjectKind.SERVICE, request.services, lambda _: next(deciders))

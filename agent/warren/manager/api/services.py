@@ -2,7 +2,7 @@
 
 import asyncio
 import time
-from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping, Sequence
+from collections.abc import AsyncGenerator, Awaitable, Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any
@@ -13,6 +13,7 @@ from warren.core.plans import dependencies, services
 from warren.core.rollouts import starts
 from warren.core.specs import (
     assumptions,
+    autoscale_specs,
     file_references,
     image_metadata,
     registry_credentials,
@@ -94,11 +95,15 @@ class ServicesApi:
         return await self.to_response(await execute_write(self._context, options, decide))
 
     async def decider(
-        self, request: warren_pb2.ApplyServiceRequest, secrets: Mapping[str, bytes] = NO_SECRETS
+        self,
+        request: warren_pb2.ApplyServiceRequest,
+        secrets: Mapping[str, bytes] = NO_SECRETS,
+        routed: Collection[str] = (),
     ) -> Decide["ApplyResult"]:
         """Inspects the image, and returns the function that decides the request on a given state.
 
-        `secrets` holds the values of secrets that the same declaration stores before the service.
+        `secrets` holds the values of secrets that the same declaration stores before the service,
+        and `routed` the services to which its standalone routes lead.
         """
         given = convert.from_message(request.spec, ServiceSpec)
         found = await self._inspect_images(given, request.fields, secrets)
@@ -122,6 +127,7 @@ class ServicesApi:
             )
             after = file_references.resolve(merged, before, request.fields, seen)
             services.check(after, seen)
+            autoscale_specs.check_route(after, seen, routed)
             if policy is not None:
                 services.check(replace(after, update=policy), seen)
             for container in registry_credentials.changed_pulls(before, after):
