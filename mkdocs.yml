@@ -36,6 +36,7 @@ nav:
       - Container security: container-security.md
       - Placement: placement.md
       - Rollouts: rollouts.md
+      - Autoscaling: autoscaling.md
       - Jobs: jobs.md
       - Stacks: stacks.md
       - Declarations: declarations.md

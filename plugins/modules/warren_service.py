@@ -77,7 +77,9 @@ options:
     type: str
     choices: [replicated, global, job]
   replicas:
-    description: Number of tasks of a replicated service. Defaults to 1 for a new service.
+    description:
+      - Number of tasks of a replicated service. Defaults to 1 for a new service.
+      - With O(autoscale), this is only the initial number, and V(0) suspends autoscaling.
     type: int
   ports:
     description: Ports of the tasks. Replaces all current ports.
@@ -483,6 +485,8 @@ service:
       description:
         - The task counts C(desired), C(running), C(up_to_date), C(failing) and C(complete),
           together with C(converged) and C(reason).
+        - For an autoscaled service, C(autoscale) has the current C(metrics), the C(recommended)
+          count, a C(message) with the reason, any lasting C(problem), and the C(last_step).
       type: dict
       returned: when the service exists
 tasks:

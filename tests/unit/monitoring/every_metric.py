@@ -12,6 +12,7 @@ from warren.manager.loop_monitor import EventLoopMonitor
 from warren.manager.workers.metrics import session_metrics
 from warren.manager.workers.publisher import PublisherCounts
 from warren.model.assignments import Peer
+from warren.model.autoscaling import AutoscaleMetric, AutoscalePolicy, AutoscaleStatus
 from warren.model.images import DiskSpace
 from warren.model.jobs import RunState
 from warren.model.rollouts import RolloutState
@@ -67,7 +68,9 @@ def all_manager_metrics() -> tuple[Metric, ...]:
     state = builders.a_state(
         nodes=[replace(node, conditions=(builders.a_condition("mesh"),))],
         services=[
-            builders.an_update(rollout={"state": RolloutState.RUNNING}),
+            builders.an_update(
+                rollout={"state": RolloutState.RUNNING}, autoscale=AutoscalePolicy(max=2)
+            ),
             builders.a_job(runs=[builders.a_run(state=RunState.FAILED)]),
         ],
         tasks=[builders.a_task(1, state=TaskState.PENDING)],
@@ -82,6 +85,7 @@ def all_manager_metrics() -> tuple[Metric, ...]:
         locked=False,
         certificate_end=NOW,
         backup_at=NOW,
+        autoscale={"web": AutoscaleStatus(metrics=(AutoscaleMetric(name="a", target=2, value=1),))},
         loop_lag=EventLoopMonitor(lambda _: None).metric(),
     )
 
