@@ -46,6 +46,7 @@ nav:
       - Volumes: volumes.md
       - Images: images.md
       - Load balancing: traffic.md
+      - Host networking and ports: host-networking.md
       - Host firewalls: firewalls.md
       - Service discovery: dns.md
       - HTTP ingress: ingress.md
