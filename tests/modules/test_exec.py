@@ -3,6 +3,7 @@
 from pathlib import Path
 
 import pytest
+from warren.model.sidecars import Sidecar
 from warren.testing.builders import a_spec
 
 from tests.in_memory.manager import InMemoryManager
@@ -24,6 +25,18 @@ def test_a_command_gets_its_input_and_returns_its_output(play: Play) -> None:
     assert (result["changed"], result["rc"], result["task_id"]) == (True, 0, "web-1-00001")
     assert result["stdout_lines"] == ["a b in /", "two"]
     assert (result["stderr"], result["cmd"]) == ("no", ["sh", "-c", script])
+
+
+def test_container_selects_a_sidecar(call: Call, manager: InMemoryManager) -> None:
+    manager.put(a_spec("db", sidecars=(Sidecar(name="tunnel", image="tunnel:1"),)))
+    options = {"task": "db", "cmd": "true"}
+
+    known, unknown = (
+        call(task("warren_exec", options | {"container": n})).result for n in ("tunnel", "x")
+    )
+
+    assert (known["rc"], known["task_id"].rsplit("-", 1)[0]) == (0, "db-1")
+    assert "db has no sidecar x" in unknown["msg"]
 
 
 def test_changed_when_and_failed_when_judge_by_its_output(play: Play) -> None:

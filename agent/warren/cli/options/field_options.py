@@ -5,12 +5,14 @@ manifest parser, so invalid values produce the same errors as in a file.
 """
 
 import argparse
+from dataclasses import is_dataclass
 from datetime import timedelta
 from enum import Enum
-from typing import Any, get_args, get_origin
+from typing import Any, get_args, get_origin, get_type_hints
 
 from warren.cli import common
 from warren.cli.common import Options
+from warren.model.errors import InvalidInput
 from warren.model.field_docs import DescribedField, bare_type, described, is_mapping, plain
 from warren.model.services import ServiceSpec
 from warren.model.units import Bytes
@@ -81,29 +83,33 @@ def _parse_object(text: str, field: DescribedField, flag: str) -> dict[str, Any]
     The key of the object's first field may be omitted.
     """
     fields = {each.name: each for each in field.inner}
-    lists = {name for name, each in fields.items() if get_origin(each.kind) is tuple}
-    lists |= {
-        f"{name}.{inner.name}"
-        for name, each in fields.items()
-        for inner in each.inner
-        if get_origin(inner.kind) is tuple
-    }
     found: dict[str, Any] = {}
     first, *rest = text.split(",")
     if first and "=" not in first:
         first = f"{field.inner[0].name}={first}"
     for part in (first, *rest):
         ((key, value),) = common.parse_pairs([part], flag).items()
-        outer, _, inner = key.partition(".")
-        target, name = (found.setdefault(outer, {}), inner) if inner else (found, key)
-        if key in lists:
-            target.setdefault(name, []).append(value)
-        else:
-            target[name] = value
+        _put(found, bare_type(get_args(field.kind)[0]), key, value)
     for key, each in fields.items():
         if is_mapping(each.kind) and key in found:
             found[key] = _with_nulls(found[key], each)
     return found
+
+
+def _put(found: dict[str, Any], kind: Any, key: str, value: str) -> None:
+    """Stores a value under its dotted key in an object of type `kind`. A list is appended to."""
+    name, _, rest = key.partition(".")
+    hint = bare_type(get_type_hints(kind).get(name))
+    if name in found and isinstance(found[name], dict) != bool(rest):
+        raise InvalidInput("is given both with and without nested keys", path=name)
+    if rest and is_dataclass(hint):
+        _put(found.setdefault(name, {}), hint, rest, value)
+    elif rest:
+        found.setdefault(name, {})[rest] = value
+    elif get_origin(hint) is tuple:
+        found.setdefault(name, []).append(value)
+    else:
+        found[name] = value
 
 
 def _with_nulls(texts: dict[str, str], field: DescribedField) -> dict[str, Any]:
