@@ -6,9 +6,11 @@ The imported tests are part of the `Mesh` contract. Here, their `mesh` fixture i
 import subprocess
 import sys
 from contextlib import ExitStack
+from dataclasses import replace
 
 import pytest
 from warren.drivers.balancer import selftest
+from warren.drivers.balancer.nftables import Nftables
 from warren.drivers.guard import NftablesGuard
 from warren.drivers.ports import GuardConfig
 from warren.drivers.wireguard.interface import WireGuard
@@ -16,7 +18,7 @@ from warren.drivers.wireguard.kernel import KernelDevice
 from warren.drivers.wireguard.peers import PeerChange
 from warren.model.callers import Callers
 from warren.model.errors import DriverError
-from warren.model.services import Protocol
+from warren.model.services import Port, Protocol
 from warren.testing.builders import a_mesh_key
 
 from tests.contract.drivers.network.test_mesh import (  # noqa: F401  # pytest collects them
@@ -26,6 +28,14 @@ from tests.contract.drivers.network.test_mesh import (  # noqa: F401  # pytest c
     test_peers_that_are_no_longer_named_go,
 )
 from tests.contract.support import namespaces
+from tests.contract.support.balancer_network import (
+    FIRST,
+    GATEWAY,
+    REMOTE,
+    Network,
+    a_service,
+    apply,
+)
 from tests.contract.support.namespaces import run
 from tests.contract.support.peers import a_config, a_peer
 
@@ -138,3 +148,25 @@ async def test_the_guard_loads_and_changes_its_rules():
     listed = run("nft list set ip warren_guard clients_tcp")
     assert ("10.2.0.0/16" in listed, "10.3.0.0/16" in listed) == (False, True)
     assert set((await guard.dropped()).reasons.values()) == {0}
+
+
+async def test_a_loopback_port_reaches_tasks_without_route_localnet():
+    """The rules rewrite addresses around the kernel's routing decisions, which vary by version."""
+    scoped = tuple(
+        Port(target=8080, published=80, protocol=each, address="127.0.0.1") for each in Protocol
+    )
+    balancer, heard = Nftables(layout="ranges"), []
+
+    with ExitStack() as stack:
+        network = Network(stack)
+        network.build()
+        for task in (FIRST, REMOTE):
+            await apply(balancer, replace(a_service(task, published=0), scoped_ports=scoped))
+            for verb in ("connect", "send"):
+                heard += network.connect(80, netns="", address="127.0.0.1", verb=verb)
+        from_outside = network.connect(80, netns=network.client)
+    await balancer.close()
+
+    expected = [[GATEWAY, task] for task in (FIRST, FIRST, REMOTE, REMOTE)]
+    assert [each.split()[:2] for each in heard] == expected
+    assert from_outside == ["refused"]

@@ -9,7 +9,7 @@ from warren.core.traffic import port_lists
 from warren.drivers.balancer.nftables import Nftables
 from warren.drivers.ports import HeldPort
 from warren.model.assignments import ServiceTraffic
-from warren.model.services import Port, PortMode, Protocol
+from warren.model.services import Affinity, Port, PortMode, Protocol
 from warren.testing.builders import a_service as a_stored_service
 from warren.testing.fake_balancer import FakeBalancer
 
@@ -119,6 +119,15 @@ async def test_a_small_range_can_have_other_numbers(balanced: Balanced) -> None:
     await apply(balanced.balancer, with_ports(Port(target=8078, target_end=8082, published=78)))
 
     assert balanced.answering(NODE, 80) == {FIRST, REMOTE}
+
+
+async def test_a_range_follows_pins_and_affinity(balanced: Balanced) -> None:
+    pinned = a_service(FIRST, REMOTE, weights=(100, 0), new=(REMOTE,), pin=(f"{CLIENT}/32",))
+    web = replace(with_ports(RANGE), endpoints=pinned.endpoints, pin=pinned.pin)
+
+    await apply(balanced.balancer, replace(web, affinity=Affinity.SOURCE))
+
+    assert (balanced.answering(NODE, 8080), balanced.answering(VIP, 8080)) == ({REMOTE}, {FIRST})
 
 
 async def test_a_range_in_mode_host_leads_to_local_tasks(balanced: Balanced) -> None:

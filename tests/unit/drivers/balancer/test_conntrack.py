@@ -8,6 +8,7 @@ from warren.drivers.balancer.conntrack import (
     Flow,
     dangling_connections,
     responsive_addresses,
+    selectors,
     stale_flows,
 )
 from warren.drivers.balancer.listeners import Listeners
@@ -155,3 +156,23 @@ def test_connections_to_a_removed_task_in_an_extra_network_are_found() -> None:
 
     assert dangling_connections([flow], config, lambda _: False, {NODE}) == {flow}
     assert dangling_connections([flow], CONFIG, lambda _: False, {NODE}) == set()
+
+
+def test_all_flows_to_one_task_are_deleted_with_one_call() -> None:
+    gone = {Flow(NODE, port, GONE, port) for port in range(10_000, 12_000)}
+    stale, valid = ({Flow(NODE, port, TASK, port) for port in each} for each in ((1, 2), (3,)))
+
+    assert list(selectors(gone | stale, gone | stale | valid)) == [
+        ("--orig-dst", NODE, "--orig-port-dst", "1", "--reply-src", TASK),
+        ("--orig-dst", NODE, "--orig-port-dst", "2", "--reply-src", TASK),
+        ("--orig-dst", NODE, "--reply-src", GONE),
+    ]
+
+
+def test_connections_to_a_removed_task_in_the_host_network_are_found() -> None:
+    flow, config = (
+        Flow("10.92.0.1", 80, "10.86.0.2", 80),
+        replace(CONFIG, mesh_network="10.86.0.0/16"),
+    )
+
+    assert dangling_connections([flow], config, lambda _: False, {NODE}) == {flow}
