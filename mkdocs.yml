@@ -33,6 +33,7 @@ nav:
       - Services: services.md
       - Health checks: health.md
       - Start order: start-order.md
+      - Sidecars and init containers: sidecars.md
       - Container security: container-security.md
       - Placement: placement.md
       - Rollouts: rollouts.md
