@@ -15,6 +15,7 @@
 #   maintain_drain_timeout   seconds to wait for a node to drain (default: 600)
 #   maintain_drain_deadline  time after which the node's tasks are stopped even without running replacements,
 #                            such as 5m (default: never)
+#   maintain_move_volumes    if yes, move each node's local volumes to other nodes instead of stopping their tasks
 #   maintain_ready_timeout   seconds to wait for a node to be ready again (default: 300)
 #   maintain_break_because   if set, take the lease from its current holder and record this reason
 #   warren_context           context to connect with (default: WARREN_ENDPOINTS or WARREN_CONTEXT, then the
@@ -30,7 +31,7 @@
       {{ lookup('warren.core.answers', maintain_nodes=[], maintain_tasks='',
                 maintain_reason='maintenance', maintain_lease_timeout=1800,
                 maintain_drain_timeout=600, maintain_drain_deadline='', maintain_ready_timeout=300,
-                maintain_break_because='') }}
+                maintain_move_volumes=false, maintain_break_because='') }}
   module_defaults:
     group/warren.core.warren:
       context: "{{ lookup('warren.core.context_name') | default(omit, true) }}"

@@ -12,6 +12,7 @@
 #   remove_keep_volumes     if yes, remove such a node anyway and leave its volumes on the host's disk
 #   maintain_lease_timeout  seconds to wait for another play to release the maintenance lease (default: 1800)
 #   maintain_drain_timeout  seconds to wait for a node to drain (default: 600)
+#   maintain_move_volumes   if yes, move the node's local volumes to other nodes during the drain
 #   maintain_break_because  if set, take the lease from its current holder and record this reason
 #   warren_context          context to connect with (default: WARREN_ENDPOINTS or WARREN_CONTEXT, then the
 #                           inventory's warren_cluster_name, then the current context)
@@ -26,7 +27,7 @@
                 remove_keep_volumes=false) }}
     maintain_answers: >-
       {{ lookup('warren.core.answers', maintain_lease_timeout=1800, maintain_drain_timeout=600,
-                maintain_break_because='')
+                maintain_move_volumes=false, maintain_break_because='')
          | combine({'maintain_reason': 'removal of ' ~ inventory_hostname}) }}
     # The node ID is preferred, because another host may have taken over the name.
     leave_id: >-

@@ -12,6 +12,7 @@
 #                           host; restore their data with restore-volume.yml
 #   maintain_lease_timeout  seconds to wait for another play to release the maintenance lease (default: 1800)
 #   maintain_drain_timeout  seconds to wait for a node to drain (default: 600)
+#   maintain_move_volumes   if yes, move the node's local volumes to other nodes during the drain
 #   maintain_break_because  if set, take the lease from its current holder and record this reason
 #   warren_context          context to connect with (default: WARREN_ENDPOINTS or WARREN_CONTEXT, then the
 #                           inventory's warren_cluster_name, then the current context)
@@ -38,7 +39,7 @@
     leave_option: replace_volumes
     maintain_answers: >-
       {{ lookup('warren.core.answers', maintain_lease_timeout=1800, maintain_drain_timeout=600,
-                maintain_break_because='')
+                maintain_move_volumes=false, maintain_break_because='')
          | combine({'maintain_reason': 'replacement of ' ~ replace_name}) }}
   module_defaults: &context
     group/warren.core.warren:
@@ -158,12 +159,20 @@
       delegate_to: localhost
       vars: *control_node
 
+    - name: List the volumes again, because the drain may have moved some
+      warren.core.warren_volume_info:
+      register: replace_volumes_now
+      delegate_to: localhost
+      vars: *control_node
+
     - name: Assign the node's volumes to the new host
       warren.core.warren_volume:
         name: "{{ item }}"
         state: released
         node: "{{ replace_name }}"
-      loop: "{{ replace_was.volumes }}"
+      loop: >-
+        {{ replace_volumes_now.volumes | selectattr('node', 'eq', replace_name) | map(attribute='name')
+           | select('in', replace_was.volumes) | list }}
       delegate_to: localhost
       vars: *control_node
       when: not ansible_check_mode

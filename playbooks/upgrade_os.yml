@@ -13,6 +13,7 @@
 #   maintain_drain_timeout   seconds to wait for a node to drain (default: 600)
 #   maintain_drain_deadline  time after which the node's tasks are stopped even without running replacements,
 #                            such as 5m (default: never)
+#   maintain_move_volumes    if yes, move each node's local volumes to other nodes instead of stopping their tasks
 #   maintain_ready_timeout   seconds to wait for the node and the managers to be ready (default: 300)
 #   maintain_break_because   if set, take the lease from its current holder and record this reason
 #   warren_context           context to connect with (default: WARREN_ENDPOINTS or WARREN_CONTEXT, then the
@@ -48,7 +49,8 @@
     upgrade_os_answers: "{{ lookup('warren.core.answers', upgrade_os_reboot='needed') }}"
     maintain_answers: >-
       {{ lookup('warren.core.answers', maintain_lease_timeout=1800, maintain_drain_timeout=600,
-                maintain_drain_deadline='', maintain_ready_timeout=300, maintain_break_because='')
+                maintain_drain_deadline='', maintain_ready_timeout=300, maintain_move_volumes=false,
+                maintain_break_because='')
          | combine({'maintain_nodes': [ansible_facts.warren_host.member.name],
                     'maintain_tasks': playbook_dir ~ '/tasks/upgrade_packages.yml',
                     'maintain_reason': 'upgrade of the operating system'}) }}

@@ -24,16 +24,29 @@
   vars: *control_node
   register: leave_volumes
 
+- name: Find the volumes that the drain will move
+  warren.core.warren_node:
+    name: "{{ leave_id }}"
+    availability: drain
+    move_volumes: true
+  vars: *control_node
+  register: leave_plan
+  check_mode: true
+  changed_when: false
+  when: maintain_answers.maintain_move_volumes and leave_node.exists and leave_node.nodes[0].state == 'ready'
+
 - name: Check that no volume data is abandoned by accident
   ansible.builtin.assert:
     that: leave_keeps_volumes or leave_names | length == 0
     fail_msg: >-
-      node {{ leave_name }} stores the data of these volumes: {{ leave_names | join(', ') }}; back them up with
-      backup-volume.yml, or allow leaving the data behind with -e {{ leave_option }}=yes
+      node {{ leave_name }} stores the data of these volumes: {{ leave_names | join(', ') }}; {{ 'they cannot move, so'
+      if maintain_answers.maintain_move_volumes else 'move them with -e maintain_move_volumes=yes,' }} back them up
+      with backup-volume.yml, or allow leaving the data behind with -e {{ leave_option }}=yes
     quiet: true
   vars:
     leave_names: >-
-      {{ leave_volumes.volumes | selectattr('node', 'eq', leave_name) | map(attribute='name') | list }}
+      {{ leave_volumes.volumes | selectattr('node', 'eq', leave_name) | map(attribute='name')
+         | reject('in', leave_plan.moving_volumes | default([])) | list }}
 
 - name: Check that the other managers are healthy
   ansible.builtin.include_tasks: managers_healthy.yml
@@ -61,6 +74,7 @@
           warren.core.warren_node:
             name: "{{ leave_id }}"
             availability: drain
+            move_volumes: "{{ maintain_answers.maintain_move_volumes or omit }}"
             lease: "{{ maintain_lease.claim }}"
             wait_drained: true
             wait_timeout: "{{ maintain_answers.maintain_drain_timeout }}"

@@ -32,6 +32,7 @@
         name: "{{ maintain_node }}"
         availability: drain
         drain_deadline: "{{ maintain_answers.maintain_drain_deadline | default(omit, true) }}"
+        move_volumes: "{{ maintain_answers.maintain_move_volumes or omit }}"
         lease: "{{ maintain_lease.claim }}"
         wait: true
         wait_timeout: "{{ maintain_answers.maintain_drain_timeout }}"
