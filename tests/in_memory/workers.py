@@ -24,6 +24,7 @@ from warren.model.views import MeshLink, NodeImages
 from warren.testing.builders import a_mesh_key
 
 from tests.in_memory.commands import ScriptedCommands
+from tests.in_memory.transfers import ScriptedTransfers
 from tests.unit.manager.manager_kit import ScriptedWorker
 
 HEARTBEAT_SECONDS = 1.0
@@ -45,6 +46,7 @@ class Hosts:
     """The next measurements, by node."""
     cut_links: set[tuple[str, str]] = field(default_factory=set)
     """The pairs of source and target between which the mesh drops all traffic."""
+    transfers: ScriptedTransfers = field(default_factory=ScriptedTransfers)
     rotate_keys: bool = True
     stop_tasks: bool = True
 
@@ -121,6 +123,10 @@ class SimulatedWorker:
                 self._session.say(ca_followed=warren_pb2.CaFollowed(step=message.ca_trust.step))
             case "exec_stream":
                 self._begin_stream(message.exec_stream.stream)
+            case "transfer":
+                result = self._hosts.transfers.answer(self._node.id, message.transfer)
+                if result is not None:
+                    self._session.say(transfer=result)
             case "heard" | "files" | "cancel":
                 pass
             case _:
@@ -155,7 +161,10 @@ class SimulatedWorker:
                 return "exec", warren_pb2.ExecResult(response=self._execute(request.command))
             case "measure":
                 return "measured", warren_pb2.MeshMeasured(links=self._links())
-            case "measure_volumes" | "delete_volume":
+            case "delete_volume":
+                self._hosts.transfers.deleted.append((self._node.id, "old copy"))
+                return "volumes", warren_pb2.VolumesAnswer()
+            case "measure_volumes":
                 return "volumes", warren_pb2.VolumesAnswer()
             case "images":
                 images = convert.to_message(self._images(request))

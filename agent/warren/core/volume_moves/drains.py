@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
 from warren.core.decisions import Decision, earliest, is_in_future
-from warren.core.placement import filters, pinning
+from warren.core.placement import filters, loads, pinning
 from warren.core.volume_moves import groups, requests
 from warren.core.volume_moves.groups import MoveGroup
 from warren.model.nodes import Availability, Node, NodeRole
@@ -112,22 +112,39 @@ def _next_step(group: MoveGroup, node: Node) -> _Step:
     for other in moving:
         if other in group.volumes or services & set(mounts.users(group.state, other.spec.name)):
             return _Step(reason=f"volume {name} is waiting for the move of {other.spec.name}")
-    arriving = Counter(each.move.target_id for each in moving if each.move is not None)
-
-    def rank(usage: filters.NodeInfo) -> tuple[int, int, int, str]:
-        own = sum(usage.live_by_service.get(each, 0) for each in services)
-        load = usage.tasks + arriving[usage.node.id]
-        return tried.count(usage.node.id), own, load, usage.node.spec.name
-
-    others = (each for each in group.nodes.values() if each.node.id != node.id)
-    workers = sorted((e for e in others if NodeRole.WORKER in e.node.spec.roles), key=rank)
     problems = []
-    for usage in workers:
+    for usage in _ranked_targets(group, node, tried):
         problems.append(group.target_problem(usage.node))
         if not problems[-1]:
             return _Step(target=usage.node)
     why = "; ".join(problems[:3]) + ("; ..." if len(problems) > 3 else "")
     return _Step(reason=f"no node can take volume {name}: {why or 'there is no other worker'}")
+
+
+def _ranked_targets(group: MoveGroup, node: Node, tried: tuple[str, ...]) -> list[filters.NodeInfo]:
+    """Returns the other workers, best first. Tasks and volumes count once they are on their way."""
+    services = {each.spec.name for each in group.services}
+    arriving = Counter(
+        each.move.target_id for each in group.state.volumes.values() if each.move and each.move.live
+    )
+    own_arriving = Counter[str]()
+    for task in loads.for_state(group.state).pending.values():  # Its volume may just have moved.
+        node_ids = {tie.node_id for tie in mounts.bindings(group.state, task.template)}
+        arriving.update(node_ids)
+        own_arriving.update(node_ids if task.service in services else ())
+
+    def rank(usage: filters.NodeInfo) -> tuple[int, int, int, str]:
+        own = sum(usage.live_by_service.get(each, 0) for each in services)
+        load = usage.tasks + arriving[usage.node.id]
+        return (
+            tried.count(usage.node.id),
+            own + own_arriving[usage.node.id],
+            load,
+            usage.node.spec.name,
+        )
+
+    others = (each for each in group.nodes.values() if each.node.id != node.id)
+    return sorted((e for e in others if NodeRole.WORKER in e.node.spec.roles), key=rank)
 
 
 def _restart(group: MoveGroup, node: Node, now: datetime) -> tuple[Command, ...]:

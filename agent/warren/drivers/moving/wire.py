@@ -108,7 +108,7 @@ class Connection:
 
     def _read(self, length: int) -> bytes:
         try:
-            data = self._reader.read(length)
+            data: bytes = self._reader.read(length)
         except OSError as error:
             raise _lost(error) from error
         if len(data) < length:
