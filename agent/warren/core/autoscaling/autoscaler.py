@@ -147,7 +147,7 @@ def _tasks(load: Load) -> float:
 
 
 def _number(value: float) -> str:
-    return f"{value:.0f}" if 100 <= value < 1e15 else f"{value:.3g}"
+    return f"{value:.0f}" if value >= 100 else f"{value:.3g}"
 
 
 def _continued(before: Tracking | None, service: Service, now: datetime) -> Tracking:

@@ -4,7 +4,6 @@ A load is a total for the whole service, in the unit of its target. Only ready t
 load that is not complete is a lower bound, so it can justify more tasks but never fewer.
 """
 
-import math
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
@@ -24,6 +23,7 @@ from warren.state.cluster import ClusterState
 
 CPU, MEMORY, REQUESTS = "cpu_percent", "memory_percent", "requests_per_second"
 PROMETHEUS = "prometheus"
+_QUERY_VALUE_MAX = 1e18
 
 Samples = Mapping[str, tuple[Sample, ...]]
 """The earlier samples of a service's counters, by metric."""
@@ -251,6 +251,6 @@ def _unusable(values: tuple[float, ...]) -> str:
         return "the query returned no data; append `or vector(0)` if that means no load"
     if len(values) > 1:
         return f"the query returned {len(values)} series; combine them, for example with sum()"
-    if not math.isfinite(values[0]) or values[0] < 0:
+    if not 0 <= values[0] <= _QUERY_VALUE_MAX:
         return f"the query returned {values[0]:g}, which is not a load"
     return ""

@@ -85,7 +85,7 @@ def test_a_fall_stops_at_the_highest_recommendation_in_the_window() -> None:
 
 @pytest.mark.parametrize(
     ("load", "replicas"),
-    [(44, 4), (44.5, 5), (31, 4), (30, 3), (60.5, 6), (63, 7), (0, 2), (1e308, 10)],
+    [(44, 4), (44.5, 5), (31, 4), (30, 3), (60.5, 6), (63, 7), (0, 2), (1e18, 10)],
 )
 def test_the_count_for_a_load(load: float, replicas: int) -> None:
     leader = Leader(4, min=2)

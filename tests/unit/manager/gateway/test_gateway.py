@@ -64,6 +64,17 @@ async def test_a_change_returns_its_diff_and_records_the_caller() -> None:
         assert put.body["after"]["replicas"] == 1
 
 
+async def test_a_put_keeps_the_count_of_an_autoscaled_service() -> None:
+    policy = {"max": 5, "cpu_percent": 50}
+    web = {"image": "nginx:1", "resources": {"limits": {"cpus": 1}}, "autoscale": policy}
+    async with a_site() as site:
+        await site.apply(a_spec(replicas=3), "replicas")
+
+        first, second = [await site.ask("PUT", "/services/web", web) for _ in range(2)]
+
+        assert (first.body["after"]["replicas"], second.body["changed"]) == (3, False)
+
+
 async def test_a_change_that_is_sent_again_is_made_once() -> None:
     async with a_site() as site:
         await site.apply(a_spec(replicas=2), "replicas")

@@ -6,8 +6,11 @@ from pathlib import Path
 
 import pytest
 from warren.api import convert, exposition, warren_pb2
+from warren.drivers.ports import IngressStats, RouteStats
 from warren.model.services import Bytes, ResourceLimits, Resources, TaskTemplate
 from warren.model.usages import HostUsage, NodeUsage, TaskUsage, Usage
+from warren.testing.builders import NOON
+from warren.testing.fake_edge import FakeIngress
 from warren.testing.fake_runtime import FakeRuntime
 from warren.worker.metrics import task_metrics, usages
 
@@ -88,3 +91,17 @@ async def test_a_worker_measures_usage_on_request(manager: FakeManager, tmp_path
     assert found.tasks == (replace(WEB_1, restarts=0),)
     assert found.measured_at is not None
     assert 0 < found.host.memory_bytes < found.host.memory_total_bytes
+
+
+async def test_the_autoscaler_gets_only_the_routes_that_it_asks_for_and_that_are_served() -> None:
+    class BusyIngress(FakeIngress):
+        async def figures(self) -> IngressStats:
+            return IngressStats(routes={"a": RouteStats(requests=7), "b": RouteStats(requests=9)})
+
+    collector = usages.UsageCollector(
+        FakeRuntime(), running=tuple, tasks=tuple, now=lambda: NOON, ingress=BusyIngress()
+    )
+
+    assert await collector.measure(routes=("a", "c")) == NodeUsage(
+        node="", measured_at=NOON, requests={"a": 7}
+    )
