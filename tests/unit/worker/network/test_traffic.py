@@ -93,6 +93,7 @@ async def test_an_assignment_is_applied_and_then_its_index_is_reported() -> None
                 vip_network="10.92.0.0/16",
                 task_network="10.88.0.0/14",
                 mesh_interface="warren0",
+                mesh_network="10.86.0.0/16",
                 gateway="10.88.1.1",
             )
         ]
