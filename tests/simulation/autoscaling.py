@@ -20,7 +20,14 @@ from warren.core.rollouts import starts
 from warren.model.autoscaling import AutoscalePolicy, PrometheusTarget, QueryResult, ScalingStep
 from warren.model.rollouts import CanaryStep, Strategy, UpdatePolicy
 from warren.model.routes import Route
-from warren.model.services import Bytes, Port, ResourceReservations, Resources, Service
+from warren.model.services import (
+    Bytes,
+    Port,
+    ResourceLimits,
+    ResourceReservations,
+    Resources,
+    Service,
+)
 from warren.model.tasks import DesiredState, Task, TaskState
 from warren.model.usages import NodeUsage, TaskUsage, Usage
 from warren.state.commands import ScaleService
@@ -58,7 +65,7 @@ UPDATES = (
 class AutoscaleSimulation(World):
     """A single run. `run_phases` raises AssertionError if an invariant is violated."""
 
-    def __init__(self, seed: int) -> None:
+    def __init__(self, seed: int, *, cpu_limit: float = 0) -> None:
         self.random = random.Random(seed)
         self.has_faults = seed % 2 == 1
         self.metric = list(TARGETS)[seed // 2 % len(TARGETS)]
@@ -73,7 +80,7 @@ class AutoscaleSimulation(World):
             autoscale=self.policy,
             ports=(Port(target=80),),
             routes=(Route(host="shop.example"),),
-            resources=Resources(reservations=RESERVED),
+            resources=Resources(reservations=RESERVED, limits=ResourceLimits(cpus=cpu_limit)),
             update=self.random.choice(UPDATES),
         )
         nodes = [a_node(f"w{number}", edge=number < 3) for number in (1, 2, 3)]
@@ -82,7 +89,7 @@ class AutoscaleSimulation(World):
         self.demand = 1.0
         """The mean load, as a number of tasks."""
         self._load = 0.0
-        self._start_seconds = self.random.choice([1, 3, 15])
+        self.start_seconds = self.random.choice([1, 3, 15])
         self._totals: defaultdict[str, float] = defaultdict(float)
         """The counters: CPU seconds by task ID, and requests by node ID."""
         self._tracking: Tracking | None = None
@@ -94,10 +101,10 @@ class AutoscaleSimulation(World):
     def service(self) -> Service:
         return self.state.services["web"]
 
-    def run_phases(self) -> None:
-        """Steps the load up and down, and checks the answer to each step."""
+    def run_phases(self, *demands: float) -> None:
+        """Steps the load through the demands, or random ones, and checks the answer to each."""
         self._run_for(20, faults=False)
-        for demand in (self.random.uniform(4, 14), self.random.uniform(0, 3), 6.0):
+        for demand in demands or (self.random.uniform(4, 14), self.random.uniform(0, 3), 6.0):
             self._phase(demand)
 
     def _phase(self, demand: float) -> None:
@@ -145,7 +152,7 @@ class AutoscaleSimulation(World):
     def _news(self, task: Task) -> dict[str, Any] | None:
         is_starting = task.status.state is TaskState.ASSIGNED
         if is_starting and task.desired is not DesiredState.STOPPED:
-            return super()._news(task) if self._age(task.created_at) > self._start_seconds else None
+            return super()._news(task) if self._age(task.created_at) > self.start_seconds else None
         return super()._news(task)
 
     def _age(self, moment: datetime) -> float:
@@ -155,8 +162,9 @@ class AutoscaleSimulation(World):
         """Spreads one second of load over the ready tasks and the ingress nodes."""
         self._load = 50 * self.demand * self.random.uniform(1 - NOISE, 1 + NOISE)
         ready = loads.ready_tasks(self.state, self.service.spec)
+        limit = self.service.spec.resources.limits.cpus or math.inf
         for task in ready:
-            self._totals[task.id] += self._load / 100 * RESERVED.cpus / len(ready)
+            self._totals[task.id] += min(limit, self._load / 100 * RESERVED.cpus / len(ready))
         for node_id in ("w1", "w2"):
             self._totals[node_id] += self._load / 2
 

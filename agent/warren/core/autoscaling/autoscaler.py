@@ -187,7 +187,9 @@ def _next_count(
     if demand.recommended > current:
         lowest = min(each.replicas for each in windows.within(history, now, policy.scale_up_window))
         if lowest > current:
-            return lowest, _with_bound(demand, lowest)
+            # Saturated tasks hide load. The earlier values are lower only because there were fewer.
+            replicas = demand.recommended if demand.highest.is_saturated else lowest
+            return replicas, _with_bound(demand, replicas)
         window = format_duration(policy.scale_up_window)
         return current, f"waiting for the load to stay high for {window}: {demand.summary}"
     if demand.needed > current:

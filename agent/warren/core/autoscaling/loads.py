@@ -24,6 +24,8 @@ from warren.state.cluster import ClusterState
 CPU, MEMORY, REQUESTS = "cpu_percent", "memory_percent", "requests_per_second"
 PROMETHEUS = "prometheus"
 _QUERY_VALUE_MAX = 1e18
+_SATURATION = 0.9
+"""The fraction of their CPU limit from which tasks count as saturated."""
 
 Samples = Mapping[str, tuple[Sample, ...]]
 """The earlier samples of a service's counters, by metric."""
@@ -60,6 +62,8 @@ class Load:
     """The load that one task should have."""
     total: float | None = None
     is_complete: bool = False
+    is_saturated: bool = False
+    """True if the tasks run at their limit, so that the load may be much higher than it appears."""
     problem: str = ""
     """The reason why the load is not complete, or empty if it only needs another reading."""
     samples: tuple[Sample, ...] = ()
@@ -139,9 +143,11 @@ def _cpu(
         if (used := readings.tasks.get(task.id)) and (at := _measured_at(readings, task.node_id))
     }
     rate = rates.advance(samples, Sample(at=now, counters=counters))
+    limit = spec.resources.limits.cpus * len(counters)
     return Load(
         metric=CPU,
         target=target,
+        is_saturated=0 < _SATURATION * limit <= (rate.per_second or 0),
         total=None if rate.per_second is None else 100 * rate.per_second / basis,
         is_complete=rate.is_complete and len(counters) == len(tasks),
         problem=_unmeasured(state, tasks, readings),
