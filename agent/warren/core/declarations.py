@@ -143,6 +143,8 @@ def _still_mounts(state: ClusterState, service: str, name: str) -> bool:
     found = state.services.get(service)
     if found is None or found.removing:
         return False
+    if name in mounts.slot_volumes(found.spec, found.spec.replicas):
+        return True
     return any(mount.source == name for mount in mounts.volume_mounts(found.spec))
 
 
