@@ -45,6 +45,7 @@ nav:
       - Secrets and configs: secrets.md
       - Private registries: registries.md
       - Volumes: volumes.md
+      - Stateful services: stateful.md
       - Images: images.md
       - Load balancing: traffic.md
       - Host networking and ports: host-networking.md

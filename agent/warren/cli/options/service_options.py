@@ -267,7 +267,7 @@ def _add_shared(parser: argparse.ArgumentParser) -> None:
         default=[],
         metavar="source=VOLUME,target=PATH[,type=bind|tmpfs][,read_only=true][,size=64MiB][,mode=1777]",
         help="mount a volume, a host path or a tmpfs; from_image=true populates a new volume "
-        "from the image (repeatable)",
+        "from the image, and per_slot=true gives each slot its own (repeatable)",
     )
     field_options.add_options(parser)
     update_options.add_options(parser)
