@@ -218,7 +218,9 @@ class _SlotReconciler:
             if not (slot.served and self.room.blocked(slot)):
                 self._stop_if_allowed(old)
         else:
-            if old is not None and self.room.must_stop_first(old):
+            # The previous batch may free a device in this decision, so `_wait` decides in the next.
+            has_devices = self.service.spec.resources.reservations.device_amounts
+            if old is not None and not has_devices and self.room.must_stop_first(old):
                 self._stop_if_allowed(old)
             self._create(slot, desired.revision)
 
