@@ -36,6 +36,7 @@ nav:
       - Sidecars and init containers: sidecars.md
       - Container security: container-security.md
       - Placement: placement.md
+      - GPUs: gpus.md
       - Rollouts: rollouts.md
       - Autoscaling: autoscaling.md
       - Jobs: jobs.md
@@ -74,6 +75,7 @@ nav:
       - WireGuard mesh: mesh.md
       - Node conditions: node-conditions.md
       - Metrics: metrics.md
+      - Log shipping: log-shipping.md
       - Audit trail: audit.md
       - Dashboard: dashboard.md
       - Troubleshooting: troubleshooting.md

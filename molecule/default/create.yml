@@ -44,6 +44,7 @@
           warren_sandbox_reserve: 1
           warren_bundle: {{ project }}/bundle
           warren_ingress: true
+          warren_allow_devices: [nvidia.com/gpu]
           warren_containerd_registries:
             - host: 10.78.0.1:5000
               insecure: true

@@ -13,6 +13,7 @@ from warren.api import convert, warren_pb2, warren_pb2_grpc
 from warren.config import Config
 from warren.drivers.ports import ImageStore, SandboxReserve
 from warren.model.assignments import Assignment, ManagerAddress
+from warren.model.cdi import CdiSpecs
 from warren.model.clusters import ClusterSpec
 from warren.model.nodes import NodeMesh, NodeRole
 from warren.model.services import RestartPolicy, TaskTemplate
@@ -252,6 +253,7 @@ class RunningWorker:
             roles=(NodeRole.WORKER,),
         )
         self.host_ends = False
+        self.read_cdi_specs: Callable[[], CdiSpecs] | None = None
         self._stop = asyncio.Event()
         write_node_file(self.config.state_dir, self.member)
 
@@ -269,6 +271,7 @@ class RunningWorker:
                 mounts=fake_mount_drivers(self.directory),
                 images=self.images,
                 reserve=self.reserve,
+                read_cdi_specs=self.read_cdi_specs,
             ),
             connect=lambda address: grpc.aio.insecure_channel(
                 address, options=[("grpc.use_local_subchannel_pool", 1)]
