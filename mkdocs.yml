@@ -46,6 +46,7 @@ nav:
       - Secrets and configs: secrets.md
       - Private registries: registries.md
       - Volumes: volumes.md
+      - Moving volumes: moving-volumes.md
       - Stateful services: stateful.md
       - Images: images.md
       - Load balancing: traffic.md

@@ -95,6 +95,21 @@ async def test_a_change_based_on_a_stale_version_is_rejected() -> None:
         assert (said.status, said.body["error"]) == (409, "Conflict")
 
 
+async def test_a_move_of_a_volume_has_endpoints() -> None:
+    async with a_site() as site:
+        await site.ask("PUT", "/volumes/data", {"node": "m1"})
+
+        moved = await site.ask("POST", "/volumes/data/move", {"node": "m1"})
+        refused = await site.ask("POST", "/volumes/data/move", {"node": "w9"})
+        canceled = await site.ask("POST", "/volumes/data/move/cancel")
+        drained = await site.ask("POST", "/nodes/m1/drain", {"move_volumes": True})
+
+        assert (moved.body["changed"], moved.body["target"]) == (False, "m1")
+        assert refusal(refused) == (400, "InvalidInput", "node: there is no node w9")
+        assert canceled.body == {"changed": False}
+        assert drained.body["moving_volumes"] == ["data"]
+
+
 async def test_actions_and_declarations_have_endpoints() -> None:
     async with a_site() as site:
         declared = await site.ask(

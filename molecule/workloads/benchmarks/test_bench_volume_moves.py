@@ -1,0 +1,67 @@
+"""Compares the throughput of a volume's move with that of plain TCP through the mesh."""
+
+import shlex
+from concurrent.futures import ThreadPoolExecutor
+
+from conftest import on_host
+from support.volume_moves import assert_counts_on, counting, fill, volume_of
+from warren.client import volume_moves
+
+NAME = "bench-move"
+MEGABYTES = 768
+PORT = 19872
+SEND = f"""
+import socket, sys
+with socket.create_server((sys.argv[1], {PORT})) as listener, open(sys.argv[2], "rb") as file:
+    listener.settimeout(30)
+    with listener.accept()[0] as connection:
+        connection.sendfile(file)
+"""
+RECEIVE = f"""
+import socket, sys, time
+for _ in range(200):
+    connection = socket.socket()
+    if connection.connect_ex((sys.argv[1], {PORT})) == 0:
+        break
+    time.sleep(0.05)
+began, buffer, total = time.monotonic(), bytearray(1 << 20), 0
+while count := connection.recv_into(buffer):
+    total += count
+print(total, time.monotonic() - began)
+"""
+"""Receives the bytes and discards them, so the mesh is the only limit."""
+
+
+def test_a_move_against_plain_tcp(client, capsys):
+    with counting(client, NAME, "w1") as path:
+        fill("w1", f"{path}/random", MEGABYTES)
+        plain = _plain_seconds(client, "w1", "w2")
+        move = volume_moves.wait(client, client.move_volume(NAME, "w2")).move
+        assert_counts_on(client, NAME, "w2")
+        (task,) = (each for each in client.get_service(NAME).tasks if each.ready)
+
+    assert move.copied_bytes >= MEGABYTES << 20
+    whole = (move.ended_at - move.started_at).total_seconds()
+    stop = (task.status.since - move.stopped_at).total_seconds()
+    with capsys.disabled():
+        print(
+            f"\n{MEGABYTES} MiB: plain TCP {MEGABYTES / plain:.0f} MiB/s; the move, from its start "
+            f"to the switch, {MEGABYTES / whole:.0f} MiB/s ({plain / whole:.0%}); the service was "
+            f"stopped for {stop:.1f} s"
+        )
+
+
+def _plain_seconds(client, source, target):
+    address = client.get_node(source).node.mesh.address
+    file = f"/var/lib/warren-volumes/{volume_of(client, NAME).directory}/random"
+    on_host(source, f"cat {file} > /dev/null")  # Both transfers then read from the page cache.
+    with ThreadPoolExecutor() as pool:
+        sent = pool.submit(_python, source, SEND, address, file)
+        total, seconds = _python(target, RECEIVE, address).split()
+        sent.result()
+    assert int(total) == MEGABYTES << 20
+    return float(seconds)
+
+
+def _python(node, program, *arguments):
+    return on_host(node, shlex.join(("/opt/warren/venv/bin/python", "-c", program, *arguments)))
