@@ -218,9 +218,7 @@ class _SlotReconciler:
             if not (slot.served and self.room.blocked(slot)):
                 self._stop_if_allowed(old)
         else:
-            # The previous batch may free a device in this decision, so `_wait` decides in the next.
-            has_devices = self.service.spec.resources.reservations.device_amounts
-            if old is not None and not has_devices and self.room.must_stop_first(old):
+            if old is not None and self.room.must_stop_first(old) and not self._may_free_device():
                 self._stop_if_allowed(old)
             self._create(slot, desired.revision)
 
@@ -236,6 +234,15 @@ class _SlotReconciler:
                 self.stop(old)
         elif self._can_stop(old) and (not self.room.obstacle(slot) or self._drain_pinning(old)):
             self._stop_if_allowed(old)
+
+    def _may_free_device(self) -> bool:
+        """Returns whether a slot has two tasks with devices, one of which this decision may stop.
+
+        `_wait` then decides in the next decision whether another old task must stop first.
+        """
+        if not self.service.spec.resources.reservations.device_amounts:
+            return False
+        return any(len(slot.wanted) > 1 for slot in self.slots)
 
     def _is_overdue(self, old: Task) -> bool:
         """Returns whether the drain deadline of the task's node has passed."""

@@ -30,6 +30,19 @@ def test_the_list_shows_reserved_and_offered_devices(warren: Run, manager: InMem
     assert node["description"]["devices"]["groups"][0]["names"] == ["0", "1", "2", "3"]
 
 
+@pytest.mark.parametrize(("devices", "order", "least"), [(2, "stop", 1), (3, "start", 2)])
+def test_a_dry_run_shows_whether_tasks_stop_first(
+    warren: Run, manager: InMemoryManager, devices: int, order: str, least: int
+) -> None:
+    manager.add_node(a_gpu_node("w4", devices))
+    warren("service", "create", "web", "web:1", "--gpus", "1", "--replicas", "2")
+
+    plan = warren("service", "update", "web", "--image", "web:2", "--dry-run").out
+
+    assert plan.count(f"replace on w4 ({order} first)") == 2, plan
+    assert f"lowest capacity {least}/2" in plan
+
+
 @pytest.mark.parametrize(
     ("options", "error"),
     [
