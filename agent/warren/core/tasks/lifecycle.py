@@ -172,6 +172,8 @@ class Wait:
     """Waits until something changes, or until the given time."""
 
     until: datetime | None = None
+    then_poll: bool = False
+    """True if the runtime should be polled afterward, because a container is about to exit."""
 
 
 Action = EnsureImage | Start | InspectExit | Stop | Remove | Purge | Wait

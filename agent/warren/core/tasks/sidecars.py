@@ -19,7 +19,7 @@ A sidecar is ready when it runs and is healthy, and an init container when it ha
 `status_of` combines all containers into the status that the task reports.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
@@ -48,6 +48,8 @@ from warren.model.units import format_duration
 
 GRACE_MIN = timedelta(seconds=2)
 """The time that each container has to stop, even if the task's grace period has passed."""
+_POLL_DELAY_MIN = timedelta(milliseconds=50)
+_FREQUENT_POLLS_FOR = timedelta(seconds=2)
 _RUNNING, _EXITED = InstanceState.RUNNING, InstanceState.EXITED
 
 
@@ -158,6 +160,8 @@ def _with_waiting_reason(task: Task, status: TaskStatus, members: Iterable[_Memb
     if member is None or not (is_running or status.state is TaskState.STARTING):
         return status
     name, known = member.spec.name, member.progress
+    if is_running:  # The own container's last line is from an earlier attempt.
+        status = replace(status, last_log="")
     if known.checks.health is Health.UNHEALTHY:
         message = f"{task.name}/{name}: {health.explain(known.checks)}"
     elif known.message and not member.is_running:
@@ -193,9 +197,29 @@ def _run(context: TaskContext, task: Task, action: Action) -> TaskStep:
         wanted.append(action)
     elif all(member.is_ready for member in members):
         wanted.append(replace(action, sandbox_id=sandbox_id))
-    times = [each.until for each in wanted if isinstance(each, Wait) and each.until is not None]
-    urgent = (each for each in wanted if not isinstance(each, Wait))
-    return TaskStep(progress=progress, action=next(urgent, Wait(until=min(times, default=None))))
+    wanted += [_poll_soon(member, context.now) for member in members]
+    return TaskStep(progress=progress, action=_most_urgent(wanted))
+
+
+def _most_urgent(actions: Sequence[Action]) -> Action:
+    """Returns the first action that is not a wait, or else the wait that ends first."""
+    timed = {a.until: a for a in actions if isinstance(a, Wait) and a.until is not None}
+    wait = timed[min(timed)] if timed else Wait()
+    return next((each for each in actions if not isinstance(each, Wait)), wait)
+
+
+def _poll_soon(member: _Member, now: datetime) -> Wait:
+    """Polls often while an init container is new, because most of them exit at once.
+
+    A busy runtime announces an exit before it has recorded it, and the next regular poll would
+    delay the task by up to a second.
+    """
+    if not (member.spec.once and member.is_running and member.current):
+        return Wait()
+    ran_for = abs(now - (member.current.started_at or now))
+    if ran_for > _FREQUENT_POLLS_FOR:
+        return Wait()
+    return Wait(until=now + max(ran_for / 2, _POLL_DELAY_MIN), then_poll=True)
 
 
 def _members(task: Task, progress: TaskProgress, instances: tuple[Instance, ...]) -> list[_Member]:

@@ -301,6 +301,8 @@ class TaskRunner:
         match action:
             case lifecycle.Wait():
                 await self._wait(action.until)
+                if action.then_poll:
+                    self._context.observer.request_poll()
             case lifecycle.EnsureImage():
                 await self._ensure_image(action)
             case lifecycle.Start():

@@ -10,6 +10,7 @@ import yaml
 from warren.model.checks import HealthCheck, TcpCheck
 from warren.model.images import ImageFindings
 from warren.model.sidecars import Sidecar
+from warren.model.tasks import Health
 
 from tests.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import CliResult, Run
@@ -125,6 +126,15 @@ def test_a_dry_run_shows_the_changed_key_of_a_sidecar(apply: Apply) -> None:
 
     (line,) = (line for line in planned.out.splitlines() if "sidecars" in line)
     assert all(part in line for part in ("sidecars[0].image", "tunnel:1", "tunnel:2"))
+
+
+def test_ps_shows_the_last_line_of_a_failed_sidecar(warren: Run, manager: InMemoryManager) -> None:
+    warren("service", "create", "web", "web:1", "--sidecars", "tunnel,image=tunnel:1")
+    message = "not ready: web.1/tunnel: exit code 1"
+
+    manager.change_task("web.1", message=message, health=Health.UNHEALTHY, last_log="no route")
+
+    assert f"{message}; last log line: no route" in warren("ps", "web").out
 
 
 def test_the_option_takes_nested_keys(warren: Run, manager: InMemoryManager) -> None:

@@ -200,6 +200,21 @@ async def test_an_init_container_fails_at_its_timeout_even_if_it_then_exits_with
 
 
 @in_virtual_time
+async def test_the_end_of_a_short_init_container_is_noticed_without_an_exit_event(
+    tmp_path: Path,
+) -> None:
+    runtime, task = RecordingRuntime(migrate=Program()), with_sidecars(MIGRATE)
+    runtime.hold["wait_end"] = asyncio.Event()
+
+    async with an_agent(tmp_path, runtime, [task]) as agent:
+        await asyncio.sleep(0.2)
+        runtime.exit(task.id, 0, container="migrate")
+        await asyncio.sleep(0.2)
+
+    assert agent.status(task).state is TaskState.RUNNING
+
+
+@in_virtual_time
 async def test_waiting_init_containers_do_not_hold_the_start_slots(tmp_path: Path) -> None:
     waiting = [with_sidecars(MIGRATE, slot=slot + 2) for slot in range(MAX_CONCURRENT_STARTS)]
 
