@@ -27,6 +27,11 @@ def test_the_file_overrides_the_defaults(tmp_path: Path) -> None:
         ('metrics_address = "mesh:99999"', "metrics_address: must be unix, mesh:PORT or off"),
         ('bind_paths = ["srv"]', "bind_paths: 'srv' is not an absolute path without '..'"),
         ('allow_devices = ["/srv"]', "allow_devices: '/srv' is not a path under /dev"),
+        (
+            'allow_devices = ["gpu"]',
+            "allow_devices: 'gpu' is not a CDI device kind, such as nvidia.com/gpu, or a path "
+            "under /dev",
+        ),
         ('allow_devices = "/dev/kvm"', "allow_devices: must be a list of paths"),
         (
             'allow_capabilities = ["NET_ADMN"]',

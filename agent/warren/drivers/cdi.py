@@ -7,6 +7,7 @@ specs and devices are not affected.
 
 import json
 import os
+import re
 import stat
 from collections.abc import Iterator, Mapping, Sequence
 from functools import lru_cache
@@ -22,7 +23,9 @@ from warren.model.errors import InvalidInput
 SPEC_DIRS = (Path("/etc/cdi"), Path("/var/run/cdi"))
 """The standard directories. An entry in a later one replaces one of the same name."""
 SIZE_MAX_BYTES = 4 * 2**20
+ENTRIES_MAX = 1000
 
+_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_.:-]{0,127}")
 _EDITS = ("env", "devicenodes", "mounts", "hooks", "additionalgids")
 _STAGES = (
     "prestart",
@@ -75,16 +78,14 @@ def _read_file(path: Path) -> Iterator[CdiDevice | str]:
         if problem := KIND.check(kind):
             raise InvalidInput(problem)
         common, entries = _edits(spec), _objects(spec, "devices")
-        if not entries:
-            raise InvalidInput("it lists no devices")
+        if not 0 < len(entries) <= ENTRIES_MAX:
+            raise InvalidInput(f"it must list 1 to {ENTRIES_MAX} devices")
     except InvalidInput as error:
         yield str(error)
         return
     for entry in entries:
         try:
-            yield CdiDevice(
-                kind=kind, name=_text(entry, "name"), edits=_edits(entry), common=common
-            )
+            yield CdiDevice(kind=kind, name=_name(entry), edits=_edits(entry), common=common)
         except InvalidInput as error:
             yield str(error)
 
@@ -112,6 +113,13 @@ def _parse(content: bytes, *, is_json: bool) -> object:
     YAML scalars stay text. Otherwise, the name `1:0` of a MIG device would be the number 60.
     """
     return json.loads(content) if is_json else yaml.load(content, yaml.BaseLoader)
+
+
+def _name(entry: _Fields) -> str:
+    name = _text(entry, "name")
+    if not _NAME.fullmatch(name):
+        raise InvalidInput(f"{name!a} is not a valid device name")
+    return name
 
 
 def _edits(parent: _Fields) -> ContainerEdits:
