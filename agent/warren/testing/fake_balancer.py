@@ -85,7 +85,8 @@ class FakeBalancer:
         if port.address or not address:
             return port.address == address
         assert self.config is not None, "services exist only after an apply"
-        return IPv4Address(address) not in IPv4Network(self.config.vip_network)
+        excluded = (self.config.vip_network, self.config.mesh_network if port.count > 1 else "")
+        return not any(IPv4Address(address) in IPv4Network(each) for each in excluded if each)
 
     def _published(
         self, service: ServiceTraffic, port: Port, source: str

@@ -17,6 +17,7 @@ import logging
 import re
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence, Set
+from functools import cache
 from ipaddress import IPv4Address, IPv4Network
 from pathlib import Path
 from typing import NamedTuple
@@ -161,7 +162,7 @@ def stale_flows(
         destination = IPv4Address(flow.destination)
         target = (flow.reply_address, flow.reply_port)
         is_local = flow.destination in local or destination.is_loopback
-        frontend = _scoped_frontend(flow, config, scoped, is_local=is_local)
+        frontend = _scoped_frontend(flow, config, scoped, is_local=is_local) if scoped else None
         if frontend is not None:
             port = flow.port if frontend.target == ANY_PORT else frontend.target
             if flow.reply_address not in frontend.addresses or flow.reply_port != port:
@@ -189,12 +190,16 @@ def _scoped_frontend(
     flow: Flow, config: BalancerConfig, scoped: Sequence[ScopedFrontend], *, is_local: bool
 ) -> ScopedFrontend | None:
     address = flow.destination
-    is_excluded = (
-        is_loopback(address) or address.startswith("169.254.") or address == config.gateway
-    )
+    excluded = ("127.0.0.0/8", "169.254.0.0/16", config.gateway, config.mesh_network)
+    is_excluded = any(IPv4Address(address) in _network(each) for each in excluded if each)
     addresses = (address, "") if is_local and not is_excluded else (address,)
     found = (each for each in scoped if each.span.address in addresses and each.covers(flow.port))
     return next((each for each in found if is_local or each.is_virtual), None)
+
+
+@cache
+def _network(text: str) -> IPv4Network:
+    return IPv4Network(text)
 
 
 def dangling_connections(

@@ -64,7 +64,7 @@ def _dispatch(
     config: BalancerConfig, frontend: ScopedFrontend, chain: str
 ) -> Iterator[tuple[str, str]]:
     """Yields the rules that recognize the frontend's connections, each with its chain."""
-    match, is_served = _match(frontend), bool(frontend.distribution.shares)
+    match, is_served = _match(config, frontend), bool(frontend.distribution.shares)
     if frontend.is_virtual:
         yield "virtual", f"{match} goto {chain}"
     elif port_spans.is_loopback(frontend.span.address):
@@ -80,9 +80,12 @@ def _dispatch(
             yield "refusals", f"{match} reject{reset}"
 
 
-def _match(frontend: ScopedFrontend) -> str:
+def _match(config: BalancerConfig, frontend: ScopedFrontend) -> str:
     first, last, protocol, address = frontend.span
     parts = [f"ip daddr {address}"] if address else []
+    if not address and config.mesh_network:
+        # Nodes listen on arbitrary ports of their mesh address, for example to move a volume.
+        parts.append(f"ip daddr != {config.mesh_network}")
     parts.append(f"{protocol.value} dport {port_spans.format_range(first, last)}")
     if frontend.held:
         parts.append(f"{protocol.value} dport != {_set(map(str, sorted(frontend.held)))}")

@@ -15,6 +15,7 @@ from warren.testing.fake_balancer import FakeBalancer
 
 from tests.contract.support.balancer_network import (
     CLIENT,
+    CONFIG,
     FIRST,
     GATEWAY,
     MESH,
@@ -113,6 +114,15 @@ async def test_a_range_ends_at_its_last_port(balanced: Balanced) -> None:
 
     await apply(balanced.balancer, with_ports(replace(RANGE, target_end=8079)))
     assert balanced.answering(NODE, 8080) == balanced.answering(VIP, 8080) == set()
+
+
+async def test_a_range_leaves_the_mesh_address_to_the_node(balanced: Balanced) -> None:
+    config = replace(CONFIG, mesh_network="10.86.0.0/16")
+
+    await balanced.balancer.apply(config, {"web": with_ports(RANGE)})
+
+    assert balanced.answering(MESH, 8080) == set()
+    assert balanced.answering(NODE, 8080) == {FIRST, REMOTE}
 
 
 async def test_a_small_range_can_have_other_numbers(balanced: Balanced) -> None:
