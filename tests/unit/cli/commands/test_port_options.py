@@ -2,6 +2,9 @@
 
 from pathlib import Path
 
+import pytest
+from warren.model.services import Port
+
 from tests.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Run
 
@@ -25,3 +28,19 @@ def test_a_dry_run_says_that_no_node_allows_host_networking(warren: Run, tmp_pat
     ran = warren("apply", "-f", str(file), "--dry-run")
 
     assert "no node lets tasks use the host network (allow_host_network)" in ran.out
+
+
+def test_a_compose_service_can_move_to_the_host_network(
+    warren: Run, manager: InMemoryManager, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    text = "name: shop\nservices:\n  web: {image: 'web:1', ports: ['81:80']MORE}\n"
+    Path("compose.yaml").write_text(text.replace("MORE", ""))
+    warren("compose", "up")
+    Path("compose.yaml").write_text(text.replace("MORE", ", network_mode: host"))
+
+    ran = warren("compose", "up", "--detach")
+
+    spec = manager.state.services["shop-web"].spec
+    assert ran.code == 0, ran.err
+    assert (spec.ports, spec.allow_from, spec.open_ports) == ((Port(target=80),), (), False)
