@@ -97,10 +97,10 @@ def _check_changes(stored: Volume, spec: VolumeSpec) -> None:
             )
             raise InvalidInput(message, path=f"{spec.name}.{name}")
     if stored.spec.node != spec.node and spec.node != stored.node_name:
-        where = f"the volume is on {stored.node_name}, and " if stored.node_name else ""
+        where = f"the volume is on {stored.node_name}; " if stored.node_name else ""
         message = (
-            f"{where}this can only be changed with warren volume move {spec.name}, which takes the "
-            f"data along, or warren volume release {spec.name}, which does not"
+            f"{where}change its node with warren volume move {spec.name} (move: true), or "
+            f"without the data with warren volume release {spec.name}"
         )
         raise InvalidInput(message, path=f"{spec.name}.node")
     if stored.removing:

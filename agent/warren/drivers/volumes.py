@@ -49,6 +49,12 @@ class LocalVolumes:
 
     def _create(self, volume: Volume, path: Path) -> None:
         """Creates the directory atomically, so that it never exists without its owner and mode."""
+        for old in volume.leftovers:
+            if not old.is_incoming:  # An empty directory would confirm the move, and delete this.
+                raise DriverError(
+                    f"{path} is missing; {old.node_name} still has its old copy, "
+                    f"{volume.spec.name}.{old.id}"
+                )
         new = path.with_name(f".{path.name}.new")
         new.mkdir(mode=0o700, exist_ok=True)
         os.chown(new, volume.spec.uid, volume.spec.gid)

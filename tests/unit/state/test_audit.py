@@ -173,6 +173,8 @@ BY_THE_CLUSTER = {
     "ForgetCertificate",
     "ForgetService",
     "ForgetVolume",
+    "ForgetVolumeLeftover",
+    "SetVolumeMove",
     "OfferNodeKey",
     "RecordAnalysis",
     "RemoveTask",

@@ -112,7 +112,7 @@ class Connection:
         except OSError as error:
             raise _lost(error) from error
         if len(data) < length:
-            raise ConnectionLost("the source closed the connection")
+            raise ConnectionLost("the source ended the transfer, or its agent was restarted")
         return data
 
 

@@ -243,6 +243,16 @@ def test_a_volume_that_does_not_fit_is_not_copied(
     assert list(pair.copy.iterdir()) == []
 
 
+def test_a_disk_that_fills_up_ends_the_copy(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
+    pair.live()
+    (pair.source / "table").write_bytes(b"x" * 8192)
+    monkeypatch.setattr(places, "available_bytes", lambda _: 0)
+    monkeypatch.setattr(receiver, "_SPACE_CHECK_BYTES", 4096)
+
+    with pytest.raises(DriverError, match="its disk is full"):
+        pair.final()
+
+
 def test_too_many_levels_of_directories_are_an_error(pair: Pair) -> None:
     pair.source.joinpath(*"d" * sender.DEPTH_MAX).mkdir(parents=True)
 

@@ -83,7 +83,8 @@ async def test_immutable_fields_cannot_be_changed() -> None:
             "it again"
         )
         assert await refusal(kit, an_apply(node="w2")) == (
-            "data.node: can only be changed with warren volume release data"
+            "data.node: the volume is on w1; change its node with warren volume move data "
+            "(move: true), or without the data with warren volume release data"
         )
         assert (await apply(kit, an_apply(node="w1", labels={"team": "a"}))).changed
 

@@ -11,7 +11,13 @@ from warren.config import Config
 from warren.drivers import volume_fills
 from warren.drivers.volumes import LocalVolumes
 from warren.model.errors import DriverError, FailedPrecondition
-from warren.model.volume_moves import TransferAction, TransferOrder, TransferStage, TransferStatus
+from warren.model.volume_moves import (
+    TransferAction,
+    TransferOrder,
+    TransferStage,
+    TransferStatus,
+    VolumeLeftover,
+)
 from warren.model.volumes import LOCAL
 from warren.testing.builders import a_mount, a_spec, a_task, a_volume
 from warren.testing.fake_volumes import fake_mount_drivers
@@ -109,7 +115,7 @@ async def test_a_task_that_still_has_the_volume_prevents_the_last_pass(
     await move.source.volumes.wait(a_task(1, "w1", id="lost", spec=a_spec(mounts=(a_mount(),))))
     await move.copy()
 
-    with pytest.raises(FailedPrecondition, match=r"still in use by lost|source closed"):
+    with pytest.raises(FailedPrecondition, match=r"still in use by lost|source ended"):
         await move.copy(is_final=True)
     with pytest.raises(FailedPrecondition, match="the volume is still in use by lost"):
         await move.copy(is_final=True)
@@ -125,3 +131,11 @@ async def test_a_volume_that_is_being_restored_is_not_sent(move: Move) -> None:
 async def test_a_node_without_the_data_does_not_confirm_the_volume(move: Move) -> None:
     with pytest.raises(DriverError, match="cannot find the data of volume data"):
         await move.target.transfers.perform(NEW, TransferOrder(action=TransferAction.ADOPT))
+
+
+async def test_a_lost_new_copy_is_not_replaced_by_an_empty_directory(move: Move) -> None:
+    """The empty directory would count as the evidence for deleting the old copy."""
+    moved = replace(NEW, leftovers=(VolumeLeftover(id="old", node_id="w1", node_name="w1"),))
+
+    with pytest.raises(DriverError, match=r"is missing; w1 still has its old copy, data\.old"):
+        await move.target.driver.mount(moved)
