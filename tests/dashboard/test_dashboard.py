@@ -19,6 +19,7 @@ from tests.dashboard import journeys
 from tests.dashboard.browser import Tab, picture, tab
 from tests.dashboard.conftest import HOSTILE
 from tests.dashboard.scenes import a_scene, sign_in
+from tests.unit.device_kit import a_gpu_node
 from tests.unit.manager.gateway.gateway_kit import PORT, Site, a_site
 
 pytestmark = pytest.mark.asyncio(loop_scope="session")
@@ -72,6 +73,7 @@ async def test_the_age_of_portable_runtimes_is_shown(chrome: Browser) -> None:
         for number, runtime in enumerate(runtimes, 2):
             node = a_node(f"w{number}", host_runtime=runtime)
             await site.manager.context.store.propose(AddNode(node=node))
+        await expect(opened.page.locator("header .name")).to_have_text("root")
 
         await opened.page.goto(f"{site.base}/nodes")
 
@@ -83,6 +85,19 @@ async def test_the_age_of_portable_runtimes_is_shown(chrome: Browser) -> None:
                 "ansible-playbook upgrade.yml -e warren_runtime_refresh=true",
                 "portable, age unknown cannot read runtime.json",
             ]
+        )
+
+
+async def test_the_nodes_screen_shows_devices_and_their_problems(chrome: Browser) -> None:
+    async with a_site() as site, tab(chrome, await sign_in(site)) as opened:
+        for node in (a_gpu_node("w2", 2), a_gpu_node("w3", 0, problems=("CDI spec a: bad",))):
+            await site.manager.context.store.propose(AddNode(node=node))
+        await expect(opened.page.locator("header .name")).to_have_text("root")
+
+        await opened.page.goto(f"{site.base}/nodes")
+
+        await expect(opened.page.locator("td[data-name=Devices]")).to_have_text(
+            ["", "nvidia.com/gpu: 0 of 2", "CDI spec a: bad"]
         )
 
 
