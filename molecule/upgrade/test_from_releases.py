@@ -7,13 +7,16 @@ playbooks and Python package.
 import hashlib
 import subprocess
 from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from conftest import ROOT, run
+from conftest import ROOT, run, wait_until
 from support import workload
 from support.fleet_cluster import MANAGERS, FleetCluster
+from warren.client.waits import wait_service, wait_service_gone
+from warren.model import manifest
 
 from tests.fleet import base, fleets
 from tests.load.running import Stream, load
@@ -43,7 +46,9 @@ def test_an_upgrade_loses_no_request_and_restarts_no_task(
     assert source_digest(cluster, "m1") != checkout_digest()
 
     with load(streams(cluster, release), fleets.existing(cluster.name).ssh_config) as report:
-        cluster.play("upgrade.yml")
+        cluster.play("upgrade.yml", "--limit", ",".join(MANAGERS))
+        with a_task_that_waits_for_the_upgrade_of(cluster, "w1"):
+            cluster.play("upgrade.yml")
 
     print(f"\nupgrade from {release}: {report}")
     assert report.failures == [], report
@@ -55,6 +60,29 @@ def test_an_upgrade_loses_no_request_and_restarts_no_task(
         cluster.play("site.yml")  # Makes the nodes edge nodes.
         cluster.play("deploy-service.yml", services=workload.manifests(cluster))
     workload.check(cluster)
+
+
+@contextmanager
+def a_task_that_waits_for_the_upgrade_of(cluster: FleetCluster, node: str) -> Iterator[None]:
+    """Checks that the node's old agent gets no task with a sidecar, and that its new one does."""
+    image = f"{cluster.registry}/hello:1"
+    service = {
+        "name": "paired",
+        "image": image,
+        "sidecars": [{"name": "idle", "image": image, "command": ["busybox", "sleep", "9999"]}],
+        "placement": {"constraints": [f"node.name == {node}"]},
+        "stop_grace_period": "0s",
+    }
+    with cluster.client() as client:
+        client.apply_service(*manifest.parse_service(service))
+        reason = "needs an agent upgrade for sidecars"
+        wait_until(lambda: reason in client.get_service("paired").status.reason, seconds=30)
+        assert [task.node_id for task in client.get_service("paired").tasks] == [""]
+    yield
+    with cluster.client() as client:
+        wait_service(client, "paired", timeout=workload.TIMEOUT)
+        client.delete_service("paired")
+        wait_service_gone(client, "paired", timeout=workload.TIMEOUT)
 
 
 def install(cluster: FleetCluster, release: str, directory: Path) -> None:

@@ -4,7 +4,6 @@ Implements `ports.AnalysisRunner`. This module only returns results; `core/rollo
 `core/rollouts/failures.py` decide how to act on them.
 """
 
-
 from warren.drivers import probe_messages as texts
 from warren.drivers.ports import ProbeResult
 from warren.drivers.probes import HealthProber

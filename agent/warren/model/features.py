@@ -5,6 +5,7 @@ Each worker therefore reports its features in `NodeDescription.features`, and th
 a task only on a node that has all of `required_features`.
 """
 
+import re
 from collections.abc import Iterator
 from enum import Enum
 
@@ -19,6 +20,7 @@ class Feature(Enum):
     SIDECARS = "sidecars"
     HOST_NETWORK = "host networking"
     GROUPS = "extra groups"
+    DEVICE_DIRECTORIES = "device directories"
     SCOPED_PORTS = "port ranges and ports on one address"
     STATEFUL = "stateful services"
     PLACEHOLDERS = "placeholders"
@@ -28,6 +30,8 @@ class Feature(Enum):
 
 ALL_FEATURES = tuple(sorted(each.value for each in Feature))
 """The features of this version, as its workers report them."""
+_DEVICE_DIRECTORY = re.compile(r"/dev/(dri|dvb|infiniband|input|net|snd|vfio|bus/usb(/\d+)?)")
+"""The usual directories. Only the node can tell whether another path is one."""
 
 
 def required_features(template: TaskTemplate) -> tuple[Feature, ...]:
@@ -43,6 +47,8 @@ def _iter_features(template: TaskTemplate) -> Iterator[Feature]:
         yield Feature.HOST_NETWORK
     if template.security.groups:
         yield Feature.GROUPS
+    if any(_DEVICE_DIRECTORY.fullmatch(each.path) for each in template.security.devices):
+        yield Feature.DEVICE_DIRECTORIES
     if any(each.env for each in template.secrets):
         yield Feature.SECRET_VARIABLES
     if template.stateful:
