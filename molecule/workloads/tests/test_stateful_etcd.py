@@ -138,6 +138,21 @@ def test_a_second_drain_waits_for_the_first_member_to_return(
     assert nodes_of(cluster) == before
 
 
+def test_a_drain_can_move_a_member_with_its_data(cluster: Client, writer: Writer) -> None:
+    before = nodes_of(cluster)
+
+    try:
+        drains.apply_availability(cluster, before[1], Availability.DRAIN, move_volumes=True)
+        drains.wait_drained(cluster, before[1], timeout=TIMEOUT)
+        assert_nothing_is_lost(cluster, writer)
+    finally:
+        drains.set_availability(cluster, before[1], Availability.ACTIVE)
+
+    after = nodes_of(cluster)
+    assert after[1] not in before.values()
+    assert after == before | {1: after[1]}
+
+
 def test_writes_continue_while_the_leader_has_no_power(
     cluster: Client, writer: Writer, fleet: Fleet
 ) -> None:
