@@ -134,9 +134,10 @@ def _with_fields(text: str, kind: Any) -> str:
     for field in fields(kind):
         if field.name not in known:
             number = shared.get(field.name) or max([0, *known.values(), *_reserved(body)]) + 1
-            assert kind is not TaskTemplate or number <= _TEMPLATE_MAX, (
-                "TaskTemplate has no free field numbers"
-            )
+            if kind is TaskTemplate and number > _TEMPLATE_MAX:
+                free = set(range(1, _TEMPLATE_MAX)) - {*known.values(), *_reserved(body)}
+                assert free, "TaskTemplate has no free field numbers"
+                number = min(free)
             line = f"{_wire_type(hints[field.name])} {field.name} = {number};"
             before = max((each for each in known.values() if each < number), default=0)
             body = _with_line(body, line, before)

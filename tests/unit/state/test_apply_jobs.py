@@ -228,7 +228,7 @@ def test_jobs_require_newer_managers() -> None:
     state = with_job(runs=[a_run()])
 
     assert {versions.version_of(each) for each in (put(state), start(), end())} == {5}
-    assert versions.version_of(replace(state, services={})) < 5
+    assert versions.version_of(replace(state, services={}, nodes={})) < 5
     assert versions.version_of(state) == 5
 
 
