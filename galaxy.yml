@@ -117,5 +117,6 @@ build_ignore:
   - tests/scale
   - tests/simulation
   - tests/speed
+  - tests/stand_in_gpus.py
   - tests/unit
   - tests/vm

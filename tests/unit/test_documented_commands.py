@@ -143,6 +143,7 @@ def test_commands_in_code_blocks_parse(capsys: pytest.CaptureFixture[str]) -> No
 def test_documented_playbooks_exist() -> None:
     existing = {path.name for path in ROOT.glob("*.yml")} | {"extensions/awx/configure.yml"}
     existing |= {f"warren.core.{path.stem}" for path in (ROOT / "playbooks").glob("*.yml")}
+    existing |= {str(path.relative_to(ROOT)) for path in (ROOT / "examples").rglob("*.yml")}
     named = [
         (where, word)
         for where, words in commands("ansible-playbook")

@@ -9,6 +9,7 @@ from warren import __version__
 from warren.core.tasks import health, restart
 from warren.core.tasks.lifecycle import TaskProgress
 from warren.model.errors import InvalidInput, RuntimeUnavailable
+from warren.model.features import ALL_FEATURES
 from warren.model.nodes import NodeDescription, NodeRole
 from warren.model.services import Bytes
 from warren.model.tasks import Health, TaskState, TaskStatus
@@ -201,6 +202,7 @@ async def test_a_host_is_described(tmp_path: Path) -> None:
         runtime="fake 1.0",
         warren=__version__,
         mtu=1420,
+        features=ALL_FEATURES,
     )
 
 

@@ -278,7 +278,7 @@ async def test_serves_exec_and_logs_and_stops_canceled_requests(tmp_path: Path) 
         worker.runtime.outputs[("hostname",)] = ExecOutput(stdout=b"w\n", stderr=b"", exit_code=0)
         await manager.wait_states({task.id: TaskState.RUNNING})
         log = worker.config.log_dir / task.id / "0.log"
-        log.parent.mkdir(parents=True)
+        log.parent.mkdir(parents=True, exist_ok=True)
         log.write_text("2026-01-01T00:00:00Z stdout F hello\n")
 
         await manager.send(_exec(1, task.id, "hostname"))
