@@ -9,6 +9,14 @@ from warren.client import volume_moves
 
 NAME = "bench-move"
 MEGABYTES = 768
+SMALL_FILES = 20_000
+CREATE = f"""
+import os, pathlib, sys
+for number in range({SMALL_FILES}):
+    path = pathlib.Path(sys.argv[1], str(number // 200), str(number))
+    path.parent.mkdir(exist_ok=True)
+    path.write_bytes(os.urandom(4096))
+"""
 PORT = 19872
 SEND = f"""
 import socket, sys
@@ -48,6 +56,22 @@ def test_a_move_against_plain_tcp(client, capsys):
             f"\n{MEGABYTES} MiB: plain TCP {MEGABYTES / plain:.0f} MiB/s; the move, from its start "
             f"to the switch, {MEGABYTES / whole:.0f} MiB/s ({plain / whole:.0%}); the service was "
             f"stopped for {stop:.1f} s"
+        )
+
+
+def test_a_move_of_small_files(client, capsys):
+    with counting(client, NAME, "w1") as path:
+        _python("w1", CREATE, path)
+        move = volume_moves.wait(client, client.move_volume(NAME, "w2")).move
+        assert_counts_on(client, NAME, "w2")
+
+    assert move.copied_bytes >= SMALL_FILES * 4096
+    whole = (move.ended_at - move.started_at).total_seconds()
+    last = (move.ended_at - move.stopped_at).total_seconds()
+    with capsys.disabled():
+        print(
+            f"\n{SMALL_FILES} files of 4 KiB: {move.copied_bytes / 2**20 / whole:.0f} MiB/s, "
+            f"{whole:.1f} s in all, {last:.1f} s from the stop to the switch"
         )
 
 
