@@ -45,8 +45,20 @@ def unexplained(history: Iterable[Operation], initial: Value = None) -> dict[str
     for operation in history:
         if operation.kind is not OperationKind.READ or operation.returned_at is not None:
             keys[operation.key].append(operation)
-    found = {key: _Search(operations).run(initial) for key, operations in keys.items()}
+    found = {key: _Search(_relevant(each)).run(initial) for key, each in keys.items()}
     return {key: best for key, best in sorted(found.items()) if best is not None}
+
+
+def _relevant(operations: list[Operation]) -> list[Operation]:
+    """Leaves out the writes with an unknown outcome that no read has returned.
+
+    Such a write may never have happened, and each one would double the search. It is kept if the
+    key has swaps, because it could be the reason why one of them failed.
+    """
+    if any(each.kind is OperationKind.SWAP for each in operations):
+        return operations
+    read = {each.value for each in operations if each.kind is OperationKind.READ}
+    return [each for each in operations if each.returned_at is not None or each.value in read]
 
 
 class _Search:

@@ -31,6 +31,13 @@ def test_a_write_with_an_unknown_outcome_may_appear_late_or_never() -> None:
     assert unexplained([write("a", 0, 1), lost, read("b", 3, 4), read("a", 50, 51)]) == {"x": 2}
 
 
+def test_many_unknown_writes_that_nobody_read_do_not_prolong_the_search() -> None:
+    lost = [write(f"lost {number}", 2, None) for number in range(60)]
+    history = [write("a", 0, 1), *lost, write("b", 3, 4), read("a", 5, 6)]
+
+    assert unexplained(history) == {"x": 2}
+
+
 def test_of_two_swaps_from_the_same_value_one_succeeds() -> None:
     first = write("a", 0, 1)
 
