@@ -155,10 +155,15 @@ class VolumeTransfers:
         async with self._volumes.mounted(volume), asyncio.TaskGroup() as group:
             process = group.create_task(transfer.process.run())
             await transfer.is_final.wait()
-            async with self._volumes.frozen(volume):
-                self._require_no_backup(volume)
-                transfer.process.finish()
-                await process
+            try:
+                async with self._volumes.frozen(volume):
+                    self._require_no_backup(volume)
+                    transfer.process.finish()
+                    await process
+            except FailedPrecondition as error:
+                # The target fails as soon as the sender exits, and the leader then asks why.
+                transfer.error = error.message
+                raise
 
     def _require_no_backup(self, volume: Volume) -> None:
         if volume_places.spool_of(self._config, volume.spec.name).exists():
