@@ -24,7 +24,7 @@ from tests.contract.support.raft_members import (
 
 TIMEOUT = timedelta(seconds=5)
 POISON = RemoveJoinToken(token_id="x")
-CREATE = CreateCluster(cluster=a_cluster(), node=a_node("m1", volume_drivers=()))
+CREATE = CreateCluster(cluster=a_cluster(), node=a_node("m1", volume_drivers=(), features=()))
 """A command that even the oldest members support."""
 
 

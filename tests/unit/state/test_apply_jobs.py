@@ -225,10 +225,10 @@ def test_a_secret_of_an_active_run_is_in_use() -> None:
 
 
 def test_jobs_require_newer_managers() -> None:
-    state = with_job(runs=[a_run()])
+    state = replace(with_job(runs=[a_run()]), nodes={})
 
     assert {versions.version_of(each) for each in (put(state), start(), end())} == {5}
-    assert versions.version_of(replace(state, services={}, nodes={})) < 5
+    assert versions.version_of(replace(state, services={})) < 5
     assert versions.version_of(state) == 5
 
 
