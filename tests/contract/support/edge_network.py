@@ -4,6 +4,7 @@ themselves, and a client that never retries.
 
 import asyncio
 import json
+import os
 import signal
 import ssl
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
@@ -157,7 +158,7 @@ class Process:
             self.process = await asyncio.create_subprocess_exec(
                 "haproxy", "-W", "-S", str(self.run_dir / "master.sock"),
                 "-f", str(self.directory / "current" / "haproxy.cfg"),
-                stdout=log, stderr=log,
+                stdout=log, stderr=log, start_new_session=True,
             )  # fmt: skip
 
     async def reloads(self) -> int:
@@ -179,6 +180,22 @@ class Process:
         if self.process is not None and self.process.returncode is None:
             self.process.send_signal(signal.SIGTERM)
             await self.process.wait()
+            # A worker can outlive the master and still accept connections. systemd kills it too.
+            async with asyncio.timeout(10):
+                while _kill_group(self.process.pid):  # noqa: ASYNC110 - no event
+                    await asyncio.sleep(0.01)
+
+
+def _kill_group(group: int) -> bool:
+    """Kills the live processes of a group, and returns whether there were any."""
+    found = False
+    for path in Path("/proc").glob("[0-9]*/stat"):
+        with suppress(OSError):
+            state, _, own_group = path.read_text().rpartition(")")[2].split()[:3]
+            if int(own_group) == group and state != "Z":
+                os.kill(int(path.parent.name), signal.SIGKILL)
+                found = True
+    return found
 
 
 @asynccontextmanager
