@@ -16,11 +16,12 @@ from typing import Any
 from warren.client import Client, rollouts, runs, waits, watching
 from warren.client.answers import DeclarationApplied
 from warren.compose import handovers, populate
-from warren.compose.converting import Condition, ConvertedProject, convert, folders, waves
+from warren.compose.converting import ConvertedProject, convert, folders, waves
 from warren.compose.converting.names import label, stack
 from warren.compose.project import Project
 from warren.model import containers
 from warren.model.declarations import Declaration, Declared, Ownership
+from warren.model.dependencies import DependencyCondition
 from warren.model.errors import WaitFailed
 from warren.model.records import replace
 from warren.model.services import MountSpec, ServiceSpec
@@ -180,16 +181,16 @@ def _merge_results(
 def _wait_for_condition(
     client: Client,
     applied: ServiceApplied,
-    condition: Condition,
+    condition: DependencyCondition,
     timeout: timedelta,
     on_service: waits.Progress | None,
     on_rollout: rollouts.Progress | None,
 ) -> None:
     if applied.after.is_job:
-        if condition is Condition.COMPLETED:
+        if condition is DependencyCondition.SERVICE_COMPLETED_SUCCESSFULLY:
             _run_job(client, applied.after.name, timeout)
         return
-    if condition is Condition.HEALTHY:
+    if condition is DependencyCondition.SERVICE_HEALTHY:
         try:
             rollouts.wait_applied(
                 client, applied, timeout=timeout, on_service=on_service, on_rollout=on_rollout
@@ -198,10 +199,10 @@ def _wait_for_condition(
             raise rollouts.explained(client, error) from None
         return
     name = applied.after.name
-    is_met = _has_started if condition is Condition.STARTED else _has_completed
+    is_met = _has_started if condition is DependencyCondition.SERVICE_STARTED else _has_completed
 
     def failure(last_error: str, last: ServiceView | None) -> WaitFailed:
-        state = "started" if condition is Condition.STARTED else "completed"
+        state = "started" if condition is DependencyCondition.SERVICE_STARTED else "completed"
         reason = last_error or (last.status.reason if last is not None else "")
         message = f"{name}: not {state} after {format_duration(timeout)}: {reason}"
         return waits.ServiceWaitFailed(message.removesuffix(": "), last)

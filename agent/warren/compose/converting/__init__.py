@@ -4,4 +4,3 @@ from warren.compose.converting.diagnostics import Diagnostic as Diagnostic
 from warren.compose.converting.diagnostics import format_note as format_note
 from warren.compose.converting.projects import ConvertedProject as ConvertedProject
 from warren.compose.converting.projects import convert as convert
-from warren.compose.converting.waves import Condition as Condition

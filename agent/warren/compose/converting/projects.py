@@ -25,9 +25,10 @@ from warren.compose.converting import (
 from warren.compose.converting.diagnostics import Diagnostic, Diagnostics, format_notes
 from warren.compose.converting.keys import Support
 from warren.compose.converting.scopes import ComposeService, Manifest, ProjectScope, merged
-from warren.compose.converting.waves import Condition, Conditions, waves
+from warren.compose.converting.waves import Conditions, waves
 from warren.compose.project import Note, Project
 from warren.model.declarations import Sections
+from warren.model.dependencies import DependencyCondition
 from warren.model.errors import InvalidInput
 from warren.model.services import ServiceSpec
 
@@ -111,7 +112,7 @@ def convert(
         name
         for conditions in depends.values()
         for name, condition in conditions.items()
-        if condition is Condition.COMPLETED
+        if condition is DependencyCondition.SERVICE_COMPLETED_SUCCESSFULLY
     }
     scope = ProjectScope(
         project=project,
@@ -176,9 +177,11 @@ def _conditions(project: Project, key: str) -> Conditions:
     """Returns the service's dependencies on other services in the project."""
     service = project.services[key]
     links = (str(link).partition(":")[0] for link in service.get("links") or ())
-    found = dict.fromkeys(links, Condition.STARTED)
+    found = dict.fromkeys(links, DependencyCondition.SERVICE_STARTED)
     for name, dependency in (service.get("depends_on") or {}).items():
-        found[name] = Condition((dependency or {}).get("condition") or Condition.STARTED.value)
+        found[name] = DependencyCondition(
+            (dependency or {}).get("condition") or DependencyCondition.SERVICE_STARTED.value
+        )
     return {name: found[name] for name in found if name in project.services}
 
 
@@ -216,10 +219,11 @@ def _report_dependencies(
         for name, condition in conditions.items():
             path = f"services.{key}.depends_on.{name}"
             check = project.services[name].get("healthcheck") or {}
-            if name in jobs and condition is not Condition.COMPLETED:
-                text = f"{name} is a job, which `up` runs only for {Condition.COMPLETED.value}"
+            if name in jobs and condition is not DependencyCondition.SERVICE_COMPLETED_SUCCESSFULLY:
+                completed = DependencyCondition.SERVICE_COMPLETED_SUCCESSFULLY.value
+                text = f"{name} is a job, which `up` runs only for {completed}"
                 diagnostics.converted(path, text)
-            elif condition is Condition.HEALTHY and not check.get("test"):
+            elif condition is DependencyCondition.SERVICE_HEALTHY and not check.get("test"):
                 text = (
                     f"{name} has no healthcheck in this file, so it counts as healthy once it is "
                     "running"

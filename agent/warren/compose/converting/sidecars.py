@@ -10,8 +10,9 @@ from typing import Any
 
 from warren.compose.converting import modes, names
 from warren.compose.converting.scopes import Manifest, ProjectScope
-from warren.compose.converting.waves import Condition, Conditions
+from warren.compose.converting.waves import Conditions
 from warren.model import capabilities
+from warren.model.dependencies import DependencyCondition
 from warren.model.sidecars import RESERVED_NAMES, Sidecar
 
 _PREFIX = "service:"
@@ -62,7 +63,10 @@ def _obstacles(
         return
     if _may_configure_network(other.get("security") or {}):
         yield f"it would start before {host} has set up the network, such as a VPN"
-    if depends.get(host, Condition.STARTED) is not Condition.STARTED:
+    if (
+        depends.get(host, DependencyCondition.SERVICE_STARTED)
+        is not DependencyCondition.SERVICE_STARTED
+    ):
         yield f"it waits for {host}, but a sidecar starts first"
     if "health" in own:
         yield f"{host} would not start until its healthcheck passes"
@@ -89,12 +93,18 @@ def _merged_dependencies(
     depends: Mapping[str, Conditions], hosts: Mapping[str, str]
 ) -> dict[str, Conditions]:
     """Moves the dependencies of and on each sidecar to its service. The stricter condition wins."""
-    found: dict[str, dict[str, Condition]] = {key: {} for key in depends if key not in hosts}
+    found: dict[str, dict[str, DependencyCondition]] = {
+        key: {} for key in depends if key not in hosts
+    }
     for key, conditions in depends.items():
         own = hosts.get(key, key)
         for name, condition in conditions.items():
             other = hosts.get(name, name)
             is_internal = other == own and name != key
-            if not is_internal and found[own].get(other, Condition.STARTED) is Condition.STARTED:
+            if (
+                not is_internal
+                and found[own].get(other, DependencyCondition.SERVICE_STARTED)
+                is DependencyCondition.SERVICE_STARTED
+            ):
                 found[own][other] = condition
     return dict(found)

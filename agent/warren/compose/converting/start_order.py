@@ -4,7 +4,8 @@ from collections.abc import Mapping, Sequence
 
 from warren.compose.converting import modes
 from warren.compose.converting.scopes import Manifest
-from warren.compose.converting.waves import Condition, Conditions
+from warren.compose.converting.waves import Conditions
+from warren.model.dependencies import DependencyCondition
 
 
 def with_depends_on(
@@ -20,7 +21,10 @@ def with_depends_on(
         listed = [
             {"service": name, "condition": condition.value}
             for name, condition in dependencies.get(service["name"], {}).items()
-            if name in is_job and (not is_job[name] or condition is Condition.COMPLETED)
+            if name in is_job
+            and (
+                not is_job[name] or condition is DependencyCondition.SERVICE_COMPLETED_SUCCESSFULLY
+            )
         ]
         is_set = "depends_on" in service
         result.append({**service, "depends_on": listed} if listed and not is_set else service)

@@ -1,24 +1,19 @@
 """Computes the order in which a project's services are deployed. It performs no I/O."""
 
 from collections.abc import Iterable, Mapping
-from enum import Enum
 from graphlib import CycleError, TopologicalSorter
 
+from warren.model.dependencies import DependencyCondition
 from warren.model.errors import InvalidInput
 
-
-class Condition(Enum):
-    """The state that a dependency must reach before its dependent service is deployed."""
-
-    STARTED = "service_started"
-    HEALTHY = "service_healthy"
-    COMPLETED = "service_completed_successfully"
-
-
-Conditions = Mapping[str, Condition]
+Conditions = Mapping[str, DependencyCondition]
 """The condition for each dependency, keyed by service name."""
 
-_BY_STRENGTH = (Condition.STARTED, Condition.HEALTHY, Condition.COMPLETED)
+_BY_STRENGTH = (
+    DependencyCondition.SERVICE_STARTED,
+    DependencyCondition.SERVICE_HEALTHY,
+    DependencyCondition.SERVICE_COMPLETED_SUCCESSFULLY,
+)
 
 
 def waves(
@@ -45,7 +40,7 @@ def waves(
 
 def required_conditions(dependencies: Mapping[str, Conditions]) -> Conditions:
     """Returns the strongest condition that any dependent requires of each service."""
-    found: dict[str, Condition] = {}
+    found: dict[str, DependencyCondition] = {}
     for conditions in dependencies.values():
         for name, condition in conditions.items():
             found[name] = max(condition, found.get(name, condition), key=_BY_STRENGTH.index)

@@ -10,7 +10,6 @@ from dataclasses import dataclass, field
 
 from warren.core import dependencies
 from warren.model.records import replace
-from warren.model.services import Service
 from warren.state import maps
 from warren.state.cluster import ClusterState
 
@@ -64,11 +63,7 @@ def _job_starters(state: ClusterState) -> Mapping[str, str]:
         return known.by_job
     by_job = {
         job.spec.name: service.spec.name
-        for service in _dependents(state)
+        for service in state.services.values()
         for job in dependencies.jobs_to_run(state, service)
     }
     return state.cache.keep(_JobStarters(state, by_job)).by_job
-
-
-def _dependents(state: ClusterState) -> list[Service]:
-    return [each for each in state.services.values() if each.spec.depends_on]

@@ -1,14 +1,18 @@
 """Tests the deployment order of services, and which of them must share a node."""
 
 import pytest
-from warren.compose.converting import Condition
 from warren.compose.converting.affinity import required_affinities
 from warren.compose.converting.waves import required_conditions, waves
+from warren.model.dependencies import DependencyCondition
 from warren.model.errors import InvalidInput
 
 from tests.unit.compose.converting.shop import convert_services, plain_web
 
-STARTED, HEALTHY, COMPLETED = Condition.STARTED, Condition.HEALTHY, Condition.COMPLETED
+STARTED, HEALTHY, COMPLETED = (
+    DependencyCondition.SERVICE_STARTED,
+    DependencyCondition.SERVICE_HEALTHY,
+    DependencyCondition.SERVICE_COMPLETED_SUCCESSFULLY,
+)
 
 
 def test_a_service_is_deployed_as_early_as_possible() -> None:

@@ -4,7 +4,6 @@ import os
 from pathlib import Path
 
 import pytest
-from warren.compose.converting import Condition
 from warren.compose.converting.files import (
     FILES_MAX,
     LocalFile,
@@ -13,6 +12,7 @@ from warren.compose.converting.files import (
     read_path,
 )
 from warren.model import declarations
+from warren.model.dependencies import DependencyCondition
 from warren.model.errors import InvalidInput
 from warren.model.secrets import VALUE_BYTES_MAX
 
@@ -39,9 +39,9 @@ def test_a_service_waits_for_others_as_the_file_says() -> None:
 
     assert converted.dependencies == {
         "shop-web": {
-            "shop-cache": Condition.STARTED,
-            "shop-db": Condition.HEALTHY,
-            "shop-setup": Condition.COMPLETED,
+            "shop-cache": DependencyCondition.SERVICE_STARTED,
+            "shop-db": DependencyCondition.SERVICE_HEALTHY,
+            "shop-setup": DependencyCondition.SERVICE_COMPLETED_SUCCESSFULLY,
         }
     }
     restarts = {each["name"]: each["restart"] for each in converted.sections["services"]}
