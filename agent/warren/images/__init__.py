@@ -1,0 +1,1 @@
+"""Reads and builds container images on the control node, with Docker, Podman or buildah."""

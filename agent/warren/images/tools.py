@@ -1,0 +1,132 @@
+"""Finds and runs the control node's image tools: Docker, Podman and buildah.
+
+A tool runs with the user's environment, so `DOCKER_HOST`, Docker contexts, registry logins and
+`storage.conf` apply as they do in a shell.
+"""
+
+import os
+import shutil
+import subprocess
+from collections.abc import Iterator
+from dataclasses import dataclass
+from pathlib import Path
+
+from warren.model.errors import DriverError, InvalidInput
+
+BUILDERS = ("docker", "podman", "buildah")
+"""The supported tools, in order of preference."""
+BUILDER_VARIABLE = "WARREN_BUILDER"
+_PROBE_SECONDS = 30
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Tool:
+    """An installed image tool."""
+
+    name: str
+    program: str
+
+    def problem(self) -> str:
+        """Returns why the tool cannot be used, or an empty string."""
+        # Both commands fail if the tool is a client that cannot reach its engine.
+        arguments = ("version",) if self.name == "docker" else ("images", "--quiet")
+        try:
+            done = self.run(*arguments, timeout=_PROBE_SECONDS)
+        except DriverError as error:
+            return error.message
+        return f"{self.name} does not work: {_cause(done)}" if done.returncode else ""
+
+    def has_image(self, reference: str) -> bool:
+        if self.name == "buildah":
+            return self._is_list(reference) or self.succeeds(
+                "inspect", "--type", "image", reference
+            )
+        return self._is_list(reference) or self.succeeds("image", "inspect", reference)
+
+    def export(self, reference: str, directory: Path) -> Path:
+        """Writes an image with all of its architectures into a directory. Returns its path."""
+        arguments: tuple[str, ...]
+        if self.name == "docker":
+            arguments = ("save", "--output", "image", reference)
+        elif self._is_list(reference):
+            arguments = (
+                "manifest",
+                "push",
+                "--all",
+                "--format",
+                "oci",
+                "--quiet",
+                "--remove-signatures",
+                reference,
+                "oci:image",
+            )
+        else:
+            arguments = ("push", "--quiet", "--remove-signatures", reference, "oci:image")
+        done = self.run(*arguments, directory=directory)
+        if done.returncode:
+            raise DriverError(f"{self.name} cannot export {reference}: {_cause(done)}")
+        return directory / "image"
+
+    def succeeds(self, *arguments: str) -> bool:
+        return self.run(*arguments).returncode == 0
+
+    def run(
+        self, *arguments: str, directory: Path | None = None, timeout: float | None = None
+    ) -> subprocess.CompletedProcess[str]:
+        try:
+            return subprocess.run(
+                [self.program, *arguments],
+                cwd=directory,
+                stdin=subprocess.DEVNULL,
+                capture_output=True,
+                encoding="utf-8",
+                errors="replace",
+                timeout=timeout,
+                check=False,
+            )
+        except subprocess.TimeoutExpired as error:
+            raise DriverError(f"{self.name} did not respond within {timeout} seconds") from error
+        except OSError as error:
+            raise DriverError(f"cannot run {self.program}: {error.strerror}") from error
+
+    def _is_list(self, reference: str) -> bool:
+        return self.name != "docker" and self.succeeds("manifest", "exists", reference)
+
+
+def usable_tools(builder: str = "") -> Iterator[Tool]:
+    """Yields the tools that work, or only the one that `builder` or WARREN_BUILDER names.
+
+    Raises DriverError if there is none.
+    """
+    chosen = (builder or os.environ.get(BUILDER_VARIABLE, "")).strip().lower()
+    if chosen not in ("", "auto", *BUILDERS):
+        raise InvalidInput(
+            f"the builder {chosen!r} is unknown; use auto, docker, podman or buildah"
+        )
+    names = (chosen,) if chosen in BUILDERS else BUILDERS
+    installed = [
+        Tool(name=name, program=str(Path(path).absolute()))
+        for name in names
+        if (path := shutil.which(name))
+    ]
+    if not installed and chosen in BUILDERS:
+        raise DriverError(
+            f"the builder {chosen} is not installed on this machine; install it, or choose another"
+        )
+    if not installed:
+        raise DriverError(
+            "no image builder is installed on this machine; install Docker, Podman or buildah"
+        )
+    problems = []
+    for tool in installed:
+        if problem := tool.problem():
+            problems.append(problem)
+        else:
+            yield tool
+    if len(problems) == len(installed):
+        raise DriverError("no image builder can be used on this machine: " + "; ".join(problems))
+
+
+def _cause(done: subprocess.CompletedProcess[str]) -> str:
+    lines = done.stderr.strip().splitlines()
+    return lines[-1].strip() if lines else f"exit code {done.returncode}"
