@@ -129,6 +129,13 @@ options:
     type: list
     elements: str
     version_added: 0.2.0
+  pushed:
+    description:
+      - Require an image that was pushed to the cluster; Warren sets it for every
+        such image.
+      - Defaults to V(false) when the service is created.
+    type: bool
+    version_added: 0.2.0
   stack:
     description:
       - Stack that the service belongs to; its tasks resolve services in the same
@@ -326,6 +333,11 @@ options:
           - CPU architectures of the image; by default read from the registry.
         type: list
         elements: str
+      pushed:
+        description:
+          - Require a pushed image, as in a service.
+        type: bool
+        default: false
   stateful:
     description:
       - Give each slot a stable identity, with one task at a time, DNS names that

@@ -32,6 +32,7 @@ SERVICE_ARGUMENTS: dict[str, dict[str, Any]] = {
     "extra_hosts": {"type": "dict"},
     "security": {"type": "dict"},
     "architectures": {"type": "list", "elements": "str"},
+    "pushed": {"type": "bool"},
     "stack": {"type": "str"},
     "hostname_aliases": {"type": "list", "elements": "str"},
     "network_mode": {"type": "str", "choices": ["cluster", "host"]},

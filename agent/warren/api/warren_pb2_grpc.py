@@ -279,6 +279,31 @@ class ControlStub:
                 request_serializer=warren_dot_api_dot_warren__pb2.PruneImagesRequest.SerializeToString,
                 response_deserializer=warren_dot_api_dot_warren__pb2.NodeImages.FromString,
                 _registered_method=True)
+        self.PushImage = channel.unary_unary(
+                '/warren.v1.Control/PushImage',
+                request_serializer=warren_dot_api_dot_warren__pb2.PushImageRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.PushImageResponse.FromString,
+                _registered_method=True)
+        self.UploadBlob = channel.stream_stream(
+                '/warren.v1.Control/UploadBlob',
+                request_serializer=warren_dot_api_dot_warren__pb2.ExecInput.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.ExecOutput.FromString,
+                _registered_method=True)
+        self.GetPushedImage = channel.unary_unary(
+                '/warren.v1.Control/GetPushedImage',
+                request_serializer=warren_dot_api_dot_warren__pb2.GetPushedImageRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.PushedImageView.FromString,
+                _registered_method=True)
+        self.ListPushedImages = channel.unary_unary(
+                '/warren.v1.Control/ListPushedImages',
+                request_serializer=warren_dot_api_dot_warren__pb2.ListPushedImagesRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.ListPushedImagesResponse.FromString,
+                _registered_method=True)
+        self.DeletePushedImage = channel.unary_unary(
+                '/warren.v1.Control/DeletePushedImage',
+                request_serializer=warren_dot_api_dot_warren__pb2.DeletePushedImageRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.DeletePushedImageResponse.FromString,
+                _registered_method=True)
         self.MeasureUsage = channel.unary_stream(
                 '/warren.v1.Control/MeasureUsage',
                 request_serializer=warren_dot_api_dot_warren__pb2.MeasureUsageRequest.SerializeToString,
@@ -759,6 +784,38 @@ class ControlServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def PushImage(self, request, context):
+        """Records an image if a node has all its blobs. Otherwise, it names a node and the blobs that it
+        lacks. The caller sends each of them with UploadBlob, and calls PushImage again.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def UploadBlob(self, request_iterator, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def GetPushedImage(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ListPushedImages(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def DeletePushedImage(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def MeasureUsage(self, request, context):
         """Missing associated documentation comment in .proto file."""
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
@@ -1225,6 +1282,31 @@ def add_ControlServicer_to_server(servicer, server):
                     servicer.PruneImages,
                     request_deserializer=warren_dot_api_dot_warren__pb2.PruneImagesRequest.FromString,
                     response_serializer=warren_dot_api_dot_warren__pb2.NodeImages.SerializeToString,
+            ),
+            'PushImage': grpc.unary_unary_rpc_method_handler(
+                    servicer.PushImage,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.PushImageRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.PushImageResponse.SerializeToString,
+            ),
+            'UploadBlob': grpc.stream_stream_rpc_method_handler(
+                    servicer.UploadBlob,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.ExecInput.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.ExecOutput.SerializeToString,
+            ),
+            'GetPushedImage': grpc.unary_unary_rpc_method_handler(
+                    servicer.GetPushedImage,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.GetPushedImageRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.PushedImageView.SerializeToString,
+            ),
+            'ListPushedImages': grpc.unary_unary_rpc_method_handler(
+                    servicer.ListPushedImages,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.ListPushedImagesRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.ListPushedImagesResponse.SerializeToString,
+            ),
+            'DeletePushedImage': grpc.unary_unary_rpc_method_handler(
+                    servicer.DeletePushedImage,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.DeletePushedImageRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.DeletePushedImageResponse.SerializeToString,
             ),
             'MeasureUsage': grpc.unary_stream_rpc_method_handler(
                     servicer.MeasureUsage,
@@ -2725,6 +2807,141 @@ class Control:
             '/warren.v1.Control/PruneImages',
             warren_dot_api_dot_warren__pb2.PruneImagesRequest.SerializeToString,
             warren_dot_api_dot_warren__pb2.NodeImages.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def PushImage(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/PushImage',
+            warren_dot_api_dot_warren__pb2.PushImageRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.PushImageResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def UploadBlob(request_iterator,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.stream_stream(
+            request_iterator,
+            target,
+            '/warren.v1.Control/UploadBlob',
+            warren_dot_api_dot_warren__pb2.ExecInput.SerializeToString,
+            warren_dot_api_dot_warren__pb2.ExecOutput.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def GetPushedImage(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/GetPushedImage',
+            warren_dot_api_dot_warren__pb2.GetPushedImageRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.PushedImageView.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ListPushedImages(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/ListPushedImages',
+            warren_dot_api_dot_warren__pb2.ListPushedImagesRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.ListPushedImagesResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def DeletePushedImage(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/DeletePushedImage',
+            warren_dot_api_dot_warren__pb2.DeletePushedImageRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.DeletePushedImageResponse.FromString,
             options,
             channel_credentials,
             insecure,

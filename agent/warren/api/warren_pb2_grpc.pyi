@@ -90,6 +90,14 @@ class ControlStub:
     DeleteNode: _grpc.UnaryUnaryMultiCallable[_warren_pb2.DeleteNodeRequest, _warren_pb2.DeleteNodeResponse]
     ListImages: _grpc.UnaryStreamMultiCallable[_warren_pb2.ListImagesRequest, _warren_pb2.NodeImages]
     PruneImages: _grpc.UnaryStreamMultiCallable[_warren_pb2.PruneImagesRequest, _warren_pb2.NodeImages]
+    PushImage: _grpc.UnaryUnaryMultiCallable[_warren_pb2.PushImageRequest, _warren_pb2.PushImageResponse]
+    """Records an image if a node has all its blobs. Otherwise, it names a node and the blobs that it
+    lacks. The caller sends each of them with UploadBlob, and calls PushImage again.
+    """
+    UploadBlob: _grpc.StreamStreamMultiCallable[_warren_pb2.ExecInput, _warren_pb2.ExecOutput]
+    GetPushedImage: _grpc.UnaryUnaryMultiCallable[_warren_pb2.GetPushedImageRequest, _warren_pb2.PushedImageView]
+    ListPushedImages: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ListPushedImagesRequest, _warren_pb2.ListPushedImagesResponse]
+    DeletePushedImage: _grpc.UnaryUnaryMultiCallable[_warren_pb2.DeletePushedImageRequest, _warren_pb2.DeletePushedImageResponse]
     MeasureUsage: _grpc.UnaryStreamMultiCallable[_warren_pb2.MeasureUsageRequest, _warren_pb2.NodeUsage]
     MeasureMesh: _grpc.UnaryUnaryMultiCallable[_warren_pb2.MeasureMeshRequest, _warren_pb2.MeshView]
     RotateKeys: _grpc.UnaryUnaryMultiCallable[_warren_pb2.RotateKeysRequest, _warren_pb2.RotateKeysResponse]
@@ -196,6 +204,14 @@ class ControlAsyncStub(ControlStub):
     DeleteNode: _aio.UnaryUnaryMultiCallable[_warren_pb2.DeleteNodeRequest, _warren_pb2.DeleteNodeResponse]  # type: ignore[assignment]
     ListImages: _aio.UnaryStreamMultiCallable[_warren_pb2.ListImagesRequest, _warren_pb2.NodeImages]  # type: ignore[assignment]
     PruneImages: _aio.UnaryStreamMultiCallable[_warren_pb2.PruneImagesRequest, _warren_pb2.NodeImages]  # type: ignore[assignment]
+    PushImage: _aio.UnaryUnaryMultiCallable[_warren_pb2.PushImageRequest, _warren_pb2.PushImageResponse]  # type: ignore[assignment]
+    """Records an image if a node has all its blobs. Otherwise, it names a node and the blobs that it
+    lacks. The caller sends each of them with UploadBlob, and calls PushImage again.
+    """
+    UploadBlob: _aio.StreamStreamMultiCallable[_warren_pb2.ExecInput, _warren_pb2.ExecOutput]  # type: ignore[assignment]
+    GetPushedImage: _aio.UnaryUnaryMultiCallable[_warren_pb2.GetPushedImageRequest, _warren_pb2.PushedImageView]  # type: ignore[assignment]
+    ListPushedImages: _aio.UnaryUnaryMultiCallable[_warren_pb2.ListPushedImagesRequest, _warren_pb2.ListPushedImagesResponse]  # type: ignore[assignment]
+    DeletePushedImage: _aio.UnaryUnaryMultiCallable[_warren_pb2.DeletePushedImageRequest, _warren_pb2.DeletePushedImageResponse]  # type: ignore[assignment]
     MeasureUsage: _aio.UnaryStreamMultiCallable[_warren_pb2.MeasureUsageRequest, _warren_pb2.NodeUsage]  # type: ignore[assignment]
     MeasureMesh: _aio.UnaryUnaryMultiCallable[_warren_pb2.MeasureMeshRequest, _warren_pb2.MeshView]  # type: ignore[assignment]
     RotateKeys: _aio.UnaryUnaryMultiCallable[_warren_pb2.RotateKeysRequest, _warren_pb2.RotateKeysResponse]  # type: ignore[assignment]
@@ -593,6 +609,44 @@ class ControlServicer(metaclass=_abc_1.ABCMeta):
         request: _warren_pb2.PruneImagesRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_abc.Iterator[_warren_pb2.NodeImages], _abc.AsyncIterator[_warren_pb2.NodeImages]]: ...
+
+    @_abc_1.abstractmethod
+    def PushImage(
+        self,
+        request: _warren_pb2.PushImageRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.PushImageResponse, _abc.Awaitable[_warren_pb2.PushImageResponse]]:
+        """Records an image if a node has all its blobs. Otherwise, it names a node and the blobs that it
+        lacks. The caller sends each of them with UploadBlob, and calls PushImage again.
+        """
+
+    @_abc_1.abstractmethod
+    def UploadBlob(
+        self,
+        request_iterator: _MaybeAsyncIterator[_warren_pb2.ExecInput],
+        context: _ServicerContext,
+    ) -> _typing.Union[_abc.Iterator[_warren_pb2.ExecOutput], _abc.AsyncIterator[_warren_pb2.ExecOutput]]: ...
+
+    @_abc_1.abstractmethod
+    def GetPushedImage(
+        self,
+        request: _warren_pb2.GetPushedImageRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.PushedImageView, _abc.Awaitable[_warren_pb2.PushedImageView]]: ...
+
+    @_abc_1.abstractmethod
+    def ListPushedImages(
+        self,
+        request: _warren_pb2.ListPushedImagesRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.ListPushedImagesResponse, _abc.Awaitable[_warren_pb2.ListPushedImagesResponse]]: ...
+
+    @_abc_1.abstractmethod
+    def DeletePushedImage(
+        self,
+        request: _warren_pb2.DeletePushedImageRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.DeletePushedImageResponse, _abc.Awaitable[_warren_pb2.DeletePushedImageResponse]]: ...
 
     @_abc_1.abstractmethod
     def MeasureUsage(

@@ -27,6 +27,7 @@ from warren.client.image_calls import ImageCalls
 from warren.client.job_calls import JobCalls
 from warren.client.lease_calls import LeaseCalls
 from warren.client.node_calls import NodeCalls
+from warren.client.pushed_image_calls import PushedImageCalls
 from warren.client.rollout_calls import RolloutCalls
 from warren.client.route_calls import RouteCalls
 from warren.client.secret_calls import SecretCalls
@@ -93,6 +94,7 @@ class Client(
     RouteCalls,
     VolumeCalls,
     ImageCalls,
+    PushedImageCalls,
     AccessCalls,
     TaskCalls,
     NodeCalls,

@@ -30,6 +30,7 @@ from warren.manager.api.members import MembersApi, QueryMember, query_unavailabl
 from warren.manager.api.membership import MembershipApi
 from warren.manager.api.mesh import MeshApi
 from warren.manager.api.nodes import NodesApi
+from warren.manager.api.pushed_images import PushedImagesApi
 from warren.manager.api.rebalancing import RebalancingApi
 from warren.manager.api.rollouts import RolloutsApi
 from warren.manager.api.route_certificates import RouteCertificatesApi
@@ -53,7 +54,11 @@ from warren.manager.workers.dispatcher import Dispatcher
 from warren.manager.workers.image_inspector import ImageInspector
 from warren.manager.workers.sessions import Sessions
 
-SHARED_HANDLERS = {"ExecStreamAsUser": "ExecStream", "Copy": "ExecStream"}
+SHARED_HANDLERS = {
+    "ExecStreamAsUser": "ExecStream",
+    "Copy": "ExecStream",
+    "UploadBlob": "ExecStream",
+}
 """The RPC methods that are served by the handler of another method."""
 
 
@@ -106,6 +111,7 @@ def api_handlers(
         MembersApi(context),
         MembershipApi(context),
         MeshApi(context, sessions),
+        PushedImagesApi(context, sessions),
         RebalancingApi(context),
         RolloutsApi(context, prepuller),
         RouteCertificatesApi(context),

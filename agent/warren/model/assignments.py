@@ -11,6 +11,7 @@ from datetime import timedelta
 from warren.model.clusters import ClusterSpec
 from warren.model.edges import EdgeRoute, EdgeTable
 from warren.model.nodes import NodeMesh, NodeRole
+from warren.model.pushed_images import ImageSource
 from warren.model.services import Affinity, Port
 from warren.model.tasks import Task
 from warren.model.volumes import Volume
@@ -183,6 +184,8 @@ class Assignment:
     """The volumes on this node and those not bound to any node, sorted by name."""
     edge: EdgeTable | None = None
     """The ingress routing table, or None if the node is not an ingress node."""
+    images: tuple[ImageSource, ...] = ()
+    """The pushed images of the node's unfinished tasks, sorted by digest."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -26,6 +26,7 @@ class Feature(Enum):
     PLACEHOLDERS = "placeholders"
     COUNTED_DEVICES = "GPUs and other counted devices"
     VOLUME_MOVES = "volume moves"
+    PUSHED_IMAGES = "pushed images"
 
 
 ALL_FEATURES = tuple(sorted(each.value for each in Feature))
@@ -51,6 +52,8 @@ def _iter_features(template: TaskTemplate) -> Iterator[Feature]:
         yield Feature.DEVICE_DIRECTORIES
     if any(each.env for each in template.secrets):
         yield Feature.SECRET_VARIABLES
+    if template.pushed:
+        yield Feature.PUSHED_IMAGES
     if template.stateful:
         yield Feature.STATEFUL
     if template.placeholders:

@@ -288,6 +288,13 @@ class TaskTemplate:
             since="0.2.0",
         ),
     ] = ()
+    pushed: Annotated[
+        bool,
+        FieldDoc(
+            "require an image that was pushed to the cluster; Warren sets it for every such image",
+            since="0.2.0",
+        ),
+    ] = False
     stack: Annotated[
         str,
         OrNothing(STACK),

@@ -80,3 +80,4 @@ class Sidecar:
         tuple[Annotated[str, ARCHITECTURE], ...],
         FieldDoc("CPU architectures of the image; by default read from the registry"),
     ] = ()
+    pushed: Annotated[bool, FieldDoc("require a pushed image, as in a service")] = False

@@ -374,6 +374,8 @@ class ClusterView:
     """The problems of the networks that need an operator, such as a nearly full task network."""
     store: StoreView | None = None
     """The storage engine. Managers of older releases report none, and always use Raft."""
+    image_warnings: tuple[str, ...] = ()
+    """The pushed images that have too few copies."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

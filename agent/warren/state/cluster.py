@@ -10,6 +10,7 @@ from warren.model.clusters import Cluster, JoinToken
 from warren.model.errors import NotFound
 from warren.model.leases import Lease
 from warren.model.nodes import Node
+from warren.model.pushed_images import PushedImage
 from warren.model.records import replace
 from warren.model.routes import StoredRoute
 from warren.model.secrets import SecretKeys, VersionedConfig, VersionedSecret
@@ -46,6 +47,8 @@ class ClusterState(Cached):
     """The secret encryption keys, or None before the first secret is created."""
     volumes: Mapping[str, Volume] = field(default_factory=dict)
     """The volumes by name."""
+    images: Mapping[str, PushedImage] = field(default_factory=dict)
+    """The pushed images by digest."""
     accesses: Mapping[str, Access] = field(default_factory=dict)
     """The user credentials by ID."""
     leases: Mapping[str, Lease] = field(default_factory=dict)

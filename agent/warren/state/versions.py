@@ -28,6 +28,7 @@ from warren.model.jobs import Calendar, JobPolicy
 from warren.model.leases import Lease
 from warren.model.nodes import ImagePruning, Node, NodeDescription, NodeSpec, NodeStatus
 from warren.model.provenance import Provenance
+from warren.model.pushed_images import PushedImage
 from warren.model.resources import ResourceReservations
 from warren.model.rollouts import Pin, Rollout, UpdatePolicy
 from warren.model.routes import NamedRoute, Route, RouteProtocol, RouteTls, StoredRoute
@@ -75,6 +76,7 @@ SINCE: Mapping[type, int] = {
     Provenance: 5,
     AuditLine: 5,
     NodeCondition: 6,
+    PushedImage: 6,
 }
 """The version of each command and model type that was added after version 1."""
 _ROUTE_FIELDS_V6 = (
@@ -190,6 +192,7 @@ FIELDS_SINCE: Mapping[tuple[type, str], int] = {
     (Service, "autoscale_problem"): 6,
     **{(kind, "stateful"): 6 for kind in (ServiceSpec, TaskTemplate)},
     **{(kind, "placeholders"): 6 for kind in (ServiceSpec, TaskTemplate)},
+    **{(kind, "pushed"): 6 for kind in (ServiceSpec, TaskTemplate)},
     (ServiceSpec, "slot_order"): 6,
     **{(MountSpec, name): 6 for name in ("per_slot", "uid", "gid")},
     (NodeDescription, "features"): 6,

@@ -1,4 +1,4 @@
-"""Relays an exec or copy stream between the client and the node that runs the task.
+"""Relays an exec, copy or upload stream between the client and a node.
 
 The node is notified through its session, and connects with a call of its own. Messages then pass
 through unchanged, with backpressure in both directions: only the message in transit is buffered.
@@ -30,6 +30,7 @@ from warren.model.errors import (
     Unavailable,
     Unsupported,
 )
+from warren.model.features import Feature
 from warren.model.services import ServiceSpec
 from warren.state.commands import ReleaseVolume
 
@@ -56,7 +57,9 @@ class StreamRelays:
     ) -> AsyncGenerator[bytes, None]:
         """Serves the client's end of a stream."""
         start = await _read_start(requests)
-        if start.copy.volume:
+        if start.HasField("upload"):
+            session = self._prepare_upload(start)
+        elif start.copy.volume:
             session = await self._prepare_volume(start, caller)
         else:
             session = await self._prepare_task(start, caller)
@@ -143,6 +146,15 @@ class StreamRelays:
         copy.stored.CopyFrom(convert.to_message(state.volumes[name]))
         _log_copy(caller, copy.order, f"volume {name}")
         return session
+
+    def _prepare_upload(self, start: warren_pb2.ExecStart) -> Session:
+        """Returns the session of the node that receives a blob of an image."""
+        node = self._context.store.state.node_named(start.upload.node)
+        if node is None:
+            raise NotFound(f"node {start.upload.node} not found")
+        if Feature.PUSHED_IMAGES.value not in node.description.features:
+            raise Unsupported(f"node {node.spec.name} cannot store images; upgrade it")
+        return self._session(node.id, f"node {node.spec.name}", start)
 
     def _session(self, node_id: str, what: str, start: warren_pb2.ExecStart) -> Session:
         session = self._sessions.get(node_id)
@@ -233,7 +245,7 @@ async def _read_start(requests: AsyncIterator[bytes]) -> warren_pb2.ExecStart:
         raise InvalidInput("an exec stream must begin with a start message") from None
     if first.WhichOneof("input") != "start":
         raise InvalidInput("an exec stream must begin with a start message")
-    if not first.start.command and not first.start.HasField("copy"):
+    if not (first.start.command or first.start.HasField("copy") or first.start.HasField("upload")):
         raise InvalidInput("must not be empty", path="command")
     return first.start
 

@@ -20,6 +20,7 @@ from warren.state.apply import (
     autoscaling,
     certificates,
     cluster,
+    images,
     jobs,
     leases,
     nodes,
@@ -196,6 +197,12 @@ def _apply(state: ClusterState, command: c.Command) -> ClusterState:  # noqa: C9
             return volume_moves.cancel(state, command)
         case c.ForgetVolumeLeftover():
             return volume_moves.forget_leftover(state, command)
+        case c.PutImage():
+            return images.put(state, command)
+        case c.RemoveImage():
+            return images.remove(state, command)
+        case c.SetImageCopies():
+            return images.set_copies(state, command)
         case c.StartRun():
             service = services.require_active(state, command.service)
             return services.with_service(state, jobs.start(service, command))

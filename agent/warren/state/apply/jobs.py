@@ -70,7 +70,12 @@ def run_template(spec: ServiceSpec, policy: JobPolicy, command: c.StartRun) -> T
     """
     template = template_of(spec)
     if command.image:
-        template = replace(template, image=command.image, architectures=command.architectures)
+        template = replace(
+            template,
+            image=command.image,
+            architectures=command.architectures,
+            pushed=command.pushed,
+        )
     restart: RestartPolicy = replace(
         template.restart,
         condition=RestartCondition.ON_FAILURE if policy.backoff_limit else RestartCondition.NONE,

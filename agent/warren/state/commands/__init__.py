@@ -21,6 +21,9 @@ from warren.state.commands.cluster import PutClusterSpec as PutClusterSpec
 from warren.state.commands.cluster import RemoveAccess as RemoveAccess
 from warren.state.commands.cluster import RemoveJoinToken as RemoveJoinToken
 from warren.state.commands.cluster import SetCa as SetCa
+from warren.state.commands.images import PutImage as PutImage
+from warren.state.commands.images import RemoveImage as RemoveImage
+from warren.state.commands.images import SetImageCopies as SetImageCopies
 from warren.state.commands.jobs import AddRunTasks as AddRunTasks
 from warren.state.commands.jobs import EndRun as EndRun
 from warren.state.commands.jobs import SetCalendar as SetCalendar
@@ -200,5 +203,8 @@ Command = (
     | SetNodeConditions
     | ScaleService
     | SetAutoscaleProblem
+    | PutImage
+    | RemoveImage
+    | SetImageCopies
     | Transaction
 )

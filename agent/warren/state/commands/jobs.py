@@ -8,7 +8,7 @@ from warren.model.jobs import Calendar, RunState
 from warren.state.commands.versioning import since
 
 
-@since(5)
+@since(5, pushed=6)
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StartRun:
     """Starts a run of a job. Proposed by the leader on schedule, and by the API.
@@ -30,6 +30,8 @@ class StartRun:
     """The image to use instead of the job's, or empty for no override."""
     architectures: tuple[str, ...] = ()
     """The architectures that `image` supports."""
+    pushed: bool = False
+    """True if `image` is a pushed image."""
     now: datetime
 
 

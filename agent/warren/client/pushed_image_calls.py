@@ -1,0 +1,153 @@
+"""The `Client` methods for the images that are pushed to the cluster."""
+
+from abc import abstractmethod
+from collections.abc import Callable, Mapping
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+from dataclasses import replace
+from datetime import timedelta
+from typing import TYPE_CHECKING
+
+from warren.api import convert, warren_pb2
+from warren.client.commands import PIECE, RunningCommand
+from warren.client.rpc import RpcCalls
+from warren.model.errors import (
+    DeadlineExceeded,
+    DriverError,
+    FailedPrecondition,
+    InvalidInput,
+    NotFound,
+    OutcomeUnknown,
+    Unavailable,
+)
+from warren.model.pushed_images import (
+    ImageBlob,
+    ImageContent,
+    ImagePush,
+    PushedImageView,
+)
+
+if TYPE_CHECKING:
+    from warren.images.contents import LocalImage
+
+PUSH_TIMEOUT = timedelta(minutes=35)
+"""The timeout for the nodes to copy an image to each other, which the managers limit too."""
+_ROUNDS = 8
+"""The number of times that the client sends blobs, to the same node or to another one."""
+_NODE_ERRORS = (DeadlineExceeded, DriverError, FailedPrecondition, OutcomeUnknown, Unavailable)
+
+Progress = Callable[[int, int], None]
+"""Takes the number of bytes that the receiving node has got, and the number that it lacked."""
+
+
+class PushedImageCalls(RpcCalls):
+    """Pushes, lists and removes images."""
+
+    @abstractmethod
+    def open_stream(self, method: str, start: warren_pb2.ExecStart) -> RunningCommand:
+        """Starts a command or a copy."""
+
+    def push_image(
+        self,
+        image: "LocalImage",
+        name: str,
+        *,
+        source_hash: str = "",
+        dry_run: bool = False,
+        progress: Progress = lambda *_: None,
+    ) -> ImagePush:
+        """Sends the blobs that the cluster lacks, and records the image under `name`.
+
+        If a node fails, another one receives the image. Nothing is recorded unless the push
+        completes. In a dry run, `sent_bytes` is what a push would send.
+        """
+        content = ImageContent(
+            digest=image.root.digest,
+            blobs=tuple(ImageBlob(digest=each.digest, size=each.size) for each in image.blobs),
+            architectures=image.architectures,
+            volumes=image.volumes,
+            user=image.user,
+        )
+        request = warren_pb2.PushImageRequest(
+            name=name, content=convert.to_message(content), source_hash=source_hash, dry_run=dry_run
+        )
+        sender = _BlobSender(self, image, progress)
+        blobs = {blob.digest: blob for blob in content.blobs}
+        for _ in range(_ROUNDS):
+            response = self._call("PushImage", request, timeout=PUSH_TIMEOUT.total_seconds())
+            result = convert.from_message(response.result, ImagePush)
+            missing = [blobs[digest] for digest in response.missing]
+            if dry_run:
+                return replace(result, sent_bytes=sum(blob.size for blob in missing))
+            if not missing:
+                return replace(result, sent_bytes=sender.sent_bytes)
+            request.node = response.node
+            request.failures.update(response.failures)
+            try:
+                sender.send(response.node, missing)
+            except _NODE_ERRORS as error:
+                request.failures[response.node] = str(error)
+        raise FailedPrecondition(f"{name} was not pushed: {_explain(request.failures)}")
+
+    def tag_pushed_image(self, digest: str, name: str, *, dry_run: bool = False) -> ImagePush:
+        """Gives a name to an image that the cluster has. Raises NotFound if it does not."""
+        content = convert.to_message(ImageContent(digest=digest))
+        request = warren_pb2.PushImageRequest(name=name, content=content, dry_run=dry_run)
+        response = self._call("PushImage", request, timeout=PUSH_TIMEOUT.total_seconds())
+        return convert.from_message(response.result, ImagePush)
+
+    def find_pushed_image(self, name: str = "", *, source_hash: str = "") -> PushedImageView | None:
+        """Returns the image with this name or digest, or with this source hash, if there is one."""
+        try:
+            return self._rpc("GetPushedImage", PushedImageView, name=name, source_hash=source_hash)
+        except NotFound:
+            return None
+
+    def list_pushed_images(self, *, stale: bool = False) -> tuple[PushedImageView, ...]:
+        """Returns all pushed images, sorted by name."""
+        return self._rpc_list("ListPushedImages", PushedImageView, stale=stale)
+
+    def delete_pushed_image(self, name: str, *, dry_run: bool = False) -> bool:
+        """Removes a name, and with the last name the image. Returns False if there is none.
+
+        A digest removes the image with all its names. Raises FailedPrecondition if a service or a
+        kept revision needs the image.
+        """
+        return self._rpc_changed("DeletePushedImage", name=name, dry_run=dry_run)
+
+
+class _BlobSender:
+    """Sends blobs to nodes, and counts the bytes."""
+
+    def __init__(self, calls: PushedImageCalls, image: "LocalImage", progress: Progress) -> None:
+        self.sent_bytes = 0
+        self._calls = calls
+        self._image = image
+        self._progress = progress
+
+    def send(self, node: str, blobs: list[ImageBlob]) -> None:
+        """Returns when the node has verified every blob."""
+        first, total = self.sent_bytes, sum(blob.size for blob in blobs)
+        for blob in blobs:
+            self._send_blob(node, blob, lambda: self._progress(self.sent_bytes - first, total))
+
+    def _send_blob(self, node: str, blob: ImageBlob, report: Callable[[], None]) -> None:
+        upload = warren_pb2.BlobUpload(node=node, blob=convert.to_message(blob))
+        start = warren_pb2.ExecStart(input=True, upload=upload)
+        running = self._calls.open_stream("UploadBlob", start)
+        with ThreadPoolExecutor(1, "push") as thread, closing(running):
+            output = thread.submit(list, running)
+            for chunk in self._image.read(blob.digest, chunk_bytes=PIECE):
+                if not running.write(chunk):
+                    break
+                self.sent_bytes += len(chunk)
+                report()
+            running.end_input()
+            output.result()
+        if running.exit_code:
+            raise InvalidInput(f"node {node} rejected blob {blob.digest}")
+
+
+def _explain(failures: Mapping[str, str]) -> str:
+    reasons = (f"node {node}: {reason}" for node, reason in sorted(failures.items()))
+    return "; ".join(reasons) or "the nodes keep losing its layers"
