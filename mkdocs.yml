@@ -56,6 +56,7 @@ nav:
       - HTTP ingress: ingress.md
       - HTTPS: https.md
       - Ingress recipes: ingress-recipes.md
+      - Cloudflare tunnel: cloudflare-tunnel.md
       - Running commands: exec.md
       - Copying files: copy.md
       - AWX: awx.md
