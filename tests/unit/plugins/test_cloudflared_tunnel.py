@@ -6,8 +6,8 @@ import pytest
 from ansible.errors import AnsibleFilterError
 from ansible_collections.warren.core.plugins.filter.cloudflared_tunnel import cloudflared_tunnel
 
-from tests.modules.fake_cloudflare import CREDENTIALS, TUNNEL
-
+TUNNEL = "6ff42ae2-765d-4adf-8112-31c55c1551ef"
+CREDENTIALS = {"AccountTag": "account", "TunnelSecret": "c2VjcmV0", "TunnelID": TUNNEL}
 LAST = {"service": "http_status:404"}
 ACCESS = {"required": True, "teamName": "shop", "audTag": ["tag"]}
 
