@@ -88,13 +88,13 @@ def test_the_same_options_select_the_application_to_remove(
 def test_all_errors_are_reported_before_anything_runs(
     call: Call, manager: InMemoryManager, file: Path
 ) -> None:
-    file.write_text("services: {a: {build: .}, b: {image: b, pid: host}}")
+    file.write_text("services: {a: {image: a, uts: host}, b: {image: b, pid: host}}")
 
     refused = call(task("warren_compose", {"src": [str(file)]})).result
 
     assert refused["msg"] == (
-        f"{file}:1: services.a.build: Warren does not build images: build it, push it to a "
-        f"registry, and specify it with image\n{file}:1: services.b.pid: tasks cannot share a PID "
+        f"{file}:1: services.a.uts: each task has its own hostname: remove this key\n"
+        f"{file}:1: services.b.pid: tasks cannot share a PID "
         "namespace: remove this key"
     )
     assert manager.calls == []

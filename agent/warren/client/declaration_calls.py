@@ -58,6 +58,7 @@ class DeclarationCalls(RpcCalls):
         foresee: bool = False,
     ) -> DeclarationApplied:
         """Applies a declaration atomically. See `apply_service` for `foresee`."""
+        declaration.require_built()
         has_overrides = any(each.update_override for each in declaration.services)
         needs_upgrade = has_overrides or ownership.prune_keys or ownership.forget_keys
         # An older leader would ignore these options without an error.

@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
-from warren.model import declarations, manifest_text
+from warren.model import builds, declarations, manifest_text
 from warren.model.errors import InvalidInput
 
 _SUFFIXES = (".yml", ".yaml")
@@ -15,7 +15,7 @@ def sections_of(paths: Sequence[str], *, allow_empty: bool = False) -> dict[str,
     """Returns the manifests in `paths`, grouped by section.
 
     A directory contributes the YAML files directly inside it, and `-` means stdin. A relative `src`
-    is resolved against the directory of its manifest file.
+    or `build` is resolved against the directory of its manifest file.
     """
     found: dict[str, list[Any]] = {}
     for path in (each for given in paths for each in _files(given, allow_empty)):
@@ -64,4 +64,4 @@ def _resolve_sources(manifest: Any, directory: Path) -> Any:
         for key, value in manifest.items()
         if key in declarations.SOURCES and isinstance(value, str)
     }
-    return {**manifest, **sources}
+    return builds.relative_to(manifest, str(directory)) | sources

@@ -11,7 +11,8 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, fields
 from typing import Annotated, Any, Generic, TypeVar
 
-from warren.model import manifest, update_overrides
+from warren.model import builds, manifest, update_overrides
+from warren.model.builds import DeclaredBuild
 from warren.model.clusters import ClusterSpec
 from warren.model.constraints import DNS_LABEL, ONE_LINE
 from warren.model.errors import InvalidInput
@@ -52,6 +53,8 @@ class Declaration:
     volumes: tuple[Declared[VolumeSpec], ...] = ()
     nodes: tuple[Declared[NodeSpec], ...] = ()
     cluster: Declared[ClusterSpec] | None = None
+    builds: tuple[DeclaredBuild, ...] = ()
+    """The images that the client must build before it can apply the services."""
 
     @property
     def size(self) -> int:
@@ -64,6 +67,15 @@ class Declaration:
         """True if there are only services, which managers of every release can apply."""
         others = (self.routes, self.secrets, self.configs, self.volumes, self.nodes)
         return not any(others) and self.cluster is None
+
+    def require_built(self) -> None:
+        """Raises InvalidInput if an image still has to be built, which the cluster cannot do."""
+        for each in self.builds:
+            raise InvalidInput(
+                "the cluster's API cannot build images; deploy with warren apply or the Ansible "
+                "modules, or send the image with warren image push and set image",
+                path=each.path,
+            )
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -157,8 +169,10 @@ def parse(sections: Sections, read: Read) -> Declaration:
     secrets += [_registry(each) for each in found["registries"]]
     if len(found["cluster"]) > 1:
         raise InvalidInput("is declared more than once", path="cluster")
+    services = [builds.split(each) for each in found["services"]]
     declaration = Declaration(
-        services=tuple(map(_service, found["services"])),
+        services=tuple(_service(data) for data, _ in services),
+        builds=tuple(each for _, declared in services for each in declared),
         routes=_parse_each(found["routes"], manifest.parse_route),
         secrets=tuple(secrets),
         configs=tuple(_config(each, read) for each in found["configs"]),

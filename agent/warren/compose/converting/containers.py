@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Any
 
-from warren.compose.converting import devices, names, templates
+from warren.compose.converting import builds, devices, names, templates
 from warren.compose.converting.scopes import ComposeService, Manifest, Rule
 from warren.model import capabilities, sysctls
 
@@ -63,27 +63,16 @@ def _hostname(value: Any, path: str, service: ComposeService) -> Manifest:
 
 
 def _pull_policy(value: Any, path: str, service: ComposeService) -> Manifest:
+    if builds.is_built(service.compose):
+        return {}
     if value == "build":
-        service.diagnostics.ignored(path, "Warren does not build images")
+        service.diagnostics.ignored(path, "the service has nothing to build")
         return {}
     if value not in _PULL_POLICIES:
         service.diagnostics.converted(
             path, f"{value} becomes always: the registry is checked each time a task starts"
         )
     return {"pull": _PULL_POLICIES.get(str(value), "always")}
-
-
-def _build(_value: Any, path: str, service: ComposeService) -> Manifest:
-    if service.compose.get("image"):
-        text = "Warren does not build images: the image must be available in a registry"
-        service.diagnostics.ignored(path, text)
-    else:
-        text = (
-            "Warren does not build images: build it, push it to a registry, and specify it with "
-            "image"
-        )
-        service.diagnostics.rejected(path, text)
-    return {}
 
 
 # ------------------------------------------------------------------ privileges
@@ -190,7 +179,7 @@ def _extra_hosts(value: Any, path: str, service: ComposeService) -> Manifest:
 
 RULES: Mapping[str, Rule] = {
     "annotations": labels,
-    "build": _build,
+    "build": builds.convert,
     "cap_add": _added_capabilities,
     "command": _command,
     "devices": _devices,

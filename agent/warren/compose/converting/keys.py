@@ -59,9 +59,7 @@ SERVICE: Mapping[str, KeySupport] = {
     "annotations": _converted("`labels`"),
     "attach": _ignored("warren compose logs shows all services"),
     "blkio_config": _ignored("Warren does not limit disk I/O"),
-    "build": _converted(
-        "ignored if `image` is set, and rejected otherwise: Warren does not build images"
-    ),
+    "build": _converted("`build`; see [Building images](building-images.md#compose-files)"),
     "cap_add": _converted("`security.capabilities.add`"),
     "cap_drop": _direct("security.capabilities.drop"),
     "cgroup": _rejected("each task has its own cgroup namespace: remove this key", "private"),

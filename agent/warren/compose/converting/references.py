@@ -4,7 +4,7 @@ import base64
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from warren.compose.converting import names
+from warren.compose.converting import builds, names
 from warren.compose.converting.files import LocalFile
 from warren.compose.converting.scopes import ComposeService, Manifest, ProjectScope, Rule
 from warren.model.secrets import SECRETS_ROOT
@@ -43,7 +43,10 @@ def configs(scope: ProjectScope) -> Iterator[Manifest]:
 
 def secrets(scope: ProjectScope) -> Iterator[Manifest]:
     """Yields the manifests of the project's secrets. A file is referenced by path, not inlined."""
+    for_builds = {f"secrets.{key}" for key in builds.build_only_secrets(scope.project)}
     for name, definition, path in _project_owned(scope, "secrets"):
+        if path in for_builds:
+            continue
         if definition.get("content") is not None:
             yield {**named(name, definition), "value": str(definition["content"])}
         elif _file(definition, path, scope):

@@ -18,7 +18,7 @@ from warren.compose.converting import (
 )
 from warren.compose.converting.keys import SERVICE, Support
 from warren.compose.converting.scopes import ComposeService, Manifest, Rule, merged, nest
-from warren.model import manifest
+from warren.model import builds, manifest
 from warren.model.errors import InvalidInput
 
 EXTENSION_KEY = "x-warren"
@@ -91,9 +91,9 @@ def convert_service(service: ComposeService, aliases: Sequence[str]) -> Manifest
         service.diagnostics.rejected(
             f"{path}.{EXTENSION_KEY}", "must be a mapping of Warren service fields"
         )
-    if compose.get("image"):
+    if found.get("image"):
         _check(found, service)
-    elif not compose.get("build") and not compose.get("provider"):
+    elif not compose.get("provider"):
         service.diagnostics.rejected(path, "has no image: specify one")
     return found
 
@@ -136,7 +136,7 @@ def _check(found: Manifest, service: ComposeService) -> None:
     found = dict(found)
     while True:
         try:
-            manifest.parse_service(found)
+            manifest.parse_service(builds.split(found)[0])
         except InvalidInput as error:
             _, _, field = error.path.partition(".")
             message = error.message.removeprefix(f"{error.path}: ")

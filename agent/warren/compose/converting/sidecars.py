@@ -16,7 +16,7 @@ from warren.model.dependencies import DependencyCondition
 from warren.model.sidecars import RESERVED_NAMES, Sidecar
 
 _PREFIX = "service:"
-_KEYS = tuple(each.name for each in fields(Sidecar))
+_KEYS = (*(each.name for each in fields(Sidecar)), "build")
 _DROPPED = ("stack", "open_ports", "hostname_aliases", "aliases", "labels", "restart", "replicas")
 """The fields that a sidecar does not need. Docker gives such a container no DNS name either."""
 _ADVICE = "define it in the sidecars of x-warren, or connect by name instead of localhost"

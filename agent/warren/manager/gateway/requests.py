@@ -56,6 +56,7 @@ def declare(
     if noun == "cluster":
         data.pop("name")
     declaration = declarations.parse({section: [data]}, _no_file)
+    declaration.require_built()
     parsed: Any = getattr(declaration, section)
     found: Declared[Any] = parsed if noun == "cluster" else parsed[0]
     message.spec.CopyFrom(convert.to_message(found.spec))
@@ -87,6 +88,7 @@ def declaration(data: object) -> Message:
     owner = manifest.parse(Ownership, {k: data[k] for k in _OWNERSHIP if k in data}, "declaration")
     sections = {key: _section(key, data[key]) for key in declarations.SECTIONS if key in data}
     parsed: Declaration = declarations.parse(sections, _no_file)
+    parsed.require_built()
     return declaration_calls.request_of(parsed, owner[0])
 
 

@@ -148,7 +148,9 @@ def test_all_errors_are_reported_and_nothing_is_deployed(
     warren: Run, manager: InMemoryManager, file: Path
 ) -> None:
     socket = "/var/run/docker.sock"
-    services = f"  a:\n    build: .\n  b:\n    image: b\n    volumes: ['{socket}:/x']"
+    services = (
+        f"  a:\n    {{uts: host, image: a}}\n  b:\n    image: b\n    volumes: ['{socket}:/x']"
+    )
     file.write_text(f"services:\n{services}")
 
     ran = warren("compose", "up")
@@ -156,8 +158,7 @@ def test_all_errors_are_reported_and_nothing_is_deployed(
     assert ran == CliResult(
         1,
         "",
-        "warren: compose.yaml:3: services.a.build: Warren does not build images: build it, push "
-        "it to a registry, and specify it with image\n"
+        "warren: compose.yaml:3: services.a.uts: each task has its own hostname: remove this key\n"
         f"compose.yaml:6: services.b.volumes[0]: {socket}: the nodes do not run Docker. Remove "
         "the service, or configure it to work without Docker\n",
     )

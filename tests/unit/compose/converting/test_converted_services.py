@@ -206,9 +206,7 @@ def test_all_errors_are_reported_together_with_line_and_key() -> None:
         }
     )
 
-    build = "build it, push it to a registry, and specify it with image"
     assert [str(each) for each in converted.refusals] == [
-        f"compose.yaml:3: services.web.build: Warren does not build images: {build}",
         "compose.yaml:4: services.web.pid: tasks cannot share a PID namespace: remove this key",
         "compose.yaml:7: services.api.network_mode: container:web: each task has its own network "
         "namespace: remove this key, and connect to it by name instead of localhost",
