@@ -27,10 +27,10 @@ START ?= 1
 
 .PHONY: help setup apt generate lock lint types contracts unit simulation modules sanity molecule applications \
         vm test test-quick test-full test-repeat dashboard bench bench-quick bench-edge bench-install bench-scale bench-store bench-workloads simulate simulate-rollouts simulate-jobs \
-        chaos demo demo-down fleet fleet-down drill traffic rollouts bundle release release-bundles site test-release test-core format clean
+        chaos demo demo-down example example-bench example-down fleet fleet-down drill traffic rollouts bundle release release-bundles site test-release test-core format clean
 
 help: ## List the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 setup: apt $(VENV)/.ready ## Install the dependencies (apt packages, virtual environment)
 
@@ -55,6 +55,16 @@ demo: setup ## Start a three-host cluster with an example service; safe to rerun
 
 demo-down: ## Remove the demo completely
 	@tools/demo down
+
+example: setup ## Serve examples/hardened-hello over HTTPS from a host behind NAT; safe to rerun
+	@tools/apt-install tests/example/apt-packages.txt
+	@python -m tests.example up
+
+example-bench: ## Measure the running example against its targets (three minutes); DURATION=10 seconds per load test
+	@python -m tests.example.bench $(if $(DURATION),--seconds $(DURATION))
+
+example-down: ## Remove the example completely
+	@python3 -m tests.example down
 
 test: setup ## Run the CI suite: linters, types, unit, simulation, contract, modules, sanity, molecule, VMs
 	@tools/run-tests

@@ -105,6 +105,7 @@ build_ignore:
   - tests/contract
   - tests/debs.py
   - tests/documented.py
+  - tests/example
   - tests/fleet
   - tests/in_memory
   - tests/load

@@ -22,6 +22,7 @@ nav:
       - Overview: index.md
       - All pages: README.md
       - Tutorial: tutorial.md
+      - A hardened service: hardened-hello.md
       - Installing a cluster: bootstrap.md
       - Releases: releases.md
       - Comparison with other tools: comparison.md

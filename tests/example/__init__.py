@@ -1,0 +1,1 @@
+"""Runs examples/hardened-hello on local hosts: `make example`, its benchmark and its tests."""
