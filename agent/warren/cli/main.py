@@ -25,6 +25,7 @@ from warren.cli.commands import (
     debug,
     events,
     execute,
+    init,
     job,
     logs,
     mesh,
@@ -98,6 +99,7 @@ def build_parser() -> argparse.ArgumentParser:
     _add_global_options(shared)
     subparsers = parser.add_subparsers(metavar="COMMAND", required=True)
     for noun in (
+        init,
         service,
         stack,
         job,

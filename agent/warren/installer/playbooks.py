@@ -1,0 +1,241 @@
+"""Finds Ansible and the collection, and runs a playbook through ansible-runner.
+
+ansible-runner is imported only for a run, because only the `warren-ansible` package depends on it.
+"""
+
+import contextlib
+import importlib.util
+import os
+import shlex
+import shutil
+import signal
+import sysconfig
+import tempfile
+import time
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any, TextIO
+
+import warren
+from warren.model.errors import FailedPrecondition
+
+SITE = "warren.core.site"
+_COLLECTION = "ansible_collections/warren/core"
+_PYTHON_PATH = Path(warren.__file__).resolve().parent.parent
+_INSTALL = "pipx install --include-deps git+https://github.com/cuemby/warren-ansible.git"
+_STOP_SECONDS = 5
+"""How long Ansible gets to stop its workers before it is killed."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Ansible:
+    """The Ansible that shares this Python environment, which the collection's modules need."""
+
+    scripts: Path
+    collections: Path
+    """The directory that contains `ansible_collections/warren/core`."""
+
+    def program(self, name: str) -> str:
+        """Returns the path of one of Ansible's programs."""
+        return str(self.scripts / name)
+
+    def environment(self) -> dict[str, str]:
+        """Returns the environment in which Ansible uses this collection before any other copy."""
+        return {
+            # ansible-runner would otherwise turn off the verification of host keys.
+            "ANSIBLE_HOST_KEY_CHECKING": "True",
+            **os.environ,
+            "ANSIBLE_COLLECTIONS_PATH": os.pathsep.join(map(str, (self.collections, *_paths()))),
+            "ANSIBLE_NOCOLOR": "1",
+            "ANSIBLE_FORCE_COLOR": "0",
+        }
+
+    def shell_command(self, arguments: Sequence[str]) -> str:
+        """Returns the `ansible-playbook` command that does the same in the user's shell."""
+        program = self.program("ansible-playbook")
+        on_path = shutil.which("ansible-playbook")
+        if on_path and Path(on_path).samefile(program):
+            program = "ansible-playbook"
+        command = shlex.join((program, *arguments))
+        if _first_with_collection([*_paths(), _PYTHON_PATH]) == self.collections:
+            return command
+        return f"ANSIBLE_COLLECTIONS_PATH={shlex.quote(str(self.collections))} {command}"
+
+
+@dataclass(slots=True, kw_only=True)
+class Run:
+    """The state of a playbook run, which its events update."""
+
+    play: str = ""
+    """The latest play that has started a task."""
+    task: str = ""
+    running: list[str] = field(default_factory=list)
+    """The hosts that are working on the task."""
+    changes: dict[str, list[str]] = field(default_factory=dict)
+    """The hosts that each task has changed."""
+    failures: dict[str, str] = field(default_factory=dict)
+    """The reason for each failed host, in the order in which they failed."""
+    messages: str = ""
+    """Ansible's output that belongs to no task, such as an error in a playbook."""
+    process: int = 0
+
+    def record(self, event: Mapping[str, Any]) -> None:
+        """Applies one of ansible-runner's events."""
+        data = event.get("event_data", {})
+        host = data.get("host", "")
+        match event["event"]:
+            case "playbook_on_start":
+                self.process = event["pid"]
+            case "runner_on_start":
+                self.play, self.task = data["play"], data["task"]
+                self.running.append(host)
+                return
+            case "runner_on_ok" if data["res"].get("changed"):
+                self.changes.setdefault(data["task"], []).append(host)
+            case "runner_on_failed" if not data.get("ignore_errors"):
+                self._fail(host, _reason(data["res"]) or f"{data['task']} failed")
+            case "runner_on_unreachable":
+                self._fail(host, f"unreachable: {_reason(data['res'])}")
+            case "playbook_on_stats":
+                # This drops the failures that a playbook has rescued or ignored.
+                failed = {*data["failures"], *data["dark"]}
+                self.failures = {k: v for k, v in self.failures.items() if k in failed}
+            case "verbose" | "error":
+                self.messages += event.get("stdout", "") + "\n"
+        if host in self.running and event["event"].startswith("runner_on_"):
+            self.running.remove(host)
+
+    def problem(self) -> str:
+        """Returns the first failure as one line. Later ones are often its consequences."""
+        lines = (f"{host}: {reason}" for host, reason in self.failures.items())
+        return next(lines, "") or error_line(self.messages)
+
+    def _fail(self, host: str, reason: str) -> None:
+        self.failures.pop(host, None)
+        self.failures[host] = reason
+
+
+def find() -> Ansible:
+    """Returns the installed Ansible. Raises FailedPrecondition with what to install."""
+    schemes = (sysconfig.get_default_scheme(), sysconfig.get_preferred_scheme("user"))
+    directories = (Path(sysconfig.get_path("scripts", scheme)) for scheme in schemes)
+    scripts = next((each for each in directories if (each / "ansible-playbook").exists()), None)
+    # The collection is next to this package, in the checkout, or from ansible-galaxy.
+    checkout = _PYTHON_PATH.parent / "collections"
+    collections = _first_with_collection([_PYTHON_PATH, checkout, *_paths()])
+    if scripts and collections and importlib.util.find_spec("ansible_runner"):
+        return Ansible(scripts=scripts, collections=collections)
+    missing = "ansible-runner" if collections else "the collection warren.core"
+    raise FailedPrecondition(
+        f"warren init needs {missing if scripts else 'ansible-core'}, which this installation "
+        f"lacks: run {_INSTALL}"
+    )
+
+
+def run(
+    ansible: Ansible, arguments: Sequence[str], log: TextIO, report: Callable[[Run], None]
+) -> Run:
+    """Runs `ansible-playbook`, and calls `report` after each event and at least once a second.
+
+    Raises FailedPrecondition, or KeyboardInterrupt after a signal has stopped Ansible.
+    """
+    import ansible_runner
+
+    state = Run()
+
+    def handle(event: Mapping[str, Any]) -> bool:
+        if event.get("stdout"):
+            print(event["stdout"].replace("\r\n", "\n"), file=log, flush=True)
+        state.record(event)
+        report(state)
+        return False  # ansible-runner does not need to store the event.
+
+    with tempfile.TemporaryDirectory() as work, _stopping_on_signal(state) as stop:
+
+        def poll() -> bool:
+            report(state)
+            return stop.overdue()
+
+        runner = ansible_runner.run(
+            private_data_dir=work,
+            project_dir=str(Path.cwd()),
+            binary=ansible.program("ansible-playbook"),
+            cmdline=shlex.join(arguments),
+            envvars=ansible.environment(),
+            suppress_env_files=True,
+            settings={"pexpect_timeout": 0.5, "suppress_output_file": True},
+            fact_cache_type="memory",
+            quiet=True,
+            event_handler=handle,
+            cancel_callback=poll,
+        )
+    if stop.since is not None:
+        raise KeyboardInterrupt
+    if runner.rc != 0:
+        raise FailedPrecondition(state.problem())
+    return state
+
+
+def error_line(output: str) -> str:
+    """Returns the line of Ansible's output that best explains why it failed."""
+    lines = [line.strip() for line in output.splitlines() if line.strip()]
+    # An inventory plugin reports the cause as a warning, before an error without it.
+    causes = (line for line in lines if "with 'yaml' plugin" in line or "ERROR" in line)
+    line = next(causes, lines[-1] if lines else "Ansible ended without a message")
+    return line.removeprefix("[ERROR]: ").removeprefix("[WARNING]: ")
+
+
+@dataclass(slots=True)
+class _Stop:
+    """Stops Ansible when this process gets a signal."""
+
+    state: Run
+    since: float | None = None
+
+    def request(self, *_: object) -> None:
+        self.since = self.since or time.monotonic()
+        # Ansible's workers have their own sessions, so the SIGKILL that ansible-runner sends to
+        # the process group would leave them running. Ansible passes SIGTERM on to them.
+        if self.state.process:
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(self.state.process, signal.SIGTERM)
+
+    def overdue(self) -> bool:
+        if self.since is None:
+            return False
+        return not self.state.process or time.monotonic() - self.since > _STOP_SECONDS
+
+
+@contextlib.contextmanager
+def _stopping_on_signal(state: Run) -> Iterator[_Stop]:
+    stop = _Stop(state)
+    numbers = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+    # A signal that is ignored, as under nohup, stays so.
+    handled = (each for each in numbers if signal.getsignal(each) != signal.SIG_IGN)
+    previous = {number: signal.signal(number, stop.request) for number in handled}
+    try:
+        yield stop
+    except BaseException:
+        stop.request()
+        raise
+    finally:
+        for number, handler in previous.items():
+            signal.signal(number, handler)
+
+
+def _reason(result: Mapping[str, Any]) -> str:
+    items = (each for each in result.get("results", ()) if isinstance(each, dict))
+    message = next((each for each in items if each.get("failed")), result).get("msg", "")
+    return "; ".join(line.strip() for line in str(message).splitlines() if line.strip())
+
+
+def _paths() -> list[Path]:
+    """Returns where Ansible looks for collections, before it looks on Python's path."""
+    default = "~/.ansible/collections:/usr/share/ansible/collections"
+    paths = os.environ.get("ANSIBLE_COLLECTIONS_PATH") or default
+    return [Path(each).expanduser() for each in paths.split(os.pathsep)]
+
+
+def _first_with_collection(directories: Sequence[Path]) -> Path | None:
+    return next((each for each in directories if (each / _COLLECTION).is_dir()), None)
