@@ -19,6 +19,8 @@
 #   deploy_forget_keys   keep the values of such keys, and stop reporting them (default: false)
 #   deploy_update        mapping to merge into `update` of each manifest in `service` and `services`, for this
 #                        rollout only, such as {strategy: canary, …}
+#   deploy_build_force   build the images that have `build` even if their sources are unchanged (default: false)
+#   deploy_build_pull    like deploy_build_force, and pull newer base images (default: false)
 #   deploy_wait          wait until the services are running (default: true)
 #   deploy_wait_timeout  seconds to wait before failing (default: 300)
 #   warren_context       context to connect with (default: WARREN_ENDPOINTS or WARREN_CONTEXT, then the
@@ -38,6 +40,7 @@
     deploy_answers: >-
       {{ lookup('warren.core.answers', service={}, services=[], routes=[], compose=[], deploy_src=[],
                 deploy_prune=false, deploy_prune_keys=false, deploy_forget_keys=false,
+                deploy_build_force=false, deploy_build_pull=false,
                 deploy_update={}, deploy_wait=true, deploy_wait_timeout=300) }}
     deploy_given: >-
       {{ deploy_answers.services + ([deploy_answers.service] if deploy_answers.service else []) }}
@@ -59,6 +62,8 @@
             prune: "{{ deploy_answers.deploy_prune or deploy_answers.compose | length > 0 }}"
             prune_keys: "{{ deploy_answers.deploy_prune_keys }}"
             forget_keys: "{{ deploy_answers.deploy_forget_keys }}"
+            build_force: "{{ deploy_answers.deploy_build_force }}"
+            build_pull: "{{ deploy_answers.deploy_build_pull }}"
             wait: "{{ deploy_answers.deploy_wait }}"
             wait_timeout: "{{ deploy_answers.deploy_wait_timeout }}"
             context: "{{ lookup('warren.core.context_name') | default(omit, true) }}"

@@ -8,7 +8,7 @@ import time
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 
-from ansible_collections.warren.core.plugins.module_utils import imports
+from ansible_collections.warren.core.plugins.module_utils import builds, imports
 from ansible_collections.warren.core.plugins.module_utils.warren import WarrenModule, fail
 
 try:
@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from warren.client import Client
+    from warren.client.builds import BuildResult
     from warren.model.route_views import RouteView
     from warren.model.services import ServiceSpec
     from warren.model.views import Change, NodeView, ServiceApplied, ServiceView
@@ -38,7 +39,11 @@ EMPTY_RESULT: dict[str, Any] = {
 
 
 def deploy(
-    module: WarrenModule, client: Client, spec: ServiceSpec, fields: tuple[str, ...]
+    module: WarrenModule,
+    client: Client,
+    spec: ServiceSpec,
+    fields: tuple[str, ...],
+    images: Sequence[BuildResult] = (),
 ) -> dict[str, Any]:
     """Applies a service spec, and waits for it if `wait` is set."""
     expected = module.params.get("expected_version") or 0
@@ -46,7 +51,7 @@ def deploy(
     applied = client.apply_service(
         spec, fields, expected_version=expected, dry_run=check, foresee=check
     )
-    return results_of(module, client, [applied])[0]
+    return results_of(module, client, [builds.readable(applied, images)])[0]
 
 
 def results_of(

@@ -25,7 +25,7 @@ options:
       - YAML manifest files on the host where the module runs, in the format of C(warren apply -f).
         For a directory, the module reads the C(.yml) and C(.yaml) files in it, without
         subdirectories.
-      - A C(src) key inside a manifest is relative to the manifest file.
+      - A C(src) or C(build) key inside a manifest is relative to the manifest file.
     type: list
     elements: path
     version_added: 0.2.0
@@ -140,6 +140,7 @@ options:
     default: false
     version_added: 0.2.0
 extends_documentation_fragment:
+  - warren.core.build
   - warren.core.connection
   - warren.core.wait
   - warren.core.attributes
@@ -266,6 +267,15 @@ summary:
   type: list
   elements: str
   sample: ["web: changed, 3 of 3 tasks run, at 10.77.0.11:80, 10.77.0.12:80"]
+builds:
+  description:
+    - The images that have a C(build) key, each with C(image), C(digest), C(source_hash),
+      C(platforms), C(built), C(changed) and C(sent_bytes).
+    - In check mode, C(built) says whether the image would be built. Its C(digest) is then empty.
+  returned: success
+  type: list
+  elements: dict
+  version_added: 0.2.0
 duration:
   description: Time that the module took, in seconds.
   returned: always
@@ -284,7 +294,7 @@ path:
 
 from typing import Any
 
-from ansible_collections.warren.core.plugins.module_utils import compose, declarations
+from ansible_collections.warren.core.plugins.module_utils import builds, compose, declarations
 from ansible_collections.warren.core.plugins.module_utils.warren import (
     WAIT_ARGUMENTS,
     WarrenModule,
@@ -314,6 +324,7 @@ def main() -> None:
             "take_over": {"type": "bool", "default": False},
             "prune_keys": {"type": "bool", "default": False},
             "forget_keys": {"type": "bool", "default": False},
+            **builds.BUILD_ARGUMENTS,
             **WAIT_ARGUMENTS,
         },
         no_log=True,  # Keeps passwords in manifests out of the system log.
@@ -326,9 +337,11 @@ def apply(module: WarrenModule) -> dict[str, Any]:
     projects = compose.projects_of(module, module.params["compose"] or [])
     declaration, ownership = declarations.read(module, projects)
     with module.client() as client:
+        declaration, images = builds.prepare(module, client, declaration, ownership)
         applied = compose.apply(module, client, projects, declaration, ownership)
+        applied = builds.readable(applied, images)
         results = declarations.results_of(module, client, applied, ownership.owner)
-    return {**results, "notes": compose.notes_of(projects)}
+    return {**builds.with_results(results, images), "notes": compose.notes_of(projects)}
 
 
 if __name__ == "__main__":

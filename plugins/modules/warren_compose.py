@@ -57,6 +57,7 @@ options:
     type: bool
     default: false
 extends_documentation_fragment:
+  - warren.core.build
   - warren.core.connection
   - warren.core.wait
   - warren.core.attributes
@@ -142,6 +143,15 @@ logs:
   returned: when a rollout failed
   type: list
   elements: dict
+builds:
+  description:
+    - The images that have a C(build) key, each with C(image), C(digest), C(source_hash),
+      C(platforms), C(built), C(changed) and C(sent_bytes).
+    - In check mode, C(built) says whether the image would be built. Its C(digest) is then empty.
+  returned: success
+  type: list
+  elements: dict
+  version_added: 0.2.0
 duration:
   description: Time that the module took, in seconds.
   returned: always
@@ -156,7 +166,7 @@ error:
 
 from typing import Any
 
-from ansible_collections.warren.core.plugins.module_utils import compose, declarations
+from ansible_collections.warren.core.plugins.module_utils import builds, compose, declarations
 from ansible_collections.warren.core.plugins.module_utils.warren import (
     WAIT_ARGUMENTS,
     WarrenModule,
@@ -175,6 +185,7 @@ def main() -> None:
             "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
             "prune_volumes": {"type": "bool", "default": False},
             "take_over": {"type": "bool", "default": False},
+            **builds.BUILD_ARGUMENTS,
             **WAIT_ARGUMENTS,
         },
         required_one_of=[("src", "name")],
@@ -194,11 +205,13 @@ def reconcile(module: WarrenModule) -> dict[str, Any]:
     owner = projects[0].name if projects else compose.name_of(module, files, name, **load_options)
     declaration, ownership = declarations.application_declaration(module, projects, owner)
     with module.client() as client:
+        declaration, images = builds.prepare(module, client, declaration, ownership)
         applied = compose.apply(module, client, projects, declaration, ownership)
+        applied = builds.readable(applied, images)
         if not projects and params["wait"] and not module.check_mode:
             compose.wait_removed(module, client, applied)
         results = declarations.results_of(module, client, applied, owner)
-    return {**results, "notes": compose.notes_of(projects)}
+    return {**builds.with_results(results, images), "notes": compose.notes_of(projects)}
 
 
 if __name__ == "__main__":

@@ -38,8 +38,17 @@ options:
     type: int
     default: 0
   image:
-    description: Container image that the tasks run. Required to create the service.
+    description: Container image that the tasks run. A new service needs this or O(build).
     type: str
+  build:
+    description:
+      - Builds the image on the host where the module runs, pushes it to the cluster, and deploys it
+        by digest. Nothing is built if the cluster has an image from the same sources.
+      - Either the directory or Git URL of the sources, or a dictionary with keys such as
+        C(context), C(dockerfile), C(args) and C(target). See C(docs/building-images.md).
+      - O(image) is then the name of the built image, and optional. A sidecar can have this key too.
+    type: raw
+    version_added: 0.2.0
   command:
     description:
       - Overrides the entrypoint of the image. Must be a list of strings. An empty list uses the
@@ -376,6 +385,7 @@ extends_documentation_fragment:
   - warren.core.mounts
   - warren.core.service
   - warren.core.update
+  - warren.core.build
   - warren.core.connection
   - warren.core.wait
   - warren.core.attributes
@@ -559,6 +569,15 @@ logs:
   type: list
   elements: dict
   sample: [{name: web.1, node: m2, lines: ["KeyError: DATABASE_URL"]}]
+builds:
+  description:
+    - The images that have a C(build) key, each with C(image), C(digest), C(source_hash),
+      C(platforms), C(built), C(changed) and C(sent_bytes).
+    - In check mode, C(built) says whether the image would be built. Its C(digest) is then empty.
+  returned: on success, if O(state=present)
+  type: list
+  elements: dict
+  version_added: 0.2.0
 duration:
   description: Time that the module took, in seconds.
   returned: always
@@ -578,7 +597,7 @@ path:
 from datetime import timedelta
 from typing import Any
 
-from ansible_collections.warren.core.plugins.module_utils import imports
+from ansible_collections.warren.core.plugins.module_utils import builds, imports
 from ansible_collections.warren.core.plugins.module_utils.service_arguments import (
     SERVICE_ARGUMENTS,
 )
@@ -610,7 +629,9 @@ def main() -> None:
             "name": {"type": "str", "required": True},
             "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
             "expected_version": {"type": "int", "default": 0},
+            "build": {"type": "raw"},
             **SERVICE_ARGUMENTS,
+            **builds.BUILD_ARGUMENTS,
             **WAIT_ARGUMENTS,
         }
     )
@@ -619,9 +640,24 @@ def main() -> None:
 
 def present(module: WarrenModule) -> dict[str, Any]:
     """Creates or updates the service."""
-    spec, fields = parse_service(_manifest(module.params), partial=True)
+    manifest = _manifest(module.params)
+    if any("build" in each for each in (manifest, *manifest.get("sidecars", ()))):
+        return _build_and_deploy(module, manifest)
+    spec, fields = parse_service(manifest, partial=True)
     with module.client() as client:
-        return deploy(module, client, spec, fields)
+        return builds.with_results(deploy(module, client, spec, fields), ())
+
+
+def _build_and_deploy(module: WarrenModule, manifest: dict[str, Any]) -> dict[str, Any]:
+    from warren.client import declaration_files
+    from warren.model import declarations
+
+    declaration = declarations.parse({"services": [manifest]}, declaration_files.read)
+    with module.client() as client:
+        declaration, images = builds.prepare(module, client, declaration, declarations.Ownership())
+        (service,) = declaration.services
+        result = deploy(module, client, service.spec, service.fields, images)
+    return builds.with_results(result, images)
 
 
 def absent(module: WarrenModule) -> dict[str, Any]:
@@ -667,7 +703,9 @@ def _wait_gone(module: WarrenModule, client: Any, name: str) -> None:
 
 def _manifest(params: dict[str, Any]) -> dict[str, Any]:
     """Builds a manifest from the given options. Ansible treats null and omitted options alike."""
-    given = {name: params[name] for name in SERVICE_ARGUMENTS if params[name] is not None}
+    given = {
+        name: params[name] for name in (*SERVICE_ARGUMENTS, "build") if params[name] is not None
+    }
     return {"name": params["name"], **given}
 
 

@@ -7,7 +7,8 @@ from warren.cli import common
 from warren.cli.common import Options
 from warren.cli.output import rollout_text, terminal
 from warren.cli.output.progress import ProgressLine
-from warren.model import manifest
+from warren.model import builds, manifest
+from warren.model.errors import InvalidInput
 from warren.model.route_views import RouteApplied
 from warren.model.services import ServiceSpec
 from warren.model.views import Change, ServiceApplied, ServiceView
@@ -31,6 +32,11 @@ def read_manifests(path: str) -> list[Any]:
 
 def parse(manifests: Sequence[Any]) -> list[tuple[ServiceSpec, tuple[str, ...]]]:
     """Parses all manifests, so that errors surface before anything is applied."""
+    for each in manifests:
+        for build in builds.split(each)[1]:
+            raise InvalidInput(
+                "this command does not build images; use warren apply", path=build.path
+            )
     return [manifest.parse_service(each, partial=True) for each in manifests]
 
 

@@ -13,16 +13,16 @@ from datetime import timedelta
 from itertools import pairwise
 from typing import Any
 
-from warren.client import Client, rollouts, runs, waits, watching
+from warren.client import Client, declaration_files, rollouts, runs, waits, watching
 from warren.client.answers import DeclarationApplied
 from warren.compose import handovers, populate
-from warren.compose.converting import ConvertedProject, convert, folders, waves
+from warren.compose.converting import ConvertedProject, builds, convert, folders, waves
 from warren.compose.converting.names import label, stack
 from warren.compose.project import Project
-from warren.model import containers
+from warren.model import containers, declarations
 from warren.model.declarations import Declaration, Declared, Ownership
 from warren.model.dependencies import DependencyCondition
-from warren.model.errors import WaitFailed
+from warren.model.errors import InvalidInput, NotFound, WaitFailed
 from warren.model.records import replace
 from warren.model.services import MountSpec, ServiceSpec
 from warren.model.tasks import TaskState
@@ -49,6 +49,22 @@ def convert_for(client: Client, project: Project, owner: str = "") -> ConvertedP
         ),
     )
     return convert(project, deployed=deployed)
+
+
+def builds_of(project: Project, keys: Sequence[str]) -> tuple[Declaration, tuple[str, ...]]:
+    """Returns a declaration with the project's builds, and the images of the selected services.
+
+    Only errors in the builds are raised, because nothing else is deployed.
+    """
+    converted = convert(project)
+    if errors := [each for each in converted.refusals if each.path.split(".")[2:3] == ["build"]]:
+        raise InvalidInput("\n".join(map(str, errors)))
+    for key in keys:
+        if not project.services.get(key, {}).get("build"):
+            raise NotFound(f"{project.name} has no service {key} with a build key")
+    services = [builds.only_builds(each) for each in converted.sections["services"]]
+    declaration = declarations.parse({"services": services}, declaration_files.read)
+    return declaration, tuple(builds.image_of(project, key) for key in keys)
 
 
 def _mounts_by_service(spec: ServiceSpec) -> Iterator[tuple[tuple[str, str], MountSpec]]:

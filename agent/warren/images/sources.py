@@ -54,11 +54,11 @@ def read_archive(path: Path, scratch: Path, *, label: str, name: str = "") -> Lo
     )
 
 
-def export(tool: tools.Tool, reference: str, scratch: Path) -> LocalImage:
+def export(tool: tools.Tool, reference: str, scratch: Path, *, label: str = "") -> LocalImage:
     """Exports a tool's image into a new directory in `scratch`, and opens it."""
     directory = Path(tempfile.mkdtemp(dir=scratch))
     image = read_archive(
-        tool.export(reference, directory), directory, label=reference, name=reference
+        tool.export(reference, directory), directory, label=label or reference, name=reference
     )
     is_id = re.fullmatch("(sha256:)?[0-9a-f]{12,64}", reference)
     return replace(image, name="" if is_id else reference.partition("@")[0])

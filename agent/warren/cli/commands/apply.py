@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from warren.cli import common, deploy
 from warren.cli.common import Options, Subparsers
-from warren.cli.options import wait_options
+from warren.cli.options import build_options, wait_options
 
 if TYPE_CHECKING:
     from warren.client import Client
@@ -41,6 +41,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     parser.add_argument("--prune-keys", action="store_true", help=more)
     more = "keep the values of such keys, and stop reporting them"
     parser.add_argument("--forget-keys", action="store_true", help=more)
+    build_options.add_options(parser)
     wait_options.add_wait_options(parser)
 
 
@@ -61,6 +62,7 @@ def apply(options: Options) -> int:
         forget_keys=options.forget_keys,
     )
     with common.client(options) as client:
+        declaration, _ = build_options.build(options, client, declaration, ownership)
         applied = client.apply_declaration(declaration, ownership, dry_run=options.dry_run)
         if options.dry_run:
             return show_plan(options, applied, redact=options.redact)
@@ -94,8 +96,9 @@ def wait_and_report(options: Options, client: "Client", applied: "DeclarationApp
 
 def show_plan(options: Options, applied: "DeclarationApplied", *, redact: bool = False) -> int:
     """Prints the result of a dry run."""
-    from warren.client import declarations
+    from warren.client import builds, declarations
 
+    applied = builds.readable(applied)
     found = [_redacted(each) if redact else each for each in declarations.outcomes(applied)]
     if options.output != "table":
         undeclared = {str(each.object): list(each.keys) for each in applied.undeclared_keys}

@@ -13,7 +13,7 @@ from warren.cli import common
 from warren.cli.commands import apply, logs, service, stack
 from warren.cli.common import Options, Subparsers
 from warren.cli.deploy import object_lines
-from warren.cli.options import wait_options
+from warren.cli.options import build_options, wait_options
 from warren.cli.output import listing
 from warren.cli.output.progress import ProgressLine
 from warren.model.errors import NotFound
@@ -49,8 +49,19 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     )
     more = "take over resources that belong to another owner"
     parser.add_argument("--take-over", action="store_true", help=more)
+    build_options.add_options(parser)
     wait_options.add_wait_options(parser, "5m longer than the slowest health check allows")
     parser.set_defaults(wait_timeout=None)
+
+    summary = "build the application's images and push them to the cluster, without deploying"
+    parser = common.add_command(commands, shared, "build", summary, build)
+    parser.add_argument(
+        "compose_service", nargs="*", metavar="SERVICE", help="services to build (default: all)"
+    )
+    parser.add_argument(
+        "--dry-run", action="store_true", help="show what would be built without building it"
+    )
+    build_options.add_options(parser)
 
     parser = common.add_command(commands, shared, "down", "remove the application", down)
     more = "also remove its volumes and their data"
@@ -101,6 +112,7 @@ def _add_project_options(noun: argparse.ArgumentParser) -> None:
 def convert(options: Options) -> int:
     """Prints the manifests for the application. Secret values are never printed."""
     from warren.compose import converting
+    from warren.compose.converting.builds import without_secret_values
 
     converted = _report_notes(converting.convert(_project(options)))
     for volume, folder in converted.fills.items():
@@ -110,7 +122,10 @@ def convert(options: Options) -> int:
         )
     data: dict[str, Any] = {}
     for section, manifests in converted.sections.items():
-        named = {each["name"]: _without(each, "name", "value") for each in manifests}
+        named = {
+            each["name"]: _without(without_secret_values(each), "name", "value")
+            for each in manifests
+        }
         data |= {section: named} if named else {}
     for secret in converted.sections["secrets"]:
         if "value" in secret:
@@ -211,6 +226,7 @@ def up(options: Options) -> int:
         options.owner = converted.name
         if options.wait_timeout is None:
             options.wait_timeout = converted.wait_timeout
+        declaration, _ = build_options.build(options, client, declaration, ownership)
         planned = client.apply_declaration(declaration, ownership, dry_run=True)
         if options.dry_run:
             return apply.show_plan(options, planned)
@@ -228,6 +244,20 @@ def up(options: Options) -> int:
                 on_fill=lambda volume, size: progress.report_bytes(f"populating {volume}", size),
             )
         return apply.wait_and_report(options, client, applied)
+
+
+def build(options: Options) -> int:
+    """Builds and pushes the images whose sources have changed."""
+    from warren.compose import deploy as compose_deploying
+
+    project = _project(options)
+    declaration, only = compose_deploying.builds_of(project, options.compose_service)
+    with common.client(options) as client:
+        _, results = build_options.build(options, client, declaration, None, only)
+    if options.output != "table":
+        return common.show_data(options, [each.to_dict() for each in results])
+    print("\n".join(map(str, results)) or "no service has an image to build")
+    return 0
 
 
 def _print_plan(planned: "DeclarationApplied") -> None:

@@ -52,6 +52,10 @@ class ProgressLine:
         """Shows the current step, if it has changed."""
         self._show(text)
 
+    def report_line(self, text: str) -> None:
+        """Shows a line of a program's output, which a terminal gets cut to its width."""
+        self._show(text[: shutil.get_terminal_size().columns - 1] if self._terminal else text)
+
     def report_bytes(self, action: str, size: int) -> None:
         """Shows the bytes transferred a few times a second, or just the action without a
         terminal.

@@ -66,7 +66,7 @@ def convert(value: Any, path: str, service: ComposeService) -> Manifest:
         )
         service.diagnostics.converted(path, text)
         build["fallback"] = True
-    return {"image": _image_of(service.scope.project, service.key), "build": build}
+    return {"image": image_of(service.scope.project, service.key), "build": build}
 
 
 def build_only_secrets(project: Project) -> frozenset[str]:
@@ -77,6 +77,16 @@ def build_only_secrets(project: Project) -> frozenset[str]:
     }
     return frozenset(
         in_builds - {e["source"] for each in services for e in each.get("secrets") or ()}
+    )
+
+
+def only_builds(service: Manifest) -> Manifest:
+    """Returns the keys of a service's manifest that its builds depend on."""
+    found = {
+        key: service[key] for key in ("name", "image", "build", "architectures") if key in service
+    }
+    return found | (
+        {"sidecars": list(map(only_builds, service["sidecars"]))} if service.get("sidecars") else {}
     )
 
 
@@ -134,7 +144,7 @@ def _key(key: str, value: Any, path: str, service: ComposeService) -> Manifest:
     return {}
 
 
-def _image_of(project: Project, key: str) -> str:
+def image_of(project: Project, key: str) -> str:
     return str(project.services[key].get("image") or names.project_scoped(project, key))
 
 
@@ -145,7 +155,7 @@ def _context(context: str, path: str, service: ComposeService) -> str:
     if key not in project.services:
         service.diagnostics.rejected(path, f"{key} is not an enabled service: enable its profile")
         return context
-    return builds.IMAGE_PREFIX + _image_of(project, key)
+    return builds.IMAGE_PREFIX + image_of(project, key)
 
 
 def _secret(reference: Mapping[str, Any], path: str, service: ComposeService) -> Manifest:

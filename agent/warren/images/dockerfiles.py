@@ -1,0 +1,69 @@
+"""Reads from a Dockerfile which files of the context and which images a build uses.
+
+A file that no instruction reads cannot change the image, so editing it must not cause a build.
+This is no complete parser: whenever it is in doubt, it answers that the whole context is used.
+"""
+
+import json
+import posixpath
+import re
+from collections.abc import Iterator
+
+from warren.images.patterns import PathPattern
+
+_INDIRECT = re.compile(
+    r"onbuild|^\s*#\s*(escape\s*=|syntax\s*=(?!\s*(docker\.io/)?docker/dockerfile\b))",
+    re.IGNORECASE | re.MULTILINE,
+)
+"""Finds signs that instructions come from a base image, or have another syntax."""
+_MOUNTS_WITHOUT_FILES = ("cache", "secret", "ssh", "tmpfs")
+
+
+def used_paths(dockerfile: str) -> tuple[PathPattern, ...] | None:
+    """Returns the patterns of the paths that the build reads, or None for the whole context."""
+    if _INDIRECT.search(dockerfile):
+        return None
+    try:
+        sources = [
+            each for instruction in _instructions(dockerfile) for each in _sources(*instruction)
+        ]
+        if any(
+            re.search(r"""[$\\'"]""", each) or posixpath.normpath(f"/{each}").strip("/") == ""
+            for each in sources
+        ):
+            return None
+        # A Dockerfile that copies nothing may leave that to the ONBUILD triggers of its base.
+        return tuple(PathPattern.parse(f"/{each}") for each in sources) or None
+    except ValueError:
+        return None
+
+
+def used_images(dockerfile: str) -> frozenset[str]:
+    """Returns the names in `FROM` and `--from`, which are images or stages."""
+    found: set[str] = set()
+    for verb, flags, rest in _instructions(dockerfile):
+        found.update(rest.split()[:1] if verb == "FROM" else ())
+        found.update(re.findall(r"\bfrom=([^\s,]+)", " ".join(flags)))
+    return frozenset(found)
+
+
+def _instructions(dockerfile: str) -> Iterator[tuple[str, list[str], str]]:
+    """Yields the verb, the flags and the remaining text of each instruction."""
+    lines = (line.rstrip() for line in dockerfile.split("\n"))
+    text = "\n".join(line for line in lines if line and not line.lstrip().startswith("#"))
+    for line in text.replace("\\\n", "").split("\n"):
+        if found := re.fullmatch(r"\s*(\w+)((?:\s+--\S+)*)\s+(.*)", line):
+            yield found[1].upper(), found[2].split(), found[3]
+
+
+def _sources(verb: str, flags: list[str], rest: str) -> Iterator[str]:
+    if verb in ("COPY", "ADD") and not any(each.startswith("--from=") for each in flags):
+        words = json.loads(rest) if rest.startswith("[") else rest.split()
+        yield from (str(each) for each in words[:-1] if not str(each).startswith("<<"))
+    for flag in flags if verb == "RUN" else ():
+        if flag.startswith("--mount"):
+            mount = dict(
+                each.partition("=")[::2] for each in flag.removeprefix("--mount=").split(",")
+            )
+            if mount.get("type") not in _MOUNTS_WITHOUT_FILES and not mount.get("from"):
+                yield mount.get("source") or mount.get("src") or "."
