@@ -947,6 +947,10 @@ class _EventKindEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_EventKind.V
     EVENT_KIND_SERVICE_SCALED: _EventKind.ValueType  # 730
     EVENT_KIND_AUTOSCALE_FAILING: _EventKind.ValueType  # 731
     EVENT_KIND_AUTOSCALE_RECOVERED: _EventKind.ValueType  # 732
+    EVENT_KIND_IMAGE_PUSHED: _EventKind.ValueType  # 760
+    EVENT_KIND_IMAGE_REMOVED: _EventKind.ValueType  # 761
+    EVENT_KIND_IMAGE_COPIED: _EventKind.ValueType  # 762
+    EVENT_KIND_IMAGE_COPY_LOST: _EventKind.ValueType  # 763
 
 class EventKind(_EventKind, metaclass=_EventKindEnumTypeWrapper): ...
 
@@ -994,6 +998,10 @@ EVENT_KIND_VOLUME_MOVE_FAILED: EventKind.ValueType  # 722
 EVENT_KIND_SERVICE_SCALED: EventKind.ValueType  # 730
 EVENT_KIND_AUTOSCALE_FAILING: EventKind.ValueType  # 731
 EVENT_KIND_AUTOSCALE_RECOVERED: EventKind.ValueType  # 732
+EVENT_KIND_IMAGE_PUSHED: EventKind.ValueType  # 760
+EVENT_KIND_IMAGE_REMOVED: EventKind.ValueType  # 761
+EVENT_KIND_IMAGE_COPIED: EventKind.ValueType  # 762
+EVENT_KIND_IMAGE_COPY_LOST: EventKind.ValueType  # 763
 Global___EventKind: _TypeAlias = EventKind  # noqa: Y015
 
 @_typing.final

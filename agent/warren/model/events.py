@@ -51,6 +51,10 @@ class EventKind(Enum):
     SERVICE_SCALED = "service_scaled"
     AUTOSCALE_FAILING = "autoscale_failing"
     AUTOSCALE_RECOVERED = "autoscale_recovered"
+    IMAGE_PUSHED = "image_pushed"
+    IMAGE_REMOVED = "image_removed"
+    IMAGE_COPIED = "image_copied"
+    IMAGE_COPY_LOST = "image_copy_lost"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
