@@ -31,6 +31,7 @@ from warren.files import write_atomic
 from warren.model.clusters import Cluster
 from warren.model.errors import FailedPrecondition, InvalidInput, WarrenError
 from warren.model.nodes import Node, NodeDescription, NodeMesh, NodeRole, NodeSpec, NodeStatus
+from warren.model.pushed_images import PushedImage
 from warren.model.services import Secret
 from warren.model.stores import StoreEngine
 from warren.model.tasks import Task, TaskState
@@ -169,6 +170,7 @@ def restored_state(
         tasks=_mark_tasks_lost(before, now, index),
         tokens={},
         volumes=_reassign_volumes(before, nodes.values()),
+        images=_restored_images(before),
     )
 
 
@@ -194,6 +196,23 @@ def _reassign_volumes(before: ClusterState, nodes: Iterable[Node]) -> dict[str, 
     return {
         name: replace(volume, node_id=ids.get(volume.node_name, volume.node_id))
         for name, volume in before.volumes.items()
+    }
+
+
+def _restored_images(before: ClusterState) -> dict[str, PushedImage]:
+    """Returns the images without holders. Each node reports its copies when it has joined.
+
+    An image may have been named or used since the backup, so none is left for automatic removal.
+    """
+    return {
+        digest: replace(
+            image,
+            names=image.names or (f"restored:{image.short_digest}",),
+            holders=(),
+            leftovers=(),
+        )
+        for digest, image in before.images.items()
+        if not image.removing
     }
 
 

@@ -22,7 +22,7 @@ from warren.model.errors import (
 
 FIRST_ATTEMPT_TIMEOUT = 1.0
 """The timeout for the first attempt, in seconds. It doubles after each attempt that times out."""
-_SLOW_METHODS = {"MoveStore": 60.0}
+_SLOW_METHODS = {"MoveStore": 60.0, "PushImage": 60.0}
 """The timeouts for the first attempt of the methods that take longer on a healthy manager."""
 CHANGES = ("Apply", "Delete", "Create", "Promote", "Pause", "Resume", "Abort", "RollBack")
 """Name prefixes of some write methods, kept for compatibility. Use `api.methods` instead."""

@@ -114,7 +114,7 @@ def describe_remaining_tasks(view: NodeView) -> str:
 
 
 def _describe(departure: Departure) -> str:
-    if departure.volume:
+    if not departure.service:
         return departure.reason
     tasks = f"{departure.service} has {departure.tasks} task{'s' if departure.tasks > 1 else ''}"
     return f"{tasks} ({departure.reason})" if departure.reason else tasks

@@ -11,6 +11,7 @@ from dataclasses import dataclass, field, replace
 
 from warren.core import index
 from warren.core.cluster import mesh
+from warren.core.images import copies
 from warren.core.index import TaskIndex
 from warren.core.placement import eligibility
 from warren.core.traffic import edge_tables, network_policy, pins, port_lists, shares, slot_names
@@ -26,10 +27,11 @@ from warren.model.clusters import ClusterSpec
 from warren.model.edges import EdgeTable
 from warren.model.errors import NotFound
 from warren.model.nodes import Node, NodeState
+from warren.model.pushed_images import ImageSource
 from warren.model.services import NetworkMode, Service
 from warren.model.tasks import DesiredState, Health, Task, TaskState
 from warren.model.volumes import Volume
-from warren.state import maps
+from warren.state import images, maps
 from warren.state.cluster import ClusterState
 
 
@@ -94,7 +96,17 @@ class Assignments:
             tells_draining=True,
             labels=node.spec.labels,
             edge=EdgeTable(thumbprint=self.edge.thumbprint) if node.spec.edge else None,
+            images=self.images_of(node_id),
         )
+
+    def images_of(self, node_id: str) -> tuple[ImageSource, ...]:
+        """Returns where the node gets the pushed images of its unfinished tasks."""
+        if not self.state.images:
+            return ()
+        tasks = self.tasks.tasks_on.get(node_id, {}).values()
+        live = (task.template for task in tasks if not task.status.state.terminal)
+        digests = {digest for template in live for digest in images.digests_in(template)}
+        return tuple(copies.source(self.state, digest) for digest in sorted(digests))
 
     @property
     def edge(self) -> EdgeTable:

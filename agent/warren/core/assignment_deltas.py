@@ -35,6 +35,9 @@ def affected_nodes(sent: Assignments, newest: Assignments) -> frozenset[str] | N
         return None
     if not _have_same_cluster_settings(sent, newest):
         return None
+    for _, before, image in maps.changes(old.images, state.images):
+        if before is None or image is None or before.holders != image.holders:
+            return None
     found = set(maps.changed_keys(sent.tasks.tasks_on, newest.tasks.tasks_on))
     changed = maps.changed_keys(old.nodes, state.nodes)
     found.update(each for each in changed if not _have_same_node_settings(sent, newest, each))
@@ -132,9 +135,20 @@ def _have_same_node_settings(sent: Assignments, newest: Assignments, node_id: st
     return was is not None and node is not None and (was.spec, was.mesh) == (node.spec, node.mesh)
 
 
+def _have_same_images(sent: Assignments, newest: Assignments, node_id: str) -> bool:
+    is_unchanged = (
+        sent.state.images is newest.state.images
+        and sent.peers is newest.peers
+        and sent.tasks.tasks_on.get(node_id) is newest.tasks.tasks_on.get(node_id)
+    )
+    return is_unchanged or sent.images_of(node_id) == newest.images_of(node_id)
+
+
 def _changed_settings(sent: Assignments, newest: Assignments, node_id: str) -> Assignment | None:
-    if _have_same_node_settings(sent, newest, node_id) and _have_same_cluster_settings(
-        sent, newest
+    if (
+        _have_same_node_settings(sent, newest, node_id)
+        and _have_same_cluster_settings(sent, newest)
+        and _have_same_images(sent, newest, node_id)
     ):
         return None
     after = newest.settings(node_id)

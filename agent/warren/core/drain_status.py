@@ -8,6 +8,7 @@ progress to clients that wait for the drain.
 from collections.abc import Sequence
 
 from warren.core import amounts, names
+from warren.core.images import views as image_views
 from warren.core.placement import eligibility, pinning, slots
 from warren.core.placement.headroom import Headroom
 from warren.core.rollouts import capacity
@@ -20,7 +21,7 @@ from warren.state.cluster import ClusterState
 
 
 def remaining_tasks(state: ClusterState, node: Node) -> tuple[Departure, ...]:
-    """Returns the remaining tasks per service and the volumes to move, if the node is vacated."""
+    """Returns the tasks per service, the volumes and the images that have yet to leave the node."""
     if not eligibility.is_leaving(node):
         return ()
     by_service: dict[str, list[Task]] = {}
@@ -35,7 +36,11 @@ def remaining_tasks(state: ClusterState, node: Node) -> tuple[Departure, ...]:
         Departure(service="", tasks=0, volume=group.names[0], reason=drains.progress(group, node))
         for group in drains.movable_groups(state, node)
     )
-    return *services, *volumes
+    copies = (
+        Departure(service="", tasks=0, reason=f"image {image.label} has no other copy yet")
+        for image in image_views.awaited_by_drain(state, node)
+    )
+    return *services, *volumes, *copies
 
 
 def moving_volumes(state: ClusterState, node: Node) -> tuple[str, ...]:

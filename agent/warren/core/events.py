@@ -11,6 +11,7 @@ from datetime import datetime
 from warren.core import names, redaction
 from warren.core.autoscaling import events as autoscale_events
 from warren.core.certificates import views as certificate_views
+from warren.core.images import views as image_views
 from warren.core.jobs import views as job_views
 from warren.core.plans import services
 from warren.model import units
@@ -47,6 +48,7 @@ def derive(before: ClusterState, after: ClusterState, now: datetime) -> tuple[Ev
         *_certificate_events(before, after, now),
         *_edge_events(before, after, now),
         *_volume_events(before, after, now),
+        *_image_events(before, after, now),
         *_task_events(before, after, now),
     )
 
@@ -121,6 +123,11 @@ def _volume_events(before: ClusterState, after: ClusterState, now: datetime) -> 
             kind = EventKind.VOLUME_MOVING if move.live else ended
             message = f"volume {name} {move.summary}"
             yield Event(index=after.index, at=now, kind=kind, message=message, node=move.source)
+
+
+def _image_events(before: ClusterState, after: ClusterState, now: datetime) -> Iterator[Event]:
+    for kind, message in image_views.events(before, after):
+        yield Event(index=after.index, at=now, kind=kind, message=message)
 
 
 def _rollout_change(old: Rollout | None, new: Rollout) -> tuple[EventKind, str] | None:

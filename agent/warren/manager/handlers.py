@@ -47,6 +47,7 @@ from warren.manager.api.volumes import VolumesApi
 from warren.manager.context import ManagerContext
 from warren.manager.event_log import EventLog
 from warren.manager.gateway.gateway import Gateway
+from warren.manager.leader.image_keeper import ImageKeeper
 from warren.manager.leader.prepuller import ImagePrepuller
 from warren.manager.rpc.router import RpcHandler
 from warren.manager.workers.convergence import ConvergenceTracker
@@ -75,6 +76,7 @@ def api_handlers(
     silence: Callable[[], Silence] = Silence,
     call_manager: CallManager = call_unavailable,
     autoscale_status: AutoscaleStatusOf = lambda _: None,
+    image_keeper: ImageKeeper | None = None,
 ) -> dict[str, RpcHandler]:
     """Returns the handlers of all services except `Dispatcher`, keyed by full method name."""
     streams = streams or StreamRelays(context, sessions)
@@ -111,7 +113,7 @@ def api_handlers(
         MembersApi(context),
         MembershipApi(context),
         MeshApi(context, sessions),
-        PushedImagesApi(context, sessions),
+        PushedImagesApi(context, sessions, image_keeper or ImageKeeper(context, sessions)),
         RebalancingApi(context),
         RolloutsApi(context, prepuller),
         RouteCertificatesApi(context),

@@ -24,6 +24,7 @@ from warren.manager.leader.analysis import AnalysisLoop
 from warren.manager.leader.autoscaler import Autoscaler
 from warren.manager.leader.cluster_init import initialize_cluster
 from warren.manager.leader.demotion import remove_demoted
+from warren.manager.leader.image_keeper import ImageKeeper
 from warren.manager.leader.ingress_monitor import IngressMonitor
 from warren.manager.leader.isolation_monitor import IsolationMonitor
 from warren.manager.leader.issuer import CertificateIssuer
@@ -70,6 +71,7 @@ class Manager:
         streams = StreamRelays(context, sessions)
         prepuller = ImagePrepuller(context, sessions, liveness)
         self._autoscaler = Autoscaler(context, sessions)
+        image_keeper = ImageKeeper(context, sessions)
         handlers = api_handlers(
             context,
             sessions,
@@ -83,6 +85,7 @@ class Manager:
             lambda: liveness.silence,
             self._forwarder.call_manager,
             autoscale_status=self._autoscaler.status_of,
+            image_keeper=image_keeper,
         )
         self.dispatcher = Dispatcher(context, sessions, liveness, reports)
         handlers.update(session_handlers(self.dispatcher, streams))
@@ -105,6 +108,7 @@ class Manager:
             CertificateIssuer(context, liveness).run,
             VolumeMover(context, sessions).run,
             VolumeRemover(context, sessions).run,
+            image_keeper.run,
             IngressMonitor(context, sessions).run,
             IsolationMonitor(context, liveness, self._forwarder.member).run,
             lambda: remove_demoted(context),

@@ -11,6 +11,7 @@ from warren.api import exposition
 from warren.api.exposition import Metric, Sample, counter, gauge, metric_family
 from warren.core.certificates import renewal
 from warren.core.cluster import capacity
+from warren.core.images import views as image_views
 from warren.core.placement import eligibility
 from warren.manager import autoscale_metrics
 from warren.model.autoscaling import AutoscaleStatus
@@ -102,6 +103,7 @@ def manager_metrics(
             [Sample(labels={}, value=backup_at.timestamp())] if backup_at is not None else (),
         ),
         *_objects(state),
+        *_images(state),
         *((loop_lag,) if loop_lag is not None else ()),
         gauge(
             "nodes_silent",
@@ -175,6 +177,23 @@ def _etcd(etcd: EtcdView) -> tuple[Metric, ...]:
                 Sample(labels={"url": each.endpoint}, value=not each.error)
                 for each in etcd.endpoints
             ],
+        ),
+    )
+
+
+def _images(state: ClusterState) -> tuple[Metric, ...]:
+    stored, wanted = list(image_views.stored(state)), image_views.wanted_copies(state)
+    return (
+        gauge("pushed_images", "Number of images that were pushed to the cluster.", len(stored)),
+        gauge(
+            "pushed_images_bytes",
+            "Total size of the pushed images. A shared layer counts once for each image.",
+            sum(image.size for image in stored),
+        ),
+        gauge(
+            "pushed_images_degraded",
+            "Number of pushed images with too few copies on ready nodes.",
+            sum(bool(image_views.problem(state, image, wanted)) for image in stored),
         ),
     )
 

@@ -70,6 +70,16 @@ class PushedImage:
     pushed_at: datetime
     """The time of the latest push that changed the record."""
 
+    @property
+    def short_digest(self) -> str:
+        """Returns the first 12 digits of the digest."""
+        return self.digest.removeprefix("sha256:")[:12]
+
+    @property
+    def label(self) -> str:
+        """Returns the first name, or the short digest if there is none."""
+        return self.names[0] if self.names else self.short_digest
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PushedImageView:
@@ -155,3 +165,8 @@ def pushed_name(name: str) -> str:
     full = image_names.full_name(name.partition("@")[0])
     prefix = next((each for each in _IMPLIED_PREFIXES if full.startswith(each)), "")
     return full.removeprefix(prefix)
+
+
+def pushed_repository(name: str) -> str:
+    """Returns the `pushed_name` without its tag."""
+    return pushed_name(name).rpartition(":")[0]

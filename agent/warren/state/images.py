@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping
 
 from warren.model import containers
-from warren.model.pushed_images import PushedImage, pushed_name
+from warren.model.pushed_images import UNBUILT_DIGEST, PushedImage, pushed_name
 from warren.model.services import Service, TaskTemplate
 from warren.state.cluster import ClusterState
 
@@ -21,7 +21,8 @@ def find(state: ClusterState, reference: str) -> PushedImage | None:
 
 def digest_of(reference: str) -> str:
     """Returns the digest in a reference, or an empty string if it has none."""
-    return reference if reference.startswith("sha256:") else reference.partition("@")[2]
+    is_bare = reference.startswith("sha256:") and len(reference) == len(UNBUILT_DIGEST)
+    return reference if is_bare else reference.partition("@")[2]
 
 
 def digests_in(template: TaskTemplate) -> tuple[str, ...]:

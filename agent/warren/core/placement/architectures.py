@@ -38,14 +38,12 @@ class SupportsArchitecture:
         """Returns whether the node can run the image. A node with an unknown architecture
         passes.
         """
-        runs = _compatible_architectures(usage.node)
+        runs = compatible_with(usage.node)
         return not runs or not set(runs).isdisjoint(self.architectures)
 
     def among(self, usages: Iterable[HasNode]) -> "SupportsArchitecture":
         """Returns a copy of the filter whose explanation lists these nodes' architectures."""
-        found = Counter(
-            runs[0] for usage in usages if (runs := _compatible_architectures(usage.node))
-        )
+        found = Counter(runs[0] for usage in usages if (runs := compatible_with(usage.node)))
         return replace(self, cluster_architectures=tuple(name for name, _ in found.most_common()))
 
     def explain(self, count: int, total: int) -> str:
@@ -79,6 +77,7 @@ def can_run_together(template: TaskTemplate) -> bool:
     return not needed or any(all(names.intersection(runs) for names in needed) for runs in cpus)
 
 
-def _compatible_architectures(node: Node) -> tuple[str, ...]:
+def compatible_with(node: Node) -> tuple[str, ...]:
+    """Returns the image architectures that the node can run, native first, if they are known."""
     own = node.description.architecture
     return _COMPATIBLE.get(own, (own,) if own else ())

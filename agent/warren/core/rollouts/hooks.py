@@ -13,6 +13,7 @@ from warren.core.rollouts import desired_revisions
 from warren.core.rollouts.contexts import RolloutContext, RolloutStep
 from warren.model import image_names
 from warren.model.jobs import RunState
+from warren.model.pushed_images import pushed_repository
 from warren.model.rollouts import Rollout, UpdateJob, UpdatePolicy
 from warren.model.services import Run, Service, ServiceSpec, TaskTemplate
 from warren.state.cluster import ClusterState
@@ -87,6 +88,7 @@ def _start_run(context: RolloutContext, job: Service, key: str, when: HookPoint)
         started_by=f"rollout {context.rollout.id}",
         image=new.image if new is not None and same else "",
         architectures=new.architectures if new is not None and same else (),
+        pushed=new is not None and same and new.pushed,
         now=context.now,
     )
     return RolloutStep(rollout=context.rollout, start_run=run, waits_for=f"{which} is starting")
@@ -103,6 +105,8 @@ def _hook_template(context: RolloutContext, when: HookPoint) -> TaskTemplate | N
 
 def _is_same_image(job: ServiceSpec, service: TaskTemplate) -> bool:
     """Returns whether the job and the service use the same image repository."""
+    if job.pushed or service.pushed:
+        return pushed_repository(job.image) == pushed_repository(service.image)
     return image_names.repository_of(job.image) == image_names.repository_of(service.image)
 
 

@@ -34,21 +34,24 @@ NOT_INSPECTED = ImageInspection()
 
 def must_resolve(spec: ServiceSpec) -> bool:
     """Returns whether the tag must be resolved because `resolve` is on and no digest was given."""
-    return spec.resolve and "@" not in spec.image
+    return spec.resolve and "@" not in spec.image and not spec.pushed
 
 
 def needs_inspection(before: ServiceSpec | None, spec: ServiceSpec) -> bool:
     """Returns whether this change requires a registry request."""
     if must_resolve(spec):
         return True
-    if spec.pull is PullPolicy.NEVER:
-        return False
+    return spec.pull is not PullPolicy.NEVER and affects_warnings(before, spec)
+
+
+def affects_warnings(before: ServiceSpec | None, spec: ServiceSpec) -> bool:
+    """Returns whether the change touches a field that the image's metadata is compared with."""
     return before is None or _warning_inputs(spec) != _warning_inputs(before)
 
 
 def _warning_inputs(spec: ServiceSpec) -> tuple[object, ...]:
     """Returns the fields of the spec that the warnings depend on."""
-    return spec.image, spec.mounts, spec.security.hardened and not spec.user
+    return spec.image, spec.pushed, spec.mounts, spec.security.hardened and not spec.user
 
 
 def resolve(
@@ -106,7 +109,8 @@ def warnings(spec: ServiceSpec, found: ImageInspection) -> tuple[str, ...]:
     """
     if found.findings is None or not f"{spec.image}@".startswith(f"{found.image}@"):
         return ()
-    image, findings = found.image, found.findings
+    image = found.image.partition("@")[0] if spec.pushed else found.image
+    findings = found.findings
     return (
         *_root_warnings(spec, image, findings.user),
         *_volume_warnings(spec, image, findings.volumes),

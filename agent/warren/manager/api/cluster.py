@@ -9,6 +9,7 @@ from warren.api import convert, warren_pb2
 from warren.core import views
 from warren.core.cluster import ca_rotation, capacity, task_networks
 from warren.core.cluster.failure_detector import Silence
+from warren.core.images import views as image_views
 from warren.core.specs import merging, route_specs
 from warren.core.specs.merging import SpecEdit
 from warren.manager.api.members import QueryMember, members_of, query_unavailable
@@ -84,6 +85,7 @@ class ClusterApi:
             view,
             networks=networks,
             network_warnings=(*capacity.warnings(networks), *task_networks.warnings(state)),
+            image_warnings=image_views.warnings(state),
             ca_rotation=ca_rotation.view(state, self._ca_followed()),
             commands_version=self._context.store.commands_version,
             store=await store_view(self._context),

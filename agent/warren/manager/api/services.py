@@ -16,6 +16,7 @@ from warren.core.specs import (
     autoscale_specs,
     file_references,
     image_metadata,
+    pushed_specs,
     registry_credentials,
     secret_variable_specs,
     stateful_specs,
@@ -106,7 +107,7 @@ class ServicesApi:
         and `routed` the services to which its standalone routes lead.
         """
         given = convert.from_message(request.spec, ServiceSpec)
-        found = await self._inspect_images(given, request.fields, secrets)
+        inspected = await self._inspect_images(given, request.fields, secrets)
         planned_services = [convert.from_message(each, ServiceSpec) for each in request.foreseen]
         override = update_overrides.decode(request.update_override, given.name)
 
@@ -116,10 +117,13 @@ class ServicesApi:
             before = stored.spec if stored is not None else None
             merged = services.merge(before, given, request.fields)
             merged, policy = services.split_override(before, merged, override)
+            foresee = options.dry_run and request.foresee
+            merged = pushed_specs.pin(state, merged, request.fields)
+            pushed_specs.check(state, merged, dry_run=options.dry_run, foresee=foresee)
+            found = {**inspected, **pushed_specs.inspections(state, merged, before)}
             merged = image_metadata.resolve_all(merged, before, request.fields, found)
             if options.dry_run and planned_services:
                 state = assumptions.assume_services(state, planned_services, self._context.now())
-            foresee = options.dry_run and request.foresee
             seen, missing = (
                 assumptions.assume_dependencies(state, merged, self._context.now())
                 if foresee
@@ -140,6 +144,7 @@ class ServicesApi:
             edit = SpecEdit(before=before, after=after, version=version)
             warnings = (
                 *missing,
+                *pushed_specs.warnings(state, after, before),
                 *image_metadata.all_warnings(after, found),
                 *stateful_specs.warnings(after),
             )
@@ -151,10 +156,13 @@ class ServicesApi:
         self, given: ServiceSpec, fields: Sequence[str], secrets: Mapping[str, bytes]
     ) -> Mapping[str, ImageInspection]:
         """Inspects the image of each container, by name. Invalid requests are rejected later."""
-        stored = self._context.store.state.services.get(given.name)
+        state = self._context.store.state
+        stored = state.services.get(given.name)
         before = stored.spec if stored is not None else None
         try:
-            views = containers.by_name(services.merge(before, given, fields))
+            views = containers.by_name(
+                pushed_specs.pin(state, services.merge(before, given, fields), fields)
+            )
         except WarrenError as error:
             return {containers.MAIN: ImageInspection(problem=str(error))}
         known = containers.by_name(before) if before is not None else {}
@@ -168,7 +176,11 @@ class ServicesApi:
         self, before: ServiceSpec | None, spec: ServiceSpec, secrets: Mapping[str, bytes]
     ) -> ImageInspection:
         """Inspects one container's image in its registry if needed."""
-        if self._inspector is None or not image_metadata.needs_inspection(before, spec):
+        if (
+            self._inspector is None
+            or spec.pushed
+            or not image_metadata.needs_inspection(before, spec)
+        ):
             return image_metadata.NOT_INSPECTED
         try:
             auth = self._decryptor.credentials(self._context.store.state, spec, secrets)

@@ -128,6 +128,9 @@ ENDPOINTS: tuple[RestEndpoint, ...] = (
     _post("/store/move", "MoveStore"),
     _get("/images", "ListImages"),
     _post("/images/prune", "PruneImages"),
+    _get("/pushed-images", "ListPushedImages"),
+    _get("/pushed-images/{name}", "GetPushedImage"),
+    _delete("/pushed-images/{name}", "DeletePushedImage"),
     _get("/usage", "MeasureUsage"),
     _get("/mesh", "MeasureMesh"),
     _post("/mesh/rotate-keys", "RotateKeys"),
@@ -164,6 +167,8 @@ EXCLUDED_METHODS: Mapping[str, str] = {
     "ExecAsUser": "/tasks/{task}/exec calls it if the request has a user",
     "ExecStreamAsUser": "it streams in both directions",
     "Copy": "it streams in both directions",
+    "UploadBlob": "it streams in both directions",
+    "PushImage": "it needs UploadBlob; `warren image push` calls both",
     "ReadAudit": "each manager has it in a file for log collectors; `warren audit` reads it",
     "Backup": "it contains every secret unencrypted; `warren backup` encrypts it",
 }

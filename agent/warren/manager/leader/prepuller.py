@@ -10,6 +10,7 @@ from collections.abc import Mapping
 from datetime import timedelta
 from functools import partial
 
+from warren.core.images import copies
 from warren.core.plans import rollouts as plans
 from warren.core.rollouts import prepull
 from warren.core.rollouts.prepull import PrepullStatus
@@ -24,6 +25,7 @@ from warren.model.errors import FailedPrecondition, WarrenError
 from warren.model.rollouts import RolloutState
 from warren.model.services import RegistryAuth, Service, ServiceSpec
 from warren.retrying import RetryBackoff
+from warren.state import images
 from warren.state.cluster import ClusterState
 
 logger = logging.getLogger(__name__)
@@ -89,7 +91,7 @@ class ImagePrepuller:
 
     async def _pull_all(self, state: ClusterState, service: Service) -> PrepullStatus | None:
         sessions = await self._target_sessions(state, service)
-        images = {
+        pulls = {
             view.image: (view, self._decryptor.credentials(state, view))
             for view in containers.containers_of(service.spec)
         }
@@ -97,7 +99,7 @@ class ImagePrepuller:
 
         async def pull(session: Session) -> str:
             async with semaphore:
-                for view, auth in images.values():
+                for view, auth in pulls.values():
                     if problem := await self._pull(session, view, auth):
                         return problem
                 return ""
@@ -122,8 +124,10 @@ class ImagePrepuller:
         """Pulls on one node. Returns the error, or nothing on success or an unknown outcome."""
         retrying = RetryBackoff(BACKOFF)
         for attempt in range(1, ATTEMPTS + 1):
+            digest, state = images.digest_of(spec.image), self._context.store.state
+            source = copies.source(state, digest) if spec.pushed else None
             try:
-                await session.fetch_image(spec, auth, PULL_TIMEOUT)
+                await session.fetch_image(spec, auth, PULL_TIMEOUT, source)
                 return ""
             except FailedPrecondition as error:
                 if attempt == ATTEMPTS:

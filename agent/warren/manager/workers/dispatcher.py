@@ -67,6 +67,7 @@ _RESPONSE_KINDS = frozenset(
         "measured",
         "volumes",
         "transfer",
+        "hold",
         "images",
         "image_examined",
         "image_fetched",

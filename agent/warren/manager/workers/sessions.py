@@ -18,6 +18,7 @@ from warren.model.edges import EdgeReport
 from warren.model.errors import DeadlineExceeded, FailedPrecondition, Unavailable, WarrenError
 from warren.model.images import ImageFindings
 from warren.model.nodes import NodeDescription
+from warren.model.pushed_images import HoldAction, HoldOrder, ImageSource
 from warren.model.services import PullPolicy, RegistryAuth, TaskTemplate
 from warren.model.volume_moves import TransferOrder, TransferStatus
 from warren.model.volumes import Volume
@@ -34,6 +35,9 @@ REPORT_TIMEOUT = timedelta(seconds=6)
 """The time to wait for the worker's first report before sending its assignment anyway."""
 EXEC_SLACK = timedelta(seconds=5)
 """The time added to a command's own timeout, which the worker enforces."""
+HOLD_TIMEOUT = timedelta(seconds=30)
+COPY_TIMEOUT = timedelta(minutes=30)
+"""The timeout for copying a pushed image from one node to another."""
 
 Message = (
     warren_pb2.LogChunk
@@ -41,6 +45,7 @@ Message = (
     | warren_pb2.MeshMeasured
     | warren_pb2.VolumesAnswer
     | warren_pb2.TransferAnswer
+    | warren_pb2.HoldAnswer
     | warren_pb2.ImagesAnswer
     | warren_pb2.ImageExamined
     | warren_pb2.ImageFetched
@@ -288,6 +293,16 @@ class Session:
             assert isinstance(result, warren_pb2.TransferAnswer)
             return convert.from_message(result.status, TransferStatus)
 
+    async def hold(self, order: HoldOrder) -> Sequence[str]:
+        """Acts on this node's copies of pushed images, and returns the digests that it reports."""
+        may_copy = order.action in (HoldAction.STAGE, HoldAction.HOLD)
+        with _Request(self) as request:
+            command = warren_pb2.HoldCommand(request_id=request.id, order=convert.to_message(order))
+            self.send(warren_pb2.ManagerMessage(hold=command))
+            result = await request.single_response(COPY_TIMEOUT if may_copy else HOLD_TIMEOUT)
+            assert isinstance(result, warren_pb2.HoldAnswer)
+            return result.digests
+
     async def request_images(
         self, command: warren_pb2.ImagesCommand, timeout: timedelta
     ) -> warren_pb2.NodeImages:
@@ -316,7 +331,11 @@ class Session:
             return found
 
     async def fetch_image(
-        self, template: TaskTemplate, auth: RegistryAuth | None, timeout: timedelta
+        self,
+        template: TaskTemplate,
+        auth: RegistryAuth | None,
+        timeout: timedelta,
+        source: ImageSource | None = None,
     ) -> None:
         """Pulls the template's image on this node before a task needs it."""
         with _Request(self) as request:
@@ -324,6 +343,7 @@ class Session:
                 request_id=request.id,
                 image=template.image,
                 always=template.pull is PullPolicy.ALWAYS,
+                source=convert.to_message(source) if source is not None else None,
             )
             if auth is not None:
                 command.auth.CopyFrom(convert.to_message(auth))
@@ -419,6 +439,9 @@ class Sessions:
 
     def __len__(self) -> int:
         return len(self._sessions)
+
+    def __contains__(self, node_id: object) -> bool:
+        return node_id in self._sessions
 
     def add(self, session: Session) -> Session | None:
         """Registers a session, and returns the one that it replaces."""

@@ -237,6 +237,7 @@ def _transaction(state: ClusterState, transaction: c.Transaction) -> ClusterStat
     """Applies the commands atomically: if one is rejected, none takes effect."""
     after = state
     for member in _rebased_commands(transaction, state.index):
+        images.require_present(after, member)
         after = _apply(after, member)
     return audit.append_entry(state, provenances.record(state, after, transaction), transaction)
 

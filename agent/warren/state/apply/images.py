@@ -23,7 +23,9 @@ def put(state: ClusterState, command: c.PutImage) -> ClusterState:
             state = _with_image(state, replace(other, names=names, source_hashes=hashes))
     if (old := state.images.get(new.digest)) is not None:
         new = replace(
-            new,
+            old,
+            removing=False,
+            pushed_at=new.pushed_at,
             names=tuple(sorted((*old.names, *new.names))),
             source_hashes=(*old.source_hashes, *new.source_hashes)[-SOURCE_HASHES_MAX:],
             holders=_union(old.holders, new.holders),
@@ -57,6 +59,17 @@ def set_copies(state: ClusterState, command: c.SetImageCopies) -> ClusterState:
     holders = _without(_union(image.holders, command.added), command.dropped)
     leftovers = _without(_union(image.leftovers, command.dropped), (*holders, *command.released))
     return _with_image(state, replace(image, holders=holders, leftovers=leftovers))
+
+
+def require_present(state: ClusterState, command: c.Command) -> None:
+    """Rejects a service whose image was removed after the service was validated.
+
+    Only transactions check this, because a dry run plans with images that are not pushed yet.
+    """
+    if isinstance(command, c.PutService | c.StartRollout):
+        for digest in images.digests_in(command.spec):
+            if images.find(state, digest) is None:
+                raise Rejection("Conflict", f"image {digest} was removed concurrently")
 
 
 def _with_image(state: ClusterState, image: PushedImage) -> ClusterState:

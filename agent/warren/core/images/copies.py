@@ -1,0 +1,173 @@
+"""Decides which nodes hold a pushed image, and when an image without a name is removed.
+
+`manager/leader/image_keeper.py` performs the steps. A copy is released only after a committed entry
+has made it a leftover. A holder that is down or drained keeps its copy, so an image can have more
+copies than it needs, and maintaining one node after another does not move it around.
+"""
+
+import hashlib
+from collections.abc import Collection, Container, Iterator, Mapping
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+
+from warren.model.conditions import ConditionState, Subsystem, subsystems_in
+from warren.model.features import Feature
+from warren.model.nodes import Availability, Node, NodeRole, NodeState
+from warren.model.pushed_images import COPIES, ImageSource, PushedImage
+from warren.state import images
+from warren.state.cluster import ClusterState
+from warren.state.commands import RemoveImage, SetImageCopies
+
+DOWN_GRACE = timedelta(minutes=5)
+"""The time for which a holder that is down still counts, so that a reboot copies nothing."""
+UNUSED_GRACE = timedelta(hours=1)
+"""The time for which an image remains once it has no name and nothing needs it."""
+_REQUIRED_SUBSYSTEMS = frozenset({Subsystem.RUNTIME, Subsystem.DISK, Subsystem.MESH})
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class CopyReports:
+    """What the leader has learned from the nodes about one image. All values are node IDs."""
+
+    connected: Container[str]
+    absent: Collection[str] = ()
+    """The holders that did not list the image."""
+    found: Collection[str] = ()
+    """The other nodes that listed the image, for example after a restore."""
+    failed: Collection[str] = ()
+    """The nodes on which a step has failed recently."""
+
+
+@dataclass(frozen=True, slots=True)
+class Copy:
+    """Copies the image to a node, and records the node as a holder."""
+
+    node_id: str
+
+
+@dataclass(frozen=True, slots=True)
+class Repair:
+    """Lets a holder fetch what it has lost. If that fails, it is no longer a holder."""
+
+    node_id: str
+
+
+@dataclass(frozen=True, slots=True)
+class Release:
+    """Releases a leftover."""
+
+    node_id: str
+
+
+CopyStep = SetImageCopies | Copy | Repair | Release
+
+
+def next_step(
+    state: ClusterState, image: PushedImage, reports: CopyReports, now: datetime
+) -> CopyStep | None:
+    """Returns what the image needs next, or None if nothing can be done for it now."""
+    recorded = (*image.holders, *image.leftovers)
+    gone = tuple(each for each in recorded if each not in state.nodes)
+    found = () if image.removing else reports.found
+    added = tuple(sorted(each for each in found if each in state.nodes and each not in recorded))
+    if gone or added:
+        return SetImageCopies(digest=image.digest, added=added, dropped=gone, released=gone)
+    for node_id in image.holders:
+        if node_id in reports.absent and node_id in reports.connected:
+            return Repair(node_id)
+    for node_id in image.leftovers:
+        if node_id in reports.connected and node_id not in reports.failed:
+            return Release(node_id)
+    has_source = any(each in reports.connected for each in image.holders)
+    if not has_source or len(lasting_holders(state, image, now)) >= COPIES:
+        return None
+    for node in candidates(state, image.digest):
+        if node.id in reports.connected and node.id not in (*recorded, *reports.failed):
+            return Copy(node.id)
+    return None
+
+
+def lasting_holders(state: ClusterState, image: PushedImage, now: datetime) -> tuple[Node, ...]:
+    """Returns the holders that count: those that are neither drained nor down for long."""
+    return tuple(
+        node
+        for node in holders(state, image)
+        if node.spec.availability is not Availability.DRAIN
+        and (node.status.state is NodeState.READY or now - node.status.since < DOWN_GRACE)
+    )
+
+
+def holders(state: ClusterState, image: PushedImage) -> Iterator[Node]:
+    """Yields the holders that are still members of the cluster."""
+    return (state.nodes[each] for each in image.holders if each in state.nodes)
+
+
+def live_holders(state: ClusterState, image: PushedImage) -> tuple[Node, ...]:
+    """Returns the holders that are ready, sorted by name."""
+    ready = (node for node in holders(state, image) if node.status.state is NodeState.READY)
+    return tuple(sorted(ready, key=lambda node: node.spec.name))
+
+
+def source(state: ClusterState, digest: str) -> ImageSource:
+    """Returns where a node gets the image. It lists no holder if the image is unknown.
+
+    Holders that are down are listed too, so that a node's failure changes no assignment.
+    """
+    image = state.images.get(digest)
+    if image is None:
+        return ImageSource(digest=digest)
+    addresses = tuple(node.mesh.address for node in holders(state, image))
+    return ImageSource(digest=digest, size=image.size, holders=addresses)
+
+
+def stores_images(node: Node) -> bool:
+    """Returns whether the node's agent knows pushed images."""
+    return Feature.PUSHED_IMAGES.value in node.description.features
+
+
+def can_hold(node: Node) -> bool:
+    """Returns whether the node can take a new copy now."""
+    return (
+        node.status.state is NodeState.READY
+        and node.status.silent_since is None
+        and node.spec.availability is not Availability.DRAIN
+        and stores_images(node)
+        and _REQUIRED_SUBSYSTEMS.isdisjoint(subsystems_in(ConditionState.FAILING, node.conditions))
+    )
+
+
+def candidates(state: ClusterState, digest: str) -> list[Node]:
+    """Returns the nodes that can take a copy, best first.
+
+    Nodes that run tasks come first, because they may need the layers anyway. Among those, the ones
+    that hold the fewest bytes do. The digest breaks ties, so that concurrent copies spread out.
+    """
+    held: dict[str, int] = {}
+    for image in state.images.values():
+        for node_id in image.holders:
+            held[node_id] = held.get(node_id, 0) + image.size
+
+    def rank(node: Node) -> tuple[bool, int, bytes]:
+        tie = hashlib.sha256(f"{digest} {node.id}".encode()).digest()
+        return NodeRole.WORKER not in node.spec.roles, held.get(node.id, 0), tie
+
+    return sorted(filter(can_hold, state.nodes.values()), key=rank)
+
+
+def unused_since(
+    state: ClusterState, known: Mapping[str, datetime], now: datetime
+) -> Mapping[str, datetime]:
+    """Returns since when each image has had no name and no user, given the previous result."""
+    unnamed = [each for each in state.images.values() if not each.names and not each.removing]
+    users = images.users(state) if unnamed else {}
+    return {
+        each.digest: max(known.get(each.digest, now), min(each.pushed_at, now))
+        for each in unnamed
+        if each.digest not in users
+    }
+
+
+def expired(unused: Mapping[str, datetime], now: datetime) -> tuple[RemoveImage, ...]:
+    """Returns the commands that remove the images whose grace period has ended."""
+    digests = (digest for digest, since in unused.items() if now - since >= UNUSED_GRACE)
+    return tuple(RemoveImage(digest=digest) for digest in sorted(digests))
