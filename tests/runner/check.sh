@@ -68,8 +68,8 @@ warren_workers: {hosts: {runner: {}}}
 warren_edges: {hosts: {runner: {}}}
 END
 # shellcheck disable=SC2016 # the backticks are Markdown
-sed -n '/^## Install$/,/^```$/p' README.md | sed '1,/^```sh$/d; $d' > "$work/install.sh"
-grep -q site.yml "$work/install.sh" || fail "found no commands under 'Install' in README.md"
+sed -n '/^## Install with playbooks$/,/^```$/p' README.md | sed '1,/^```sh$/d; $d' > "$work/install.sh"
+grep -q site.yml "$work/install.sh" || fail "found no commands under 'Install with playbooks' in README.md"
 # shellcheck disable=SC1091 # the commands activate a virtual environment, which later steps need
 . "$work/install.sh"
 [[ -L /opt/warren/runtime ]] || fail "the portable runtime is not installed"
