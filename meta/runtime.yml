@@ -17,6 +17,7 @@ action_groups:
     - warren_copy
     - warren_exec
     - warren_lease
+    - warren_image
     - warren_job
     - warren_logs
     - warren_mesh_info

@@ -341,6 +341,9 @@ def absent(module: WarrenModule) -> dict[str, Any]:
     """Removes the node from the cluster."""
     name = module.params["name"]
     with module.client() as client:
+        # Older agents do not have this method.
+        for warning in getattr(client, "last_copy_warnings", lambda _: ())(name):
+            module.warn(warning)
         try:
             changed = client.delete_node(
                 name, force=module.params["force"], dry_run=module.check_mode

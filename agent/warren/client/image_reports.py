@@ -13,7 +13,7 @@ def image(view: PushedImageView, name: str) -> dict[str, Any]:
         "digest": view.image.digest,
         "size": view.image.size,
         "architectures": list(view.image.architectures),
-        "pushed_at": view.image.pushed_at.isoformat(),
+        "pushed_at": view.image.pushed_at.isoformat(timespec="seconds"),
         "nodes": list(view.nodes),
         "used_by": list(view.used_by),
         "problem": view.problem,

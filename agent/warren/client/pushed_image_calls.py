@@ -19,6 +19,7 @@ from warren.model.errors import (
     NotFound,
     OutcomeUnknown,
     Unavailable,
+    Unsupported,
 )
 from warren.model.pushed_images import (
     ImageBlob,
@@ -26,6 +27,7 @@ from warren.model.pushed_images import (
     ImagePush,
     PushedImageView,
 )
+from warren.model.views import NodeView
 
 if TYPE_CHECKING:
     from warren.images.contents import LocalImage
@@ -114,6 +116,21 @@ class PushedImageCalls(RpcCalls):
         kept revision needs the image.
         """
         return self._rpc_changed("DeletePushedImage", name=name, dry_run=dry_run)
+
+    def last_copy_warnings(self, node: str) -> tuple[str, ...]:
+        """Returns a warning for each needed image that has no available copy without this node."""
+        try:
+            views = self.list_pushed_images()
+            found = self._rpc("GetNode", NodeView, name=node).node if views else None
+        except (NotFound, Unsupported):
+            return ()
+        return tuple(
+            f"{found.spec.name} has the last copy of image {view.image.label}, which is needed by "
+            f"{', '.join(view.used_by)}; unless a drain copies it first, push it again"
+            for view in views
+            if found is not None and found.id in view.image.holders and view.used_by
+            if set(view.nodes) <= {found.spec.name}
+        )
 
 
 class _BlobSender:

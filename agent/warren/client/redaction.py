@@ -50,6 +50,7 @@ gpus groups withheld
 features depends_on
 groups host_network network_mode target_end
 sidecars once
+image_warnings pushed
 autoscale cpu_percent from_replicas last_step max memory_percent metrics min problem recommended
 requests_per_second scale_down_window scale_up_window to_replicas tolerance
 """

@@ -549,6 +549,7 @@ def cluster(view: ClusterView) -> dict[str, Any]:
             for each in view.networks
         ],
         "network_warnings": list(view.network_warnings),
+        "image_warnings": list(view.image_warnings),
         "store": store(view.store or StoreView()),
         "term": view.term,
         "index": view.index,

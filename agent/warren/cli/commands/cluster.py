@@ -151,7 +151,8 @@ def info(options: Options) -> int:
     print()
     common.print_table(headers, [_member_row(each) for each in view.managers])
     store.print_endpoints(storage)
-    for warning in filter(None, (storage.error, *storage.warnings, *view.network_warnings)):
+    warnings = (storage.error, *storage.warnings, *view.network_warnings, *view.image_warnings)
+    for warning in filter(None, warnings):
         common.print_stderr(f"warning: {warning}")
     return 0
 

@@ -149,6 +149,13 @@ def _volume_names() -> list[str]:
         return [view.volume.spec.name for view in client.list_volumes(usage=False)]
 
 
+def _image_names() -> list[str]:
+    from warren.client import connect
+
+    with connect(timeout=1.0) as client:
+        return [name for view in client.list_pushed_images() for name in view.image.names]
+
+
 def _route_names() -> list[str]:
     from warren.client import connect
 
@@ -198,6 +205,7 @@ _NAMES: dict[str, Callable[[], list[str]]] = {
     "node": _node_names,
     "secret_name": _secret_names,
     "volume_name": _volume_names,
+    "image_name": _image_names,
     "route": _route_names,
     "route_name": _standalone_route_names,
     "config_name": _config_names,

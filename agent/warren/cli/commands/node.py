@@ -328,8 +328,11 @@ def rm(options: Options) -> int:
     """Removes nodes from the cluster."""
     with common.client(options) as client:
         for name in options.node:
+            warnings = client.last_copy_warnings(name)
             if not client.delete_node(name, force=options.force):
                 raise NotFound(f"node {name} not found")
+            for warning in warnings:
+                common.print_stderr(f"warning: {warning}")
             print(name)
     return 0
 

@@ -4,6 +4,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from itertools import islice
 
 from warren.core.images import copies
+from warren.model.errors import FailedPrecondition
 from warren.model.events import EventKind
 from warren.model.nodes import Availability, Node
 from warren.model.pushed_images import COPIES, PushedImage, PushedImageView
@@ -67,11 +68,15 @@ def warnings(state: ClusterState) -> tuple[str, ...]:
     return *found[:_WARNINGS_MAX], more
 
 
-def last_copies(state: ClusterState, node: Node) -> tuple[PushedImage, ...]:
-    """Returns the images that something needs, and that no other node holds."""
+def check_node_removal(state: ClusterState, node: Node) -> None:
+    """Raises FailedPrecondition if the node has the last copy of an image that something needs."""
     own = [image for image in stored(state) if tuple(copies.holders(state, image)) == (node,)]
     users = images.users(state) if own else {}
-    return tuple(image for image in own if image.digest in users)
+    if needed := sorted(image.label for image in own if image.digest in users):
+        raise FailedPrecondition(
+            f"{node.spec.name} has the last copy of {', '.join(needed)}: start the node and drain "
+            "it, push again, or use force"
+        )
 
 
 def awaited_by_drain(state: ClusterState, node: Node) -> tuple[PushedImage, ...]:

@@ -12,6 +12,7 @@ from datetime import datetime, timedelta
 from warren.api import convert, warren_pb2
 from warren.core import drain_status, views
 from warren.core.cluster import managers
+from warren.core.images import views as image_views
 from warren.core.specs import merging
 from warren.core.specs.merging import SpecEdit
 from warren.manager import time_slices
@@ -161,6 +162,8 @@ class NodesApi:
                 managers.check_removal(
                     state, node, self._context.manager_set(), force=request.force
                 )
+                if not request.force:
+                    image_views.check_node_removal(state, node)
             return WriteIntent(
                 command=RemoveNode(node_id=node.id, now=now) if node is not None else None,
                 version=state.index,
