@@ -213,6 +213,11 @@ options:
         429, 502, 503, 504).
       - The whole value is replaced, not merged.
     type: dict
+  partial_match:
+    description:
+      - Let the path prefix end within a segment, so that /admin matches /admin.php.
+      - Defaults to V(false) when the route is created.
+    type: bool
   service:
     description:
       - Service that receives the requests.

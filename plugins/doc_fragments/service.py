@@ -664,6 +664,11 @@ options:
           - HTML pages for errors from the ingress proxy, by status code (403, 413,
             429, 502, 503, 504).
         type: dict
+      partial_match:
+        description:
+          - Let the path prefix end within a segment, so that /admin matches /admin.php.
+        type: bool
+        default: false
   aliases:
     description:
       - Additional DNS names by which tasks in the same stack resolve the service.

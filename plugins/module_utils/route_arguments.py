@@ -34,6 +34,7 @@ ROUTE_ARGUMENTS: dict[str, dict[str, Any]] = {
     "compression": {"type": "bool"},
     "hsts": {"type": "dict"},
     "error_pages": {"type": "dict"},
+    "partial_match": {"type": "bool"},
     "service": {"type": "str"},
     "redirect": {"type": "str"},
     "labels": {"type": "dict"},

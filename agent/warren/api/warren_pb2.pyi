@@ -1702,6 +1702,7 @@ class Route(_message.Message):
     COMPRESSION_FIELD_NUMBER: _builtins.int
     HSTS_FIELD_NUMBER: _builtins.int
     ERROR_PAGES_FIELD_NUMBER: _builtins.int
+    PARTIAL_MATCH_FIELD_NUMBER: _builtins.int
     host: _builtins.str
     path: _builtins.str
     strip_path: _builtins.bool
@@ -1721,6 +1722,7 @@ class Route(_message.Message):
     proxy_protocol: Global___ProxyProtocol.ValueType
     max_body_size: _builtins.int
     compression: _builtins.bool
+    partial_match: _builtins.bool
     @_builtins.property
     def allow(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
@@ -1767,10 +1769,11 @@ class Route(_message.Message):
         compression: _builtins.bool = ...,
         hsts: Global___Hsts | None = ...,
         error_pages: _abc.Mapping[_builtins.str, _builtins.str] | None = ...,
+        partial_match: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_forward_auth", b"_forward_auth", "_hsts", b"_hsts", "_rate_limit", b"_rate_limit", "forward_auth", b"forward_auth", "hsts", b"hsts", "rate_limit", b"rate_limit", "timeout", b"timeout"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_forward_auth", b"_forward_auth", "_hsts", b"_hsts", "_rate_limit", b"_rate_limit", "affinity", b"affinity", "allow", b"allow", "allow_preflight", b"allow_preflight", "client_ca_secret", b"client_ca_secret", "compression", b"compression", "default_certificate", b"default_certificate", "error_pages", b"error_pages", "forward_auth", b"forward_auth", "host", b"host", "hsts", b"hsts", "maintenance", b"maintenance", "max_body_size", b"max_body_size", "max_requests", b"max_requests", "path", b"path", "port", b"port", "protocol", b"protocol", "proxy_protocol", b"proxy_protocol", "rate_limit", b"rate_limit", "request_headers", b"request_headers", "response_headers", b"response_headers", "strip_path", b"strip_path", "task_ca_secret", b"task_ca_secret", "task_server_name", b"task_server_name", "timeout", b"timeout", "tls", b"tls", "tls_secret", b"tls_secret", "users_secret", b"users_secret"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_forward_auth", b"_forward_auth", "_hsts", b"_hsts", "_rate_limit", b"_rate_limit", "affinity", b"affinity", "allow", b"allow", "allow_preflight", b"allow_preflight", "client_ca_secret", b"client_ca_secret", "compression", b"compression", "default_certificate", b"default_certificate", "error_pages", b"error_pages", "forward_auth", b"forward_auth", "host", b"host", "hsts", b"hsts", "maintenance", b"maintenance", "max_body_size", b"max_body_size", "max_requests", b"max_requests", "partial_match", b"partial_match", "path", b"path", "port", b"port", "protocol", b"protocol", "proxy_protocol", b"proxy_protocol", "rate_limit", b"rate_limit", "request_headers", b"request_headers", "response_headers", b"response_headers", "strip_path", b"strip_path", "task_ca_secret", b"task_ca_secret", "task_server_name", b"task_server_name", "timeout", b"timeout", "tls", b"tls", "tls_secret", b"tls_secret", "users_secret", b"users_secret"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__forward_auth: _TypeAlias = _typing.Literal["forward_auth"]  # noqa: Y015
     _WhichOneofArgType__forward_auth: _TypeAlias = _typing.Literal["_forward_auth", b"_forward_auth"]  # noqa: Y015
@@ -15416,6 +15419,7 @@ class NamedRoute(_message.Message):
     COMPRESSION_FIELD_NUMBER: _builtins.int
     HSTS_FIELD_NUMBER: _builtins.int
     ERROR_PAGES_FIELD_NUMBER: _builtins.int
+    PARTIAL_MATCH_FIELD_NUMBER: _builtins.int
     NAME_FIELD_NUMBER: _builtins.int
     SERVICE_FIELD_NUMBER: _builtins.int
     REDIRECT_FIELD_NUMBER: _builtins.int
@@ -15439,6 +15443,7 @@ class NamedRoute(_message.Message):
     proxy_protocol: Global___ProxyProtocol.ValueType
     max_body_size: _builtins.int
     compression: _builtins.bool
+    partial_match: _builtins.bool
     name: _builtins.str
     service: _builtins.str
     redirect: _builtins.str
@@ -15490,6 +15495,7 @@ class NamedRoute(_message.Message):
         compression: _builtins.bool = ...,
         hsts: Global___Hsts | None = ...,
         error_pages: _abc.Mapping[_builtins.str, _builtins.str] | None = ...,
+        partial_match: _builtins.bool = ...,
         name: _builtins.str = ...,
         service: _builtins.str = ...,
         redirect: _builtins.str = ...,
@@ -15497,7 +15503,7 @@ class NamedRoute(_message.Message):
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_forward_auth", b"_forward_auth", "_hsts", b"_hsts", "_rate_limit", b"_rate_limit", "forward_auth", b"forward_auth", "hsts", b"hsts", "rate_limit", b"rate_limit", "timeout", b"timeout"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_forward_auth", b"_forward_auth", "_hsts", b"_hsts", "_rate_limit", b"_rate_limit", "affinity", b"affinity", "allow", b"allow", "allow_preflight", b"allow_preflight", "client_ca_secret", b"client_ca_secret", "compression", b"compression", "default_certificate", b"default_certificate", "error_pages", b"error_pages", "forward_auth", b"forward_auth", "host", b"host", "hsts", b"hsts", "labels", b"labels", "maintenance", b"maintenance", "max_body_size", b"max_body_size", "max_requests", b"max_requests", "name", b"name", "path", b"path", "port", b"port", "protocol", b"protocol", "proxy_protocol", b"proxy_protocol", "rate_limit", b"rate_limit", "redirect", b"redirect", "request_headers", b"request_headers", "response_headers", b"response_headers", "service", b"service", "strip_path", b"strip_path", "task_ca_secret", b"task_ca_secret", "task_server_name", b"task_server_name", "timeout", b"timeout", "tls", b"tls", "tls_secret", b"tls_secret", "users_secret", b"users_secret"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_forward_auth", b"_forward_auth", "_hsts", b"_hsts", "_rate_limit", b"_rate_limit", "affinity", b"affinity", "allow", b"allow", "allow_preflight", b"allow_preflight", "client_ca_secret", b"client_ca_secret", "compression", b"compression", "default_certificate", b"default_certificate", "error_pages", b"error_pages", "forward_auth", b"forward_auth", "host", b"host", "hsts", b"hsts", "labels", b"labels", "maintenance", b"maintenance", "max_body_size", b"max_body_size", "max_requests", b"max_requests", "name", b"name", "partial_match", b"partial_match", "path", b"path", "port", b"port", "protocol", b"protocol", "proxy_protocol", b"proxy_protocol", "rate_limit", b"rate_limit", "redirect", b"redirect", "request_headers", b"request_headers", "response_headers", b"response_headers", "service", b"service", "strip_path", b"strip_path", "task_ca_secret", b"task_ca_secret", "task_server_name", b"task_server_name", "timeout", b"timeout", "tls", b"tls", "tls_secret", b"tls_secret", "users_secret", b"users_secret"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__forward_auth: _TypeAlias = _typing.Literal["forward_auth"]  # noqa: Y015
     _WhichOneofArgType__forward_auth: _TypeAlias = _typing.Literal["_forward_auth", b"_forward_auth"]  # noqa: Y015

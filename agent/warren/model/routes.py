@@ -257,6 +257,10 @@ class Route:
             "503, 504)"
         ),
     ] = field(default_factory=dict)
+    partial_match: Annotated[
+        bool,
+        FieldDoc("let the path prefix end within a segment, so that /admin matches /admin.php"),
+    ] = False
 
     def __post_init__(self) -> None:
         """Normalizes the host and path, so that they are stored and compared in one form."""
@@ -266,7 +270,12 @@ class Route:
     @property
     def address(self) -> str:
         """The host and path, such as `shop.example/api`, which are unique in the cluster."""
-        return f"{self.host}{self.path}"
+        return f"{self.host}:443" if self.takes_other_tls else f"{self.host}{self.path}"
+
+    @property
+    def takes_other_tls(self) -> bool:
+        """True for the catch-all passthrough route, which leaves plain HTTP to other routes."""
+        return self.tls is RouteTls.PASSTHROUGH and self.host == web_addresses.ANY_HOST
 
     @property
     def terminates_tls(self) -> bool:
@@ -287,7 +296,7 @@ class Route:
     def needs_current_worker(self) -> bool:
         """True if a worker that ignores the newer options would serve the route unsafely."""
         return (
-            bool(self.forward_auth or self.client_ca_secret)
+            bool(self.forward_auth or self.client_ca_secret or self.partial_match)
             or self.tls is RouteTls.PASSTHROUGH
             or self.protocol is RouteProtocol.HTTPS
             or self.proxy_protocol is not ProxyProtocol.NONE
