@@ -5,7 +5,7 @@ idempotent, so a worker that crashed during a call can repeat it.
 """
 
 import socket
-from collections.abc import Mapping, Sequence
+from collections.abc import AsyncGenerator, AsyncIterable, Callable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
@@ -17,6 +17,7 @@ from warren.model.assignments import Peer, ServiceTraffic
 from warren.model.callers import Callers, Ipv6Port
 from warren.model.cdi import ContainerEdits
 from warren.model.certificates import RenewalWindow
+from warren.model.image_trees import HeldImage, ImageTree
 from warren.model.images import DiskSpace as DiskSpace
 from warren.model.images import HostImage as HostImage
 from warren.model.images import ImageFindings as ImageFindings
@@ -24,6 +25,7 @@ from warren.model.ingress import ProxyConfig
 from warren.model.instances import Instance as Instance
 from warren.model.instances import InstanceState as InstanceState
 from warren.model.nodes import HeldPort as HeldPort
+from warren.model.pushed_images import ImageBlob
 from warren.model.rollouts import Analysis
 from warren.model.secrets import FileKey, TaskFile
 from warren.model.services import (
@@ -273,6 +275,73 @@ class ImageStore(Protocol):
 
     async def close(self) -> None:
         """Closes connections."""
+
+
+class ContentStore(Protocol):
+    """The blobs of pushed images on this host. Raises the same errors as `Runtime`.
+
+    A blob is *staged* when it arrives, and is deleted after an hour unless an image uses it.
+    """
+
+    async def has(self, blob: ImageBlob) -> bool:
+        """Returns True if the blob is on this host, also as a part of a pulled image."""
+
+    async def keep(self, blob: ImageBlob) -> bool:
+        """Stages a blob that is already on this host. Returns False if it is not."""
+
+    async def write(self, blob: ImageBlob, chunks: AsyncIterable[bytes]) -> None:
+        """Stages a blob. It may leave `chunks` unread if the blob is already on this host.
+
+        Raises InvalidInput if the data does not match the digest and size. A write that fails or
+        is canceled leaves nothing behind.
+        """
+
+    async def size(self, digest: str) -> int | None:
+        """Returns the size of a staged or held blob, or None if there is none."""
+
+    def read(self, digest: str) -> AsyncGenerator[bytes, None]:
+        """Yields a staged or held blob in chunks."""
+
+    async def hold(self, tree: ImageTree) -> None:
+        """Keeps the staged blobs of an image until `release`. Pruning does not affect them."""
+
+    async def release(self, digest: str) -> None:
+        """Deletes a held image, but no blob that something else uses. It need not exist."""
+
+    async def held(self) -> tuple[HeldImage, ...]:
+        """Returns the held images that have all of their blobs, sorted by digest."""
+
+    async def install(self, image: str, tree: ImageTree) -> None:
+        """Unpacks the staged blobs of one platform, so that the runtime has `image` as if it had
+        pulled it.
+        """
+
+    async def expire(self) -> bool:
+        """Deletes the blobs that have been staged for too long. Returns True if others remain."""
+
+    async def disk(self) -> DiskSpace:
+        """Returns the usage of the file system that stores the blobs."""
+
+    async def close(self) -> None:
+        """Closes connections."""
+
+
+class ImagePeers(Protocol):
+    """Transfers blobs between the nodes of the cluster."""
+
+    async def serve(self, address: str, admits: Callable[[str], bool]) -> None:
+        """Serves the staged and held blobs at the address, to the addresses that it `admits`."""
+
+    async def stop(self) -> None:
+        """Stops serving."""
+
+    def fetch(
+        self, address: str, digest: str, *, manifest: bool = False
+    ) -> AsyncGenerator[bytes, None]:
+        """Yields a node's blob, or its index or `manifest`, without verifying it.
+
+        Raises ImageUnavailable if the node fails or lacks it, and Unavailable if it is busy.
+        """
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -83,7 +83,7 @@ class FakeImages:
         return found
 
     def _image(self, image_id: str, names: list[str]) -> HostImage:
-        pulled = [name for name in names if name in self.runtime.pulls]
+        pulled = [name for name in names if name in {*self.runtime.pulls, *self.runtime.fetched}]
         return HostImage(
             id=image_id,
             tags=tuple(sorted(full_name(name) for name in names if "@" not in name)),

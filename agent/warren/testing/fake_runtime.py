@@ -69,6 +69,8 @@ class FakeRuntime:
         """The group names that images contain. With None, every name exists."""
         self.pulls: list[str] = []
         """The images that were pulled, in order."""
+        self.fetched: set[str] = set()
+        """The pushed images that `FakeContent` has installed."""
         self.programs: dict[tuple[str, ...], Program] = {}
         """The programs by command and arguments, or by image alone as `(image,)`."""
         self.outputs: dict[tuple[str, ...], ExecOutput | WarrenError] = {}

@@ -21,7 +21,7 @@ from warren.crashes import EX_CONFIG
 from warren.drivers import systemd
 from warren.model.errors import WarrenError
 from warren.worker.network import node_network, traffic
-from warren.worker.session import membership
+from warren.worker.session import certificates, membership
 from warren.worker.session.membership import NodeMembership
 from warren.worker.worker import Drivers, Worker
 
@@ -88,11 +88,13 @@ def _drivers(config: Config, member: NodeMembership) -> Drivers:
     from warren.drivers.edge.haproxy import HAProxy
     from warren.drivers.guard import NftablesGuard
     from warren.drivers.host_mounts import SystemMounts
+    from warren.drivers.image_peers import MeshImagePeers
     from warren.drivers.ports import MountDrivers
     from warren.drivers.probes import HealthProber
     from warren.drivers.runtime.cni import CniNetwork
     from warren.drivers.runtime.containerd import Containerd
     from warren.drivers.runtime.containerd_commands import ContainerdCommands
+    from warren.drivers.runtime.content_store import ContainerdContent
     from warren.drivers.runtime.cri_images import CriImages
     from warren.drivers.task_files import HostTaskFiles
     from warren.drivers.volumes import available_drivers
@@ -108,12 +110,18 @@ def _drivers(config: Config, member: NodeMembership) -> Drivers:
         keeps_reserve=True,
         registry_config_dir=config.registry_config_dir,
     )
+    content = ContainerdContent(config.runtime_endpoint)
+    identity = certificates.files(config.state_dir)
     return Drivers(
         runtime=runtime,
         reserve=runtime.reserve,
         read_cdi_specs=cdi.read_specs,
         commands=ContainerdCommands(config.runtime_endpoint, config.run_dir / "commands"),
         images=CriImages(config.runtime_endpoint, registry_config_dir=config.registry_config_dir),
+        content=content,
+        image_peers=MeshImagePeers(
+            content, ca=identity.ca, certificate=identity.certificate, key=identity.key
+        ),
         prober=HealthProber(runtime),
         network=node_network.NetworkDrivers(
             mesh=WireGuard(

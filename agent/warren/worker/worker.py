@@ -23,6 +23,8 @@ from warren.core.traffic import dns
 from warren.drivers import systemd
 from warren.drivers.ports import (
     Commands,
+    ContentStore,
+    ImagePeers,
     ImageStore,
     Ingress,
     MountDrivers,
@@ -61,6 +63,7 @@ from warren.worker.tasks.image_calls import ImageRpcClient
 from warren.worker.tasks.image_usage import ImageUsageStore
 from warren.worker.tasks.local_store import ProgressFile
 from warren.worker.tasks.pruner import DiskThresholds, Pruner
+from warren.worker.tasks.pushed_images import PushedImages
 from warren.worker.tasks.reporter import StatusReporter
 from warren.worker.tasks.runner import DnsSettings
 from warren.worker.tasks.sandbox_pool import SandboxPoolController
@@ -88,6 +91,9 @@ class Drivers:
     mounts: MountDrivers
     images: ImageStore | None = None
     """The image store. None disables image inspection and pruning."""
+    content: ContentStore | None = None
+    """The blobs of pushed images, which also require `image_peers`."""
+    image_peers: ImagePeers | None = None
     reserve: SandboxReserve | None = None
     """The sandbox pool. With None, each task waits for its sandbox to be created."""
     read_cdi_specs: Callable[[], CdiSpecs] | None = None
@@ -162,6 +168,11 @@ class Worker:
             running=self._running_tasks,
         )
         self._transfers = VolumeTransfers(config, self._volumes, self._mesh_address)
+        self._pushed_images = (
+            PushedImages(drivers.content, drivers.image_peers)
+            if drivers.content and drivers.image_peers
+            else None
+        )
         self._executor = executor.Executor(
             executor.ExecutorContext(
                 node_name=member.name,
@@ -179,6 +190,7 @@ class Worker:
                 files=self._files,
                 volumes=self._volumes,
                 image_store=drivers.images,
+                pushed_images=self._pushed_images,
                 max_concurrent_pulls=config.image_pulls_at_once,
                 runtime_checked=self._conditions.new_check(Subsystem.RUNTIME),
             )
@@ -204,6 +216,7 @@ class Worker:
             self._executor.instance_of,
             lambda: self._connect(self._session.target),
             self._volumes,
+            self._pushed_images,
         )
         self._session = manager_session.ManagerSession(
             manager_session.SessionContext(
@@ -232,6 +245,7 @@ class Worker:
                         pruner=self._pruner,
                         images=self._executor.images,
                         image_store=drivers.images,
+                        pushed_images=self._pushed_images,
                         usages=self._usages,
                         begin_stream=self._command_streams.begin,
                     )
@@ -275,6 +289,8 @@ class Worker:
             ]
             if self._pruner is not None:
                 others.append(group.create_task(self._pruner.run()))
+            if self._pushed_images is not None:
+                others.append(group.create_task(self._pushed_images.run()))
             if self._reserve is not None:
                 others.append(group.create_task(self._reserve.run(self._network.ready)))
             await stop.wait()
@@ -314,6 +330,7 @@ class Worker:
             thresholds=DiskThresholds(begin=config.image_prune_begin, end=config.image_prune_end),
             tasks=lambda: self._assignment.tasks if self._assignment is not None else None,
             now=_now,
+            held=self._pushed_images.held if self._pushed_images is not None else None,
         )
 
     async def _remove_leftovers(self) -> None:
@@ -341,6 +358,8 @@ class Worker:
             self._files.retain(assignment.tasks, edge_secrets)
         self._log_metadata.assign(assignment)
         self._volumes.learn(assignment.volumes)
+        if self._pushed_images is not None:
+            self._pushed_images.assign(assignment)
         self._executor.assign(assignment.tasks, assignment.services, stale=stale)
         self._traffic.assign(assignment)
         self._network.assign(assignment)
@@ -504,6 +523,8 @@ class Worker:
         await self._drivers.runtime.close()
         if self._drivers.images is not None:
             await self._drivers.images.close()
+        if self._drivers.content is not None:
+            await self._drivers.content.close()
         await self._drivers.network.mesh.close()
         await self._drivers.traffic.balancer.close()
         if self._drivers.traffic.resolver is not None:

@@ -19,10 +19,13 @@ from warren.drivers.ports import CommandRequest, Commands, Instance, RunningComm
 from warren.model import containers, signals
 from warren.model.copies import CopyOrder
 from warren.model.errors import DeadlineExceeded, FailedPrecondition, InvalidInput
+from warren.model.pushed_images import ImageBlob
 from warren.model.units import format_duration
 from warren.model.volumes import Volume
 from warren.worker import failures
+from warren.worker.session import blob_uploads
 from warren.worker.session.copies import FileCopier, VolumeAccess
+from warren.worker.tasks.pushed_images import PushedImages
 
 log = logging.getLogger(__name__)
 
@@ -37,7 +40,7 @@ _StartCommand = Callable[[warren_pb2.ExecStart], AbstractAsyncContextManager[Run
 
 
 class ExecStreamServer:
-    """Serves the exec and copy streams of one worker."""
+    """Serves the exec, copy and upload streams of one worker."""
 
     def __init__(
         self,
@@ -45,10 +48,12 @@ class ExecStreamServer:
         find: Callable[[str], Instance],
         connect: Callable[[], grpc.aio.Channel],
         volumes: VolumeAccess,
+        pushed_images: PushedImages | None = None,
     ) -> None:
         """`find` returns a task's running instance. `connect` returns a channel to the leader."""
         self._commands = commands
         self._find = find
+        self._pushed_images = pushed_images
         self._connect = connect
         self._copies = FileCopier(commands, find, volumes)
         self._streams: set[asyncio.Task[None]] = set()
@@ -87,6 +92,11 @@ class ExecStreamServer:
             raise FailedPrecondition(
                 f"the node is already running {MAX_STREAMS} commands; try again later"
             )
+        if start.HasField("upload"):
+            if self._pushed_images is None:
+                raise FailedPrecondition("this agent does not support pushed images")
+            blob = convert.from_message(start.upload.blob, ImageBlob)
+            return blob_uploads.receiving(self._pushed_images, blob)
         if start.HasField("copy"):
             copy = convert.from_message(start.copy.order, CopyOrder)
             if start.copy.volume:

@@ -13,6 +13,7 @@ from typing import Any, Protocol
 from warren.api import convert, warren_pb2
 from warren.drivers.ports import ExecOutput, ImageStore
 from warren.model.errors import FailedPrecondition
+from warren.model.pushed_images import HoldOrder, ImageSource
 from warren.model.services import PullPolicy, RegistryAuth
 from warren.model.views import MeshLink
 from warren.model.volume_moves import TransferOrder
@@ -23,6 +24,7 @@ from warren.worker.logs.reader import LogFileReader
 from warren.worker.metrics.usages import UsageCollector
 from warren.worker.tasks.images import ImagePuller
 from warren.worker.tasks.pruner import Pruner
+from warren.worker.tasks.pushed_images import PushedImages
 from warren.worker.tasks.volume_transfers import VolumeTransfers
 from warren.worker.tasks.volumes import VolumeManager
 
@@ -58,6 +60,7 @@ class RequestContext:
     pruner: Pruner | None
     images: ImagePuller
     image_store: ImageStore | None
+    pushed_images: PushedImages | None
     usages: UsageCollector
     begin_stream: Callable[[str], None]
     """Opens an exec stream, which has its own connection."""
@@ -92,6 +95,7 @@ class SessionRequests:
             "images": ("images", self._serve_images),
             "examine_image": ("image_examined", self._inspect_image),
             "fetch_image": ("image_fetched", self._fetch_image),
+            "hold": ("hold", self._hold_image),
             "measure_usage": ("usage", self._measure_usage),
         }
         """Maps each `ManagerMessage` field to its `WorkerMessage` response field and handler."""
@@ -210,7 +214,20 @@ class SessionRequests:
         self, command: warren_pb2.FetchImageCommand, _: warren_pb2.ImageFetched
     ) -> None:
         policy = PullPolicy.ALWAYS if command.always else PullPolicy.MISSING
-        await self._context.images.fetch(command.image, policy, _auth_of(command))
+        source = (
+            convert.from_message(command.source, ImageSource)
+            if command.HasField("source")
+            else None
+        )
+        await self._context.images.fetch(command.image, source or policy, _auth_of(command))
+
+    async def _hold_image(
+        self, command: warren_pb2.HoldCommand, response: warren_pb2.HoldAnswer
+    ) -> None:
+        if self._context.pushed_images is None:
+            raise FailedPrecondition("this agent does not support pushed images")
+        order = convert.from_message(command.order, HoldOrder)
+        response.digests.extend(await self._context.pushed_images.perform(order))
 
     async def _measure_usage(
         self, command: warren_pb2.UsageCommand, response: warren_pb2.UsageAnswer

@@ -30,6 +30,7 @@ from warren.worker.tasks.devices import DeviceManager
 from warren.worker.tasks.images import MAX_CONCURRENT_PULLS, ImagePuller
 from warren.worker.tasks.local_store import ProgressFile
 from warren.worker.tasks.observer import Observer
+from warren.worker.tasks.pushed_images import PushedImages
 from warren.worker.tasks.reporter import StatusReporter
 from warren.worker.tasks.runner import DnsSettings, RunnerContext, ServicePorts, TaskRunner
 from warren.worker.tasks.start_limiter import StartLimiter
@@ -61,6 +62,7 @@ class ExecutorContext:
     wait_withdrawn: Callable[[Task], Awaitable[None]] = no_wait
     """Waits until this host sends no new connections to a task."""
     image_store: ImageStore | None = None
+    pushed_images: PushedImages | None = None
     admission: Admission | None = None
     """The admission check. None rejects every task that needs the owner's permission."""
     devices: DeviceManager | None = None
@@ -86,6 +88,7 @@ class Executor:
                 context.files,
                 context.image_store,
                 max_concurrent_pulls=context.max_concurrent_pulls,
+                pushed=context.pushed_images,
             ),
             reporter=context.reporter,
             progress_file=context.progress_file,

@@ -5,7 +5,8 @@ for the removal and then pulls it again. Only a few pulls run concurrently, so t
 arrives early and bandwidth remains for the tasks.
 
 A local image needs no registry and therefore no credentials. Credentials in a secret are read only
-when they are needed, from the version that is current at that time.
+when they are needed, from the version that is current at that time. A pushed image comes from the
+cluster's own copies, whatever the pull policy, and never from a registry.
 """
 
 import asyncio
@@ -16,14 +17,17 @@ from dataclasses import dataclass, field
 from warren.drivers.ports import HostImage, ImageStore, Runtime
 from warren.model.errors import CredentialsRefused, ImageUnavailable, WarrenError
 from warren.model.image_names import full_name
+from warren.model.pushed_images import ImageSource
 from warren.model.services import PullPolicy, RegistryAuth, TaskTemplate
 from warren.model.tasks import Task
 from warren.worker.notify import Notifier
+from warren.worker.tasks.pushed_images import PushedImages
 from warren.worker.tasks.task_files import TaskFileStore
 
 MAX_CONCURRENT_PULLS = 3
 _NOT_EXECUTABLE = "exec format error"
-_Key = tuple[str, PullPolicy, RegistryAuth | None]
+_Key = tuple[str, PullPolicy | ImageSource, RegistryAuth | None]
+"""The image, its pull policy or the source of a pushed image, and the credentials."""
 
 
 @dataclass(slots=True)
@@ -42,10 +46,12 @@ class ImagePuller:
         store: ImageStore | None = None,
         *,
         max_concurrent_pulls: int = MAX_CONCURRENT_PULLS,
+        pushed: PushedImages | None = None,
     ) -> None:
         self._runtime = runtime
         self._files = files
         self._store = store
+        self._pushed = pushed
         self._pulls: dict[_Key, _Pull] = {}
         self._slots = asyncio.Semaphore(max_concurrent_pulls)
         self._removing: dict[str, frozenset[str]] = {}
@@ -61,6 +67,9 @@ class ImagePuller:
         name = full_name(template.image)
         while any(name in names for names in self._removing.values()):
             await self._notifier.wait()
+        if template.pushed:
+            source = self._pushed_images().source_of(template.image)
+            return await self._shared_pull((template.image, source, None))
         secret, policy = template.registry_secret, template.pull
         if not secret or policy is PullPolicy.NEVER:
             return await self._shared_pull((template.image, policy, template.registry_auth))
@@ -75,7 +84,9 @@ class ImagePuller:
         except CredentialsRefused as error:
             raise ImageUnavailable(f"{error} of secret {secret}") from error
 
-    async def fetch(self, image: str, policy: PullPolicy, auth: RegistryAuth | None) -> None:
+    async def fetch(
+        self, image: str, policy: PullPolicy | ImageSource, auth: RegistryAuth | None
+    ) -> None:
         """Pre-pulls an image for a future task. Raises the runtime's errors."""
         while any(full_name(image) in names for names in self._removing.values()):
             await self._notifier.wait()
@@ -128,7 +139,9 @@ class ImagePuller:
                 if self._pulls.get(key) is pull:
                     del self._pulls[key]
 
-    async def _ensure_local(self, image: str, policy: PullPolicy, auth: RegistryAuth | None) -> str:
+    async def _ensure_local(
+        self, image: str, policy: PullPolicy | ImageSource, auth: RegistryAuth | None
+    ) -> str:
         """Makes the image available. Only a pull needs a slot, so a local image never waits."""
         if policy is not PullPolicy.ALWAYS:
             try:
@@ -137,4 +150,12 @@ class ImagePuller:
                 if policy is PullPolicy.NEVER:
                     raise
         async with self._slots:
+            if isinstance(policy, ImageSource):
+                await self._pushed_images().install(image, policy)
+                return await self._runtime.ensure_image(image, PullPolicy.NEVER, None)
             return await self._runtime.ensure_image(image, policy, auth)
+
+    def _pushed_images(self) -> PushedImages:
+        if self._pushed is None:
+            raise ImageUnavailable("this agent does not support pushed images")
+        return self._pushed

@@ -8,8 +8,8 @@ the space that a removal frees is measured on the disk.
 
 import asyncio
 import logging
-from collections.abc import Callable, Iterable
-from dataclasses import dataclass
+from collections.abc import Awaitable, Callable, Iterable
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
 from warren.core.tasks import images as image_policy
@@ -18,6 +18,7 @@ from warren.drivers.ports import DiskSpace, ImageStore
 from warren.model import containers
 from warren.model.errors import WarrenError
 from warren.model.image_names import full_name
+from warren.model.image_trees import HeldImage
 from warren.model.nodes import ImagePruning
 from warren.model.tasks import Task
 from warren.model.views import NodeImage, NodeImages
@@ -80,8 +81,13 @@ class Pruner:
         thresholds: DiskThresholds,
         tasks: Callable[[], Iterable[Task] | None],
         now: Callable[[], datetime],
+        held: Callable[[], Awaitable[Iterable[HeldImage]]] | None = None,
     ) -> None:
-        """`tasks` returns this node's tasks, or None until an assignment has been received."""
+        """`tasks` returns this node's tasks, or None until an assignment has been received.
+
+        `held` returns the node's copies of pushed images, which are listed but never pruned.
+        """
+        self._held = held
         self._store = store
         self._images = images
         self._uses = uses
@@ -121,8 +127,17 @@ class Pruner:
 
     async def list(self) -> NodeImages:
         """Returns all images, each with the reason why it is kept."""
-        known, needs = await self._load_needs()
-        return await self._view(known, needs)
+        view = await self._view(*await self._load_needs())
+        copies = (
+            NodeImage(
+                id=each.digest,
+                size=each.size,
+                last_used=each.since,
+                kept_for="the cluster's copy of a pushed image",
+            )
+            for each in (await self._held() if self._held is not None else ())
+        )
+        return replace(view, images=(*view.images, *copies))
 
     async def prune(self, *, dry_run: bool) -> NodeImages:
         """Removes all unused images. Returns those that were removed, or would be in a dry run."""

@@ -1,0 +1,89 @@
+"""Creates and deletes the containerd leases that protect blobs which no image refers to yet.
+
+Every lease expires, so a worker that is killed leaves nothing for long. containerd collects an
+expired lease only when something else makes it collect garbage, so `expire` deletes them too.
+Raises gRPC errors unchanged.
+"""
+
+import asyncio
+import secrets
+from collections.abc import AsyncIterator, Callable, Collection
+from contextlib import asynccontextmanager, suppress
+from datetime import UTC, datetime, timedelta
+
+import grpc
+
+from warren.drivers.runtime import containerd_pb2 as own
+from warren.drivers.runtime.containerd_calls import Metadata, ignoring, invoke
+
+_EXPIRE = "containerd.io/gc.expire"
+_BLOB = "warren.blob"
+_COLLECTION_TIMEOUT = 120.0
+
+
+class Leases:
+    """The leases of one containerd namespace."""
+
+    def __init__(
+        self, connect: Callable[[], grpc.aio.Channel], namespace: Metadata, lifetime: timedelta
+    ) -> None:
+        self._connect = connect
+        self._namespace = namespace
+        self._lifetime = lifetime
+        self._in_use: set[str] = set()
+
+    @asynccontextmanager
+    async def lease(self, staged: str = "") -> AsyncIterator[Metadata]:
+        """Yields the metadata for calls under a new lease, which is deleted afterwards.
+
+        If the block succeeds and `staged` is a digest, the lease remains until `drop` or `expire`.
+        """
+        name = f"warren-{secrets.token_hex(8)}"
+        expiry = (datetime.now(UTC) + self._lifetime).isoformat(timespec="seconds")
+        labels = {_EXPIRE: expiry} | ({_BLOB: staged} if staged else {})
+        self._in_use.add(name)
+        try:
+            await self._call("Create", own.CreateLeaseRequest(id=name, labels=labels))
+            yield (*self._namespace, ("containerd-lease", name))
+        except BaseException:
+            with suppress(grpc.aio.AioRpcError):  # It expires, and the first error matters.
+                await asyncio.shield(self._delete(name, collect=True))
+            raise
+        finally:
+            self._in_use.discard(name)
+        if not staged:
+            await self._delete(name, collect=False)
+
+    async def drop(self, digests: Collection[str]) -> None:
+        """Deletes the leases of these staged blobs."""
+        for lease in await self._idle():
+            if lease.labels.get(_BLOB) in digests:
+                await self._delete(lease.id, collect=False)
+
+    async def expire(self) -> bool:
+        """Deletes the expired leases with their data. Returns True if other leases remain."""
+        leases, now = await self._idle(), datetime.now(UTC)
+        expired = [each for each in leases if datetime.fromisoformat(each.labels[_EXPIRE]) <= now]
+        for lease in expired:
+            await self._delete(lease.id, collect=lease is expired[-1])
+        return len(expired) < len(leases) or bool(self._in_use)
+
+    async def _idle(self) -> list[own.Lease]:
+        leases = own.Leases.FromString(await self._call("List", own.Nothing())).leases
+        return [each for each in leases if _BLOB in each.labels and each.id not in self._in_use]
+
+    async def _delete(self, name: str, *, collect: bool) -> None:
+        with ignoring(grpc.StatusCode.NOT_FOUND):
+            await self._call("Delete", own.LeaseRequest(id=name, sync=collect))
+
+    async def _call(
+        self, method: str, request: own.CreateLeaseRequest | own.LeaseRequest | own.Nothing
+    ) -> bytes:
+        name = f"leases.v1.Leases/{method}"
+        return await invoke(self._connect(), name, request, _COLLECTION_TIMEOUT, self._namespace)
+
+
+async def add(channel: grpc.aio.Channel, leased: Metadata, resource: own.LeaseResource) -> None:
+    """Adds a resource, which need not exist, to the lease that `leased` names."""
+    request = own.AddResourceRequest(id=dict(leased)["containerd-lease"], resource=resource)
+    await invoke(channel, "leases.v1.Leases/AddResource", request, metadata=leased)
