@@ -21,6 +21,7 @@ nav:
   - Get started:
       - Overview: index.md
       - All pages: README.md
+      - Quick start: quickstart.md
       - Tutorial: tutorial.md
       - A hardened service: hardened-hello.md
       - Installing a cluster: bootstrap.md

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Builds the release artifacts into dist/ for `make release`.
 
-They are the collection, the Python package, a CLI package for each Debian release, the release
+They are the collection, the Python packages, a CLI package for each Debian release, the release
 notes, checksums and, on request, the portable bundles. The release workflow signs and publishes
 them.
 """
@@ -75,6 +75,7 @@ def _build(arguments: argparse.Namespace, version: str, place: Path) -> None:
             (wheel,) = place.glob("*.whl")
             for release in DEBIAN_RELEASES:
                 command_deb.build(wheel, version, release, work / release, place)
+            control_node_wheel(work / "control-node", place)
         if arguments.bundles or arguments.only == "bundles":
             changes = release_bundles.build(version, work / "bundles", place, arguments.published)
             if changes:
@@ -116,6 +117,12 @@ def collection(version: str, work: Path, place: Path) -> None:
         )
         page.write_text(text)
     _run(["ansible-galaxy", "collection", "build", "--output-path", str(place)], copy)
+
+
+def control_node_wheel(copy: Path, place: Path) -> None:
+    """Builds the `warren-ansible` package, also from a copy without ignored files."""
+    copy_sources(copy)
+    _run([sys.executable, "-m", "pip", "wheel", "--no-deps", "--wheel-dir", str(place), "."], copy)
 
 
 def copy_sources(copy: Path) -> None:

@@ -3,6 +3,7 @@
 import os
 import shutil
 import subprocess
+import venv
 from pathlib import Path
 
 from tests.release.conftest import ROOT, command_output
@@ -52,6 +53,29 @@ def test_the_debian_package_has_all_that_the_command_needs(release: Path, tmp_pa
     command = tmp_path / "usr/bin/warren"
     command.write_text(command.read_text().replace('"/usr/lib', f'"{tmp_path}/usr/lib'))
 
-    (wheel,) = release.glob("*.whl")
+    (wheel,) = release.glob("warren_cluster-*.whl")
     assert command_output(command, "--version") == f"warren {wheel.name.split('-')[1]}\n"
     assert command_output(command, "service", "--help").startswith("usage: warren service")
+
+
+def test_the_control_node_wheel_runs_playbooks_without_a_checkout(
+    release: Path, tmp_path: Path
+) -> None:
+    (wheel,) = release.glob("warren_ansible-*.whl")
+    venv.create(tmp_path / "venv", with_pip=True)
+    programs = tmp_path / "venv/bin"
+    command_output(programs / "pip", "install", wheel)
+    alone = ("env", "-i", f"HOME={tmp_path}", f"PATH={programs}", "LC_ALL=C.UTF-8")
+
+    tasks = command_output(
+        *alone, "ansible-playbook", "--list-tasks", "warren.core.site", directory=tmp_path
+    )
+    built = command_output(
+        *(programs / "ansible", "localhost", "-m", "warren.core.warren_agent_wheel", "-a"),
+        f"agent={next(tmp_path.glob('venv/lib/*/*/ansible_collections/warren/core/agent'))} "
+        f"cache={tmp_path}/cache",
+        directory=tmp_path,
+    )
+
+    assert "Create the cluster" in tasks
+    assert "/warren_cluster-" in built
