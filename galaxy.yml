@@ -46,6 +46,7 @@ build_ignore:
   - action.yml
   - ansible.cfg
   - ARCHITECTURE.md
+  - audit.yml
   - backup-volume.yml
   - backup.yml
   - blue-green-service.yml
@@ -90,6 +91,7 @@ build_ignore:
   - rotate-secret.yml
   - rotate-secrets-key.yml
   - run-job.yml
+  - security-report.html
   - site.yml
   - tools
   - unlock.yml

@@ -32,6 +32,7 @@ action_groups:
     - warren_secret
     - warren_secret_info
     - warren_secret_keys
+    - warren_security_check
     - warren_service
     - warren_service_info
     - warren_store

@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable, Collection
+from functools import partial
 
 from starlette.applications import Starlette
 from starlette.exceptions import HTTPException
@@ -14,7 +15,7 @@ from warren.api import methods
 from warren.client import reports
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext, cluster_of
-from warren.manager.gateway import bodies, error_responses, logins, openapi, streams
+from warren.manager.gateway import bodies, error_responses, logins, openapi, security_check, streams
 from warren.manager.gateway.authentication import Authenticator
 from warren.manager.gateway.endpoints import ENDPOINTS, PREFIX, RestEndpoint
 from warren.manager.gateway.error_responses import json_response
@@ -65,6 +66,11 @@ def create_app(
         Route(f"{PREFIX}/session", sessions.begin, methods=["POST"]),
         Route(f"{PREFIX}/session", sessions.end, methods=["DELETE"]),
         Route(f"{PREFIX}/tasks", sessions.renewing(calls.tasks), methods=["GET"]),
+        Route(
+            f"{PREFIX}/security-check",
+            sessions.renewing(partial(security_check.handle, calls)),
+            methods=["GET"],
+        ),
         *(
             Route(
                 PREFIX + each.path,

@@ -13,6 +13,7 @@ from google.protobuf.descriptor import Descriptor, FieldDescriptor
 
 import warren
 from warren.client import reports
+from warren.core.security.reports import FAIL_ON
 from warren.manager.gateway import field_types, lists, schema_inference, serialization
 from warren.manager.gateway.endpoints import CONTROL, ENDPOINTS, PREFIX, RestEndpoint
 from warren.manager.gateway.lists import TaskRow
@@ -301,6 +302,7 @@ def _extra_paths() -> dict[str, Schema]:
     last = {"name": "Last-Event-ID", "in": "header", "schema": {"type": "string"}}
     service = {"name": "service", "in": "query", "schema": text}
     anything: Schema = {"type": "object"}
+    severity: Schema = {"type": "string", "enum": list(FAIL_ON), "default": "high"}
     return {
         "/events": {
             "get": {
@@ -316,6 +318,14 @@ def _extra_paths() -> dict[str, Schema]:
                 "summary": "list the tasks of all services",
                 "parameters": _list_parameters(),
                 "responses": _responses(_page(schema_inference.schema_of(TaskRow, lists.task))),
+            }
+        },
+        "/security-check": {
+            "get": {
+                "operationId": "getSecurityCheck",
+                "summary": "check managers, nodes, services and routes for unsafe settings",
+                "parameters": [{"name": "fail_on", "in": "query", "schema": severity}],
+                "responses": _responses(anything),
             }
         },
         "/past-events": {

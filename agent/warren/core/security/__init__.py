@@ -1,0 +1,1 @@
+"""The rules of `warren security check` and audit.yml: functions from facts to findings."""

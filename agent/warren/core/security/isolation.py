@@ -1,0 +1,161 @@
+"""Plans the isolation tests, and turns their outcomes into findings.
+
+A test opens one TCP connection from the network namespace of an existing task, so it needs no image
+and creates nothing. Every address comes from the cluster's own records, and must be in one of the
+cluster's networks. The host checks that again (`plugins/module_utils/task_probes.py`).
+"""
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from ipaddress import IPv4Address, IPv4Network
+
+from warren.core.security.checks import Finding, NotRun, Result
+from warren.core.security.facts import ClusterFacts, Probe
+from warren.model.clusters import ClusterSpec, DefaultAccess
+from warren.model.nodes import Node, NodeRole, NodeState
+from warren.model.services import NetworkMode, Protocol, ServiceSpec
+from warren.model.tasks import Task
+
+SERVICES_MAX = 50
+NODES_MAX = 20
+_SSH_PORT, _METRICS_PORT = 22, 7446
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Subject:
+    """A service or node that should be closed, with its tests or the reason why it has none."""
+
+    check: str
+    object: str
+    probes: tuple[Probe, ...] = ()
+    reason: str = ""
+
+
+def plan(facts: ClusterFacts) -> tuple[Subject, ...]:
+    """Returns the tests for each restricted service and each node."""
+    if facts.cluster is None:
+        return ()
+    cluster = facts.cluster.spec
+    nodes = {node.id: node for node in facts.nodes if node.status.state is NodeState.READY}
+    tasks = [
+        task
+        for task in sorted(facts.tasks, key=lambda task: (task.service, task.slot))
+        if task.ready and task.wanted and task.node_id in nodes
+        if task.template.network_mode is NetworkMode.CLUSTER
+        if _is_in(task.status.address, cluster.task_networks)
+    ]
+    return (*_services(facts, cluster, nodes, tasks), *_nodes(facts, cluster, tasks))
+
+
+def evaluate(facts: ClusterFacts, outcomes: Iterable[Probe]) -> Iterator[Result]:
+    """Yields a finding for each connection that succeeded, and the tests that have no result."""
+    tested = set()
+    for probe in outcomes:
+        tested.add((probe.check, probe.object))
+        if probe.reached is None:
+            yield NotRun(checks=(probe.check,), object=probe.object, reason=probe.problem)
+        elif probe.reached:
+            message = f"{probe.task} connected to {probe.address}:{probe.port} ({probe.item})"
+            yield Finding(probe.check, probe.object, message, _fix(probe), probe.item)
+    for subject in plan(facts):
+        if (subject.check, subject.object) not in tested:
+            reason = subject.reason or "the host of the connecting task was not audited"
+            yield NotRun(checks=(subject.check,), object=subject.object, reason=reason)
+
+
+def _fix(probe: Probe) -> str:
+    if probe.check == "ISO-02":
+        return (
+            "Run `systemctl restart warren-worker` on the service's nodes, and look for errors in "
+            "its journal. Remove whatever flushes the nftables table `ip warren_guard`."
+        )
+    return (
+        "Turn on firewalld or ufw, and run site.yml. With ufw, allow SSH only from your own "
+        "networks, as in `ufw allow from 192.0.2.0/24 to any port 22 && ufw delete allow ssh`."
+    )
+
+
+def _services(
+    facts: ClusterFacts, cluster: ClusterSpec, nodes: Mapping[str, Node], tasks: Sequence[Task]
+) -> Iterator[Subject]:
+    first = {task.service: task for task in reversed(tasks)}
+    count = 0
+    for spec in facts.services:
+        is_closed = bool(spec.allow_from) or cluster.default_access is DefaultAccess.CLOSED
+        if not is_closed or "0.0.0.0/0" in spec.allow_from or not spec.ports:
+            continue
+        port = next((each.target for each in spec.ports if each.protocol is Protocol.TCP), 0)
+        target, name = first.get(spec.name), f"service {spec.name}"
+        if count == SERVICES_MAX:
+            reason = f"only {SERVICES_MAX} services are tested"
+        elif target is None or not port:
+            reason = "it has no ready task with a TCP port on the cluster network"
+        else:
+            count += 1
+            source = _outsider(spec, target, first.values())
+            reason = "no task runs that it should refuse"
+            if source is not None:
+                addresses = {"task": target.status.address, "vip": facts.vips.get(spec.name, "")}
+                probes = tuple(
+                    _probe(("ISO-02", name, item), source, nodes[source.node_id], address, port)
+                    for item, address in addresses.items()
+                    if _is_in(address, (*cluster.task_networks, cluster.vip_network))
+                )
+                yield Subject(check="ISO-02", object=name, probes=probes)
+                continue
+        yield Subject(check="ISO-02", object=name, reason=reason)
+
+
+def _outsider(spec: ServiceSpec, target: Task, tasks: Iterable[Task]) -> Task | None:
+    """Returns a task that the service does not allow, from another node if there is one."""
+    networks = [each for each in spec.allow_from if "." in each]
+    refused = (
+        task
+        for task in tasks
+        if task.service not in (spec.name, *spec.allow_from)
+        if not _is_in(task.status.address, networks)
+    )
+    return min(refused, key=lambda task: task.node_id == target.node_id, default=None)
+
+
+def _nodes(facts: ClusterFacts, cluster: ClusterSpec, tasks: Sequence[Task]) -> Iterator[Subject]:
+    first = {task.node_id: task for task in reversed(tasks)}
+    count = 0
+    for node in sorted(facts.nodes, key=lambda node: NodeRole.MANAGER not in node.spec.roles):
+        name, source = f"node {node.spec.name}", first.get(node.id)
+        if source is None or not _is_in(node.mesh.address, (cluster.mesh_network,)):
+            yield Subject(check="ISO-03", object=name, reason="it has no task to connect from")
+        elif count == NODES_MAX:
+            yield Subject(check="ISO-03", object=name, reason=f"only {NODES_MAX} nodes are tested")
+        else:
+            count += 1
+            ports = {"ssh": _SSH_PORT, "metrics": _METRICS_PORT}
+            if NodeRole.MANAGER in node.spec.roles:
+                ports["raft"] = cluster.raft_port
+            probes = tuple(
+                _probe(("ISO-03", name, item), source, node, node.mesh.address, port)
+                for item, port in ports.items()
+            )
+            yield Subject(check="ISO-03", object=name, probes=probes)
+
+
+def _probe(key: tuple[str, str, str], source: Task, node: Node, address: str, port: int) -> Probe:
+    return Probe(
+        check=key[0],
+        object=key[1],
+        item=key[2],
+        node_id=node.id,
+        task_id=source.id,
+        task=source.name,
+        source=source.status.address,
+        control=str(IPv4Network(node.mesh.subnet)[1]),
+        address=address,
+        port=port,
+    )
+
+
+def _is_in(address: str, networks: Iterable[str]) -> bool:
+    try:
+        return any(IPv4Address(address) in IPv4Network(each) for each in networks)
+    except ValueError:
+        return False
