@@ -13,7 +13,9 @@ BUILDAH ?= buildah
 OUT ?= build
 
 IMAGE = hello:$(VERSION)
-BUILD = $(BUILDAH) build --layers --build-arg BASE=$(BASE)
+# Debian 12's buildah does not set BUILDPLATFORM by itself.
+NATIVE = linux/$(if $(filter aarch64 arm64,$(shell uname -m)),arm64,amd64)
+BUILD = $(BUILDAH) build --layers --build-arg BASE=$(BASE) --build-arg BUILDPLATFORM=$(NATIVE) $(BUILD_OPTIONS)
 MANIFEST = sed 's|image: hello:dev|image: $(IMAGE)|' hello.yml
 REVISION = warren service inspect hello -o yaml | sed -n 's/^revision: //p'
 
@@ -31,7 +33,8 @@ audit: ## Check Cargo.lock against the RustSec advisories; needs cargo-audit
 build: ## Build the image for amd64 and arm64 into build/hello.tar
 	@mkdir -p $(OUT) && rm -f $(OUT)/hello.tar
 	@$(BUILDAH) manifest rm localhost/hello-index &> /dev/null || true
-	$(BUILD) --build-arg VERSION=$(VERSION) --platform linux/amd64,linux/arm64 --manifest localhost/hello-index .
+	$(BUILD) --build-arg VERSION=$(VERSION) --platform linux/amd64 --manifest localhost/hello-index .
+	$(BUILD) --build-arg VERSION=$(VERSION) --platform linux/arm64 --manifest localhost/hello-index .
 	$(BUILDAH) manifest push --quiet --all localhost/hello-index oci-archive:$(OUT)/hello.tar
 
 push: ## Send the image to the cluster, without a registry

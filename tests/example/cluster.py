@@ -26,7 +26,7 @@ SETTINGS = {
     "WARREN_CONTEXT": "example",
     "BASE": builder.BASE_IMAGE,
     "BUILDAH": " ".join(builder.BUILDAH),
-    "BUILDAH_ISOLATION": "chroot",
+    "BUILD_OPTIONS": "--isolation chroot --pull-never",
     "CURL": " ".join(CURL),
     "OUT": str(STATE),
 }
