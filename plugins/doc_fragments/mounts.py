@@ -51,6 +51,10 @@ options:
             O(mounts[].target), including the owner and mode of that directory.
         type: bool
         default: false
+      file:
+        description:
+          - Name of a file at the top of a local volume, to mount instead of the whole volume.
+        type: str
       per_slot:
         description:
           - Whether each slot has a volume of its own, named C(<source>-<slot>). Requires

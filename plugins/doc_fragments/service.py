@@ -351,6 +351,19 @@ options:
       - Defaults to V(false) when the service is created.
     type: bool
     version_added: 0.2.0
+  host_pid:
+    description:
+      - Share the PID namespace of the node, if the node allows privileged tasks.
+      - Defaults to V(false) when the service is created.
+    type: bool
+    version_added: 0.2.0
+  host_ipc:
+    description:
+      - Share the IPC namespace and /dev/shm of the node, if the node allows privileged
+        tasks.
+      - Defaults to V(false) when the service is created.
+    type: bool
+    version_added: 0.2.0
   resolve:
     description:
       - Resolve the image's tag to a digest at each apply, and run that digest.

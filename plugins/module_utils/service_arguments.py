@@ -39,6 +39,8 @@ SERVICE_ARGUMENTS: dict[str, dict[str, Any]] = {
     "sidecars": {"type": "list", "elements": "dict"},
     "stateful": {"type": "bool"},
     "placeholders": {"type": "bool"},
+    "host_pid": {"type": "bool"},
+    "host_ipc": {"type": "bool"},
     "mode": {"type": "str", "choices": ["replicated", "global", "job"]},
     "replicas": {"type": "int"},
     "ports": {"type": "list", "elements": "dict"},

@@ -2108,6 +2108,8 @@ class TaskTemplate(_message.Message):
     STOP_GRACE_PERIOD_FIELD_NUMBER: _builtins.int
     DRAIN_DELAY_FIELD_NUMBER: _builtins.int
     HEALTH_FIELD_NUMBER: _builtins.int
+    HOST_PID_FIELD_NUMBER: _builtins.int
+    HOST_IPC_FIELD_NUMBER: _builtins.int
     STACK_FIELD_NUMBER: _builtins.int
     STATEFUL_FIELD_NUMBER: _builtins.int
     PLACEHOLDERS_FIELD_NUMBER: _builtins.int
@@ -2131,6 +2133,8 @@ class TaskTemplate(_message.Message):
     working_dir: _builtins.str
     pull: Global___PullPolicy.ValueType
     stop_signal: _builtins.str
+    host_pid: _builtins.bool
+    host_ipc: _builtins.bool
     stack: _builtins.str
     stateful: _builtins.bool
     placeholders: _builtins.bool
@@ -2195,6 +2199,8 @@ class TaskTemplate(_message.Message):
         stop_grace_period: _duration_pb2.Duration | None = ...,
         drain_delay: _duration_pb2.Duration | None = ...,
         health: Global___HealthCheck | None = ...,
+        host_pid: _builtins.bool = ...,
+        host_ipc: _builtins.bool = ...,
         stack: _builtins.str = ...,
         stateful: _builtins.bool = ...,
         placeholders: _builtins.bool = ...,
@@ -2216,7 +2222,7 @@ class TaskTemplate(_message.Message):
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_health", b"_health", "_registry_auth", b"_registry_auth", "drain_delay", b"drain_delay", "health", b"health", "placement", b"placement", "registry_auth", b"registry_auth", "resources", b"resources", "restart", b"restart", "security", b"security", "stop_grace_period", b"stop_grace_period"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_health", b"_health", "_registry_auth", b"_registry_auth", "architectures", b"architectures", "args", b"args", "command", b"command", "configs", b"configs", "drain_delay", b"drain_delay", "env", b"env", "extra_hosts", b"extra_hosts", "health", b"health", "hostname", b"hostname", "hostname_aliases", b"hostname_aliases", "image", b"image", "init", b"init", "mounts", b"mounts", "network_mode", b"network_mode", "oom_score_adj", b"oom_score_adj", "placeholders", b"placeholders", "placement", b"placement", "pull", b"pull", "pushed", b"pushed", "registry_auth", b"registry_auth", "registry_secret", b"registry_secret", "resources", b"resources", "restart", b"restart", "secrets", b"secrets", "security", b"security", "shm_size", b"shm_size", "sidecars", b"sidecars", "stack", b"stack", "stateful", b"stateful", "stop_grace_period", b"stop_grace_period", "stop_signal", b"stop_signal", "user", b"user", "working_dir", b"working_dir"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_health", b"_health", "_registry_auth", b"_registry_auth", "architectures", b"architectures", "args", b"args", "command", b"command", "configs", b"configs", "drain_delay", b"drain_delay", "env", b"env", "extra_hosts", b"extra_hosts", "health", b"health", "host_ipc", b"host_ipc", "host_pid", b"host_pid", "hostname", b"hostname", "hostname_aliases", b"hostname_aliases", "image", b"image", "init", b"init", "mounts", b"mounts", "network_mode", b"network_mode", "oom_score_adj", b"oom_score_adj", "placeholders", b"placeholders", "placement", b"placement", "pull", b"pull", "pushed", b"pushed", "registry_auth", b"registry_auth", "registry_secret", b"registry_secret", "resources", b"resources", "restart", b"restart", "secrets", b"secrets", "security", b"security", "shm_size", b"shm_size", "sidecars", b"sidecars", "stack", b"stack", "stateful", b"stateful", "stop_grace_period", b"stop_grace_period", "stop_signal", b"stop_signal", "user", b"user", "working_dir", b"working_dir"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__health: _TypeAlias = _typing.Literal["health"]  # noqa: Y015
     _WhichOneofArgType__health: _TypeAlias = _typing.Literal["_health", b"_health"]  # noqa: Y015
@@ -2333,6 +2339,8 @@ class ServiceSpec(_message.Message):
     STOP_GRACE_PERIOD_FIELD_NUMBER: _builtins.int
     DRAIN_DELAY_FIELD_NUMBER: _builtins.int
     HEALTH_FIELD_NUMBER: _builtins.int
+    HOST_PID_FIELD_NUMBER: _builtins.int
+    HOST_IPC_FIELD_NUMBER: _builtins.int
     STACK_FIELD_NUMBER: _builtins.int
     STATEFUL_FIELD_NUMBER: _builtins.int
     PLACEHOLDERS_FIELD_NUMBER: _builtins.int
@@ -2374,6 +2382,8 @@ class ServiceSpec(_message.Message):
     working_dir: _builtins.str
     pull: Global___PullPolicy.ValueType
     stop_signal: _builtins.str
+    host_pid: _builtins.bool
+    host_ipc: _builtins.bool
     stack: _builtins.str
     stateful: _builtins.bool
     placeholders: _builtins.bool
@@ -2465,6 +2475,8 @@ class ServiceSpec(_message.Message):
         stop_grace_period: _duration_pb2.Duration | None = ...,
         drain_delay: _duration_pb2.Duration | None = ...,
         health: Global___HealthCheck | None = ...,
+        host_pid: _builtins.bool = ...,
+        host_ipc: _builtins.bool = ...,
         stack: _builtins.str = ...,
         stateful: _builtins.bool = ...,
         placeholders: _builtins.bool = ...,
@@ -2504,7 +2516,7 @@ class ServiceSpec(_message.Message):
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_autoscale", b"_autoscale", "_health", b"_health", "_job", b"_job", "_registry_auth", b"_registry_auth", "_update", b"_update", "autoscale", b"autoscale", "drain_delay", b"drain_delay", "health", b"health", "job", b"job", "placement", b"placement", "registry_auth", b"registry_auth", "resources", b"resources", "restart", b"restart", "security", b"security", "stop_grace_period", b"stop_grace_period", "update", b"update"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_autoscale", b"_autoscale", "_health", b"_health", "_job", b"_job", "_registry_auth", b"_registry_auth", "_update", b"_update", "affinity", b"affinity", "aliases", b"aliases", "allow_from", b"allow_from", "architectures", b"architectures", "args", b"args", "autoscale", b"autoscale", "command", b"command", "configs", b"configs", "depends_on", b"depends_on", "drain_delay", b"drain_delay", "env", b"env", "extra_hosts", b"extra_hosts", "health", b"health", "hostname", b"hostname", "hostname_aliases", b"hostname_aliases", "image", b"image", "init", b"init", "job", b"job", "labels", b"labels", "mode", b"mode", "mounts", b"mounts", "name", b"name", "network_mode", b"network_mode", "oom_score_adj", b"oom_score_adj", "open_ports", b"open_ports", "placeholders", b"placeholders", "placement", b"placement", "ports", b"ports", "preempts", b"preempts", "priority", b"priority", "pull", b"pull", "pushed", b"pushed", "registry_auth", b"registry_auth", "registry_secret", b"registry_secret", "replicas", b"replicas", "resolve", b"resolve", "resources", b"resources", "restart", b"restart", "routes", b"routes", "secrets", b"secrets", "security", b"security", "shm_size", b"shm_size", "sidecars", b"sidecars", "slot_order", b"slot_order", "stack", b"stack", "stateful", b"stateful", "stop_grace_period", b"stop_grace_period", "stop_signal", b"stop_signal", "update", b"update", "user", b"user", "working_dir", b"working_dir"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_autoscale", b"_autoscale", "_health", b"_health", "_job", b"_job", "_registry_auth", b"_registry_auth", "_update", b"_update", "affinity", b"affinity", "aliases", b"aliases", "allow_from", b"allow_from", "architectures", b"architectures", "args", b"args", "autoscale", b"autoscale", "command", b"command", "configs", b"configs", "depends_on", b"depends_on", "drain_delay", b"drain_delay", "env", b"env", "extra_hosts", b"extra_hosts", "health", b"health", "host_ipc", b"host_ipc", "host_pid", b"host_pid", "hostname", b"hostname", "hostname_aliases", b"hostname_aliases", "image", b"image", "init", b"init", "job", b"job", "labels", b"labels", "mode", b"mode", "mounts", b"mounts", "name", b"name", "network_mode", b"network_mode", "oom_score_adj", b"oom_score_adj", "open_ports", b"open_ports", "placeholders", b"placeholders", "placement", b"placement", "ports", b"ports", "preempts", b"preempts", "priority", b"priority", "pull", b"pull", "pushed", b"pushed", "registry_auth", b"registry_auth", "registry_secret", b"registry_secret", "replicas", b"replicas", "resolve", b"resolve", "resources", b"resources", "restart", b"restart", "routes", b"routes", "secrets", b"secrets", "security", b"security", "shm_size", b"shm_size", "sidecars", b"sidecars", "slot_order", b"slot_order", "stack", b"stack", "stateful", b"stateful", "stop_grace_period", b"stop_grace_period", "stop_signal", b"stop_signal", "update", b"update", "user", b"user", "working_dir", b"working_dir"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__autoscale: _TypeAlias = _typing.Literal["autoscale"]  # noqa: Y015
     _WhichOneofArgType__autoscale: _TypeAlias = _typing.Literal["_autoscale", b"_autoscale"]  # noqa: Y015
@@ -3848,6 +3860,7 @@ class MountSpec(_message.Message):
     PER_SLOT_FIELD_NUMBER: _builtins.int
     UID_FIELD_NUMBER: _builtins.int
     GID_FIELD_NUMBER: _builtins.int
+    FILE_FIELD_NUMBER: _builtins.int
     type: Global___MountKind.ValueType
     source: _builtins.str
     target: _builtins.str
@@ -3858,6 +3871,7 @@ class MountSpec(_message.Message):
     per_slot: _builtins.bool
     uid: _builtins.int
     gid: _builtins.int
+    file: _builtins.str
     def __init__(
         self,
         *,
@@ -3871,10 +3885,11 @@ class MountSpec(_message.Message):
         per_slot: _builtins.bool = ...,
         uid: _builtins.int = ...,
         gid: _builtins.int = ...,
+        file: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["from_image", b"from_image", "gid", b"gid", "mode", b"mode", "per_slot", b"per_slot", "read_only", b"read_only", "size", b"size", "source", b"source", "target", b"target", "type", b"type", "uid", b"uid"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["file", b"file", "from_image", b"from_image", "gid", b"gid", "mode", b"mode", "per_slot", b"per_slot", "read_only", b"read_only", "size", b"size", "source", b"source", "target", b"target", "type", b"type", "uid", b"uid"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

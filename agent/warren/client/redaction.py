@@ -48,7 +48,7 @@ with working_dir capacity extra_task_networks network network_warnings networks 
 alarms endpoints engine error etcd manager prefix quota_bytes store
 gpus groups withheld
 features depends_on
-groups host_network network_mode target_end
+groups host_ipc host_network host_pid network_mode target_end
 sidecars once
 image_warnings pushed
 autoscale cpu_percent from_replicas last_step max memory_percent metrics min problem recommended

@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterator, Mapping
 from importlib.metadata import entry_points
 from pathlib import Path
 
-from warren.drivers import volume_fills
+from warren.drivers import volume_files, volume_fills
 from warren.drivers.host_errors import as_driver_error
 from warren.drivers.moving import places
 from warren.drivers.ports import HostMounts, VolumeDriver
@@ -77,6 +77,7 @@ class LocalVolumes:
             await asyncio.to_thread(places.discard, path)
             await asyncio.to_thread(volume_fills.discard, path)
             volume_fills.unmark(path)
+            await asyncio.to_thread(volume_files.discard, path)
         except OSError as error:
             raise _volume_error("delete", volume, path, error) from error
 

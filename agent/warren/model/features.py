@@ -25,6 +25,8 @@ class Feature(Enum):
     STATEFUL = "stateful services"
     PLACEHOLDERS = "placeholders"
     COUNTED_DEVICES = "GPUs and other counted devices"
+    HOST_NAMESPACES = "host PID and IPC namespaces"
+    VOLUME_FILES = "mounting one file of a volume"
     VOLUME_MOVES = "volume moves"
     PUSHED_IMAGES = "pushed images"
 
@@ -46,6 +48,10 @@ def required_features(template: TaskTemplate) -> tuple[Feature, ...]:
 def _iter_features(template: TaskTemplate) -> Iterator[Feature]:
     if template.network_mode is NetworkMode.HOST:
         yield Feature.HOST_NETWORK
+    if template.host_pid or template.host_ipc:
+        yield Feature.HOST_NAMESPACES
+    if any(each.file for each in template.mounts):
+        yield Feature.VOLUME_FILES
     if template.security.groups:
         yield Feature.GROUPS
     if any(_DEVICE_DIRECTORY.fullmatch(each.path) for each in template.security.devices):

@@ -339,6 +339,20 @@ class TaskTemplate:
             since="0.2.0",
         ),
     ] = False
+    host_pid: Annotated[
+        bool,
+        FieldDoc(
+            "share the PID namespace of the node, if the node allows privileged tasks",
+            since="0.2.0",
+        ),
+    ] = False
+    host_ipc: Annotated[
+        bool,
+        FieldDoc(
+            "share the IPC namespace and /dev/shm of the node, if the node allows privileged tasks",
+            since="0.2.0",
+        ),
+    ] = False
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -26,6 +26,7 @@ HOLD_LABEL = "warren.replicas-of/"
 """The prefix of the labels that a volume has while a backup or restore has stopped its services."""
 _ID_MAX = 2**31 - 1
 _MODE = r"[01]?[0-7]{3}"
+_FILE_NAME = Pattern(r"(?!\.\.?$)[^/]{0,255}", "a file name without a directory")
 
 
 class MountKind(Enum):
@@ -62,6 +63,8 @@ class MountSpec:
     uid: Annotated[int, Range(0, _ID_MAX)] = 0
     """The owner that a per-slot volume is created with."""
     gid: Annotated[int, Range(0, _ID_MAX)] = 0
+    file: Annotated[str, ONE_LINE, _FILE_NAME] = ""
+    """The name of a file at the top of a local volume, to mount instead of the whole volume."""
 
     @property
     def has_volume_settings(self) -> bool:

@@ -95,7 +95,7 @@ def _iter_permissions(template: TaskTemplate) -> Iterator[HasPermission]:
     security = template.security
     if template.network_mode is NetworkMode.HOST:
         yield HasPermission(PermissionKind.HOST_NETWORK)
-    if security.privileged:
+    if security.privileged or template.host_pid or template.host_ipc:
         yield HasPermission(PermissionKind.PRIVILEGED)
     for name in map(capabilities.name, security.capabilities.add):
         if name not in capabilities.USUAL:

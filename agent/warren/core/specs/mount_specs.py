@@ -107,6 +107,9 @@ def _check_source(mount: MountSpec, path: str) -> None:
     if mount.from_image and mount.type is not MountKind.VOLUME:
         message = f"is only valid for type volume, not {mount.type.value}"
         raise InvalidInput(message, path=f"{path}.from_image")
+    if mount.file and (mount.type is not MountKind.VOLUME or mount.from_image or mount.per_slot):
+        message = "is only valid for type volume, without from_image and per_slot"
+        raise InvalidInput(message, path=f"{path}.file")
     match mount.type:
         case MountKind.TMPFS:
             if mount.read_only and not mount.source:
@@ -134,6 +137,9 @@ def _check_volumes(spec: ServiceSpec, state: ClusterState) -> None:
             raise FailedPrecondition(f"{path}.source: there is no volume {mount.source}")
         if volume.removing:
             raise FailedPrecondition(f"{path}.source: volume {mount.source} is being removed")
+        if mount.file and not volume.is_local:
+            message = f"is only valid for a local volume, but {mount.source} is not local"
+            raise InvalidInput(message, path=f"{path}.file")
         _check_volume_node(spec, volume, nodes, path)
         if mounts.needs_exclusive_write(volume, spec) and not mount.read_only:
             _check_writer(spec, volume, path)

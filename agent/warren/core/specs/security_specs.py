@@ -45,6 +45,22 @@ def check(spec: ServiceSpec, state: ClusterState) -> None:
                 f"{value}: the soft limit exceeds the hard limit", path=f"{path}.ulimits.{name}"
             )
     _check_profile(spec, state, f"{path}.seccomp")
+    _check_host_namespaces(spec)
+
+
+def _check_host_namespaces(spec: ServiceSpec) -> None:
+    for key in ("host_pid", "host_ipc"):
+        if getattr(spec, key) and spec.security.hardened:
+            raise InvalidInput("cannot be combined with hardened", path=f"{spec.name}.{key}")
+    if not spec.host_ipc:
+        return
+    if spec.shm_size:
+        message = "cannot be set with host_ipc: tasks use the /dev/shm of their node"
+        raise InvalidInput(message, path=f"{spec.name}.shm_size")
+    for name in sorted(spec.security.sysctls):
+        if not name.startswith("net."):
+            message = f"{name} cannot be set with host_ipc: it would change the node"
+            raise InvalidInput(message, path=f"{spec.name}.security.sysctls")
 
 
 def _check_profile(spec: ServiceSpec, state: ClusterState, path: str) -> None:

@@ -144,7 +144,10 @@ def sandbox(request: StartRequest, host: HostFacts, *, attempt: int) -> cri.PodS
             cgroup_parent=host.cgroup_parent,
             sysctls={**_SYSCTLS, **request.sandbox_template.security.sysctls},
             security_context=cri.LinuxSandboxSecurityContext(
-                namespace_options=cri.NamespaceOption(pid=cri.CONTAINER),
+                namespace_options=cri.NamespaceOption(
+                    pid=cri.NODE if request.task.template.host_pid else cri.CONTAINER,
+                    ipc=cri.NODE if request.task.template.host_ipc else cri.POD,
+                ),
                 seccomp=_default_seccomp(host),
                 privileged=any(view.security.privileged for view in views),
             ),
@@ -194,8 +197,11 @@ def fits_reserve(request: StartRequest) -> bool:
     template = request.sandbox_template
     views = containers.containers_of(template)
     is_special = any(view.security.privileged or view.security.sysctls for view in views)
-    if template.network_mode is NetworkMode.HOST:
+    if template.network_mode is NetworkMode.HOST or template.host_pid or template.host_ipc:
         return False
+    added = (each for view in views for each in view.security.capabilities.add)
+    if template.sidecars and "NET_ADMIN" in map(capabilities.name, added):
+        return False  # A VPN rewrites resolv.conf, which only a dedicated sandbox shares.
     return bool(request.dns_servers) and not is_special and not runtime_handler(template)
 
 
@@ -352,9 +358,11 @@ def _namespaces(template: TaskTemplate) -> cri.NamespaceOption:
 
     With `init`, PID 1 is the sandbox's process instead, which reaps orphaned processes.
     """
+    own = cri.POD if template.init else cri.CONTAINER
     return cri.NamespaceOption(
         network=cri.NODE if template.network_mode is NetworkMode.HOST else cri.POD,
-        pid=cri.POD if template.init else cri.CONTAINER,
+        pid=cri.NODE if template.host_pid else own,
+        ipc=cri.NODE if template.host_ipc else cri.POD,
     )
 
 

@@ -21,6 +21,7 @@ from pathlib import Path
 from typing import TypeVar
 
 from warren.core.placement import volume_filters
+from warren.drivers import volume_files
 from warren.drivers.ports import Mount, MountDrivers, VolumeDriver
 from warren.files import write_atomic
 from warren.model import containers
@@ -189,7 +190,8 @@ class VolumeManager:
                 if volume is None:
                     message = f"volume {mount.source} is not on {self._node_name}"
                     raise FailedPrecondition(message)
-                return await self._mount(volume, report)
+                directory = await self._mount(volume, report)
+                return volume_files.pin(directory, mount.file) if mount.file else directory
             case MountKind.BIND:
                 path = mount.source
                 if not volume_filters.is_below(path, self.bind_paths):
