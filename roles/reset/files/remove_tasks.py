@@ -1,6 +1,7 @@
 """Stops and removes every container of the cluster on this host, with its network and mounts.
 
-The reset role runs this with the agent's Python, while containerd is still running.
+It also removes the images that were pushed to the cluster. The reset role runs this with the
+agent's Python, while containerd is still running.
 """
 
 import asyncio
@@ -17,6 +18,10 @@ try:
     from warren.drivers import host_mounts
 except ImportError:  # Older agents have no such module and create no mounts.
     host_mounts = None
+try:
+    from warren.drivers.runtime import content_store
+except ImportError:  # Older agents store no pushed images.
+    content_store = None
 
 
 CGROUPS = Path("/sys/fs/cgroup")
@@ -36,6 +41,12 @@ async def main() -> None:
             await runtime.remove(instance)
     finally:
         await runtime.close()
+    if content_store is not None:
+        content = content_store.ContainerdContent(config.runtime_endpoint)
+        try:
+            await content.clear()
+        finally:
+            await content.close()
     if host_mounts is not None:
         await unmount_all(config.mounts_dir)
     remove_cgroups(config.cgroup_parent)

@@ -60,9 +60,9 @@ class Leases:
             if lease.labels.get(_BLOB) in digests:
                 await self._delete(lease.id, collect=False)
 
-    async def expire(self) -> bool:
+    async def expire(self, now: datetime) -> bool:
         """Deletes the expired leases with their data. Returns True if other leases remain."""
-        leases, now = await self._idle(), datetime.now(UTC)
+        leases = await self._idle()
         expired = [each for each in leases if datetime.fromisoformat(each.labels[_EXPIRE]) <= now]
         for lease in expired:
             await self._delete(lease.id, collect=lease is expired[-1])

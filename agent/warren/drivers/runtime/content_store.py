@@ -6,7 +6,7 @@ its blobs. An installed image is an ordinary image in CRI's namespace. The two s
 """
 
 import json
-from collections.abc import AsyncGenerator, AsyncIterable, Mapping
+from collections.abc import AsyncGenerator, AsyncIterable, Mapping, Sequence
 from contextlib import aclosing
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -31,7 +31,7 @@ from warren.retrying import RetryBackoff
 _HELD: Metadata = (("containerd-namespace", "warren"),)
 _CHILD = "containerd.io/gc.ref.content.warren."
 _SIZE, _SINCE = "warren.size", "warren.since"
-_PULLED = {"containerd.io/distribution.source.warren": "pushed"}
+_SOURCE = "containerd.io/distribution.source.warren"
 """The label that lets the pruner remove an installed image (`image_sources.py`)."""
 _CONTENT_DIR = "io.containerd.content.v1.content"
 _CALL_TIMEOUT = 10.0
@@ -96,16 +96,12 @@ class ContainerdContent:
             await self._staging.drop({blob.digest for blob in tree.blobs})
 
     async def release(self, digest: str) -> None:
-        request = own.DeleteImageRequest(name=digest, sync=True)
-        with cri_errors.translated("release the image"), ignoring(grpc.StatusCode.NOT_FOUND):
-            await invoke(self._open(), "images.v1.Images/Delete", request, _REMOVAL_TIMEOUT, _HELD)
+        with cri_errors.translated("release the image"):
+            await self._delete(digest, _HELD)
 
     async def held(self) -> tuple[HeldImage, ...]:
         with cri_errors.translated("list the held images"), _without_containerd():
-            listed = await invoke(
-                self._open(), "images.v1.Images/List", own.Nothing(), metadata=_HELD
-            )
-            images = own.Images.FromString(listed).images
+            images = await self._images(_HELD)
             blobs = await content_blobs.listing(self._open(), _HELD) if images else {}
             return tuple(
                 HeldImage(
@@ -124,14 +120,16 @@ class ContainerdContent:
             async with self._installing.lease() as leased:
                 await self._link_tree(tree, leased)
                 await Unpacker(self._open(), await self._snapshotter(), leased).unpack(manifest)
-                await content_blobs.label(self._open(), tree.blob.digest, _PULLED, leased)
+                await content_blobs.label(
+                    self._open(), tree.blob.digest, {_SOURCE: "pushed"}, leased
+                )
                 await self._record(full_name(image), tree, {}, leased)
             await self._staging.drop({blob.digest for blob in tree.blobs})
             await self._wait_listed(image)
 
     async def expire(self) -> bool:
         with cri_errors.translated("delete abandoned blobs"), _without_containerd():
-            return await self._staging.expire()
+            return await self._staging.expire(datetime.now(UTC))
         return False
 
     async def disk(self) -> DiskSpace:
@@ -143,10 +141,34 @@ class ContainerdContent:
         snapshots = Path(response.image_filesystems[0].fs_id.mountpoint)
         return await disks.measure(str(snapshots.with_name(_CONTENT_DIR)))
 
+    async def clear(self) -> None:
+        """Deletes every staged, held and installed image. The `reset` role calls this."""
+        with cri_errors.translated("delete the pushed images"), _without_containerd():
+            await self._staging.expire(datetime.max.replace(tzinfo=UTC))
+            for image in await self._images(_HELD):
+                await self._delete(image.name, _HELD)
+            blobs = await content_blobs.listing(self._open(), NAMESPACE)
+            installed = {digest for digest, each in blobs.items() if _SOURCE in each.labels}
+            for image in await self._images(NAMESPACE):
+                # A tag shows that a user has also pulled or imported the image.
+                is_own = "@" in image.name or image.name.startswith("sha256:")
+                if is_own and image.target.digest in installed:
+                    await self._delete(image.name, NAMESPACE)
+
     async def close(self) -> None:
         if self._channel is not None:
             await self._channel.close(grace=None)
             self._channel = None
+
+    async def _images(self, namespace: Metadata) -> Sequence[own.Image]:
+        method = "images.v1.Images/List"
+        listed = await invoke(self._open(), method, own.Nothing(), metadata=namespace)
+        return own.Images.FromString(listed).images
+
+    async def _delete(self, name: str, namespace: Metadata) -> None:
+        method, request = "images.v1.Images/Delete", own.DeleteImageRequest(name=name, sync=True)
+        with ignoring(grpc.StatusCode.NOT_FOUND):
+            await invoke(self._open(), method, request, _REMOVAL_TIMEOUT, namespace)
 
     async def _find(self, blob: ImageBlob) -> Metadata | None:
         """Returns a namespace that has the blob."""

@@ -257,6 +257,22 @@ async def test_a_container_runs_from_the_layers_of_one_build(host: Host, log_dir
 
 
 @REAL_ONLY
+async def test_a_reset_deletes_all_pushed_images_and_no_other(host: Host) -> None:
+    assert isinstance(host.content, ContainerdContent)
+    before = await host.images.images()
+    held, staged = host.blobs.manifest({"app": b"held"}), host.blobs.manifest({"app": b"staged"})
+    await host.install(held)
+    await host.content.hold(held)
+    await host.blobs.stage(host.content, staged)
+
+    await host.content.clear()
+
+    assert await host.present(held) + await host.present(staged) == [False] * 6
+    names = host.ctr("k8s.io", "images", "list", "--quiet")
+    assert {name for name in names if name.startswith("sha256:")} == {each.id for each in before}
+
+
+@REAL_ONLY
 async def test_a_layer_that_differs_from_the_configuration_is_not_unpacked(host: Host) -> None:
     claimed = f"sha256:{'1' * 64}"
     tree = host.blobs.manifest({"app": b"forged"}, rootfs={"type": "layers", "diff_ids": [claimed]})
