@@ -76,6 +76,13 @@ def plan(inventory: Inventory, request: Request, machines: Sequence[Machine]) ->
     """Returns the additions for a request. `machines` describes its `new_targets`."""
     hosts = dict(inventory.hosts)
     names = {each: _find(each, hosts) for each in request.targets}
+    for target, name in names.items():
+        user = hosts.get(name, {}).get("ansible_user")
+        if user and target.user not in ("", user):
+            raise InvalidInput(
+                f"{target}: the inventory logs in to {name} as {user}: edit ansible_user there, or "
+                "leave out the user"
+            )
     for machine in machines:
         # The host may be there already, under another of its names.
         same = Target(host=machine.address or machine.target.host, port=machine.target.port)
@@ -108,7 +115,7 @@ def new_variables(inventory: Inventory, request: Request) -> dict[str, Any]:
             )
     # Outside a checkout, there is no ansible.cfg with these settings.
     defaults = {"ansible_pipelining": True, "ansible_python_interpreter": "auto_silent"}
-    wanted = {**request.variables, **({} if inventory.nodes else defaults), **request.variables}
+    wanted = request.variables if inventory.nodes else {**defaults, **request.variables}
     return {name: value for name, value in wanted.items() if name not in settings}
 
 

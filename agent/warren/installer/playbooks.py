@@ -45,6 +45,7 @@ class Ansible:
         return {
             # ansible-runner would otherwise turn off the verification of host keys.
             "ANSIBLE_HOST_KEY_CHECKING": "True",
+            "ANSIBLE_FORKS": "20",  # as in the repository's ansible.cfg
             **os.environ,
             "ANSIBLE_COLLECTIONS_PATH": os.pathsep.join(map(str, (self.collections, *_paths()))),
             "ANSIBLE_NOCOLOR": "1",
@@ -94,7 +95,10 @@ class Run:
             case "runner_on_ok" if data["res"].get("changed"):
                 self.changes.setdefault(data["task"], []).append(host)
             case "runner_on_failed" if not data.get("ignore_errors"):
-                self._fail(host, _reason(data["res"]) or f"{data['task']} failed")
+                reason = _reason(data["res"])
+                # The message of a failed command does not say what the command was for.
+                is_clear = reason and "rc" not in data["res"]
+                self._fail(host, reason if is_clear else f"{data['task']}: {reason or 'failed'}")
             case "runner_on_unreachable":
                 self._fail(host, f"unreachable: {_reason(data['res'])}")
             case "playbook_on_stats":

@@ -55,8 +55,9 @@ def _parse_option(text: str) -> dict[str, Any]:
         words = [_ASSIGNMENT.fullmatch(word) for word in shlex.split(text)]
     except ValueError:
         words = [None]
-    # Ansible takes several assignments in one option. Any other space is part of the value.
-    assignments = words if all(words) and not _NOT_TEXT.fullmatch(whole[2]) else [whole]
+    # Ansible takes several assignments in one option, but `a=-o B=c` means options for ssh.
+    is_one_value = not all(words) or whole[2].startswith("-") or _NOT_TEXT.fullmatch(whole[2])
+    assignments = [whole] if is_one_value else words
     return {each[1]: _value(each[2]) for each in assignments if each}
 
 

@@ -81,8 +81,6 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
 
 def init(options: Options) -> int:
     """Checks the hosts, writes the inventory, runs site.yml and selects the cluster's context."""
-    import getpass
-
     from warren.cli.output.playbook_progress import PlaybookProgress
     from warren.installer import installation, probes
 
@@ -96,7 +94,7 @@ def init(options: Options) -> int:
         connect_seconds=max(1, round(options.timeout)),
         accept_keys=options.accept_host_keys,
         interactive=sys.stdin.isatty(),
-        sudo_password=getpass.getpass("sudo password: ") if options.ask_become_pass else "",
+        sudo_password=_sudo_password() if options.ask_become_pass else "",
     )
     try:
         with PlaybookProgress() as progress:
@@ -128,6 +126,17 @@ def _request(options: Options) -> "Request":
         identity=_identity(options.identity) if options.identity else "",
         variables=settings,
     )
+
+
+def _sudo_password() -> str:
+    import getpass
+
+    if not sys.stdin.isatty():
+        return sys.stdin.readline().rstrip("\n")
+    try:
+        return getpass.getpass("sudo password: ")
+    except EOFError:
+        raise InvalidInput("no password was entered", path="--ask-become-pass") from None
 
 
 def _identity(text: str) -> str:
