@@ -300,7 +300,11 @@ class ContentStore(Protocol):
         """Returns the size of a staged or held blob, or None if there is none."""
 
     def read(self, digest: str) -> AsyncGenerator[bytes, None]:
-        """Yields a staged or held blob in chunks."""
+        """Yields a staged or held blob in chunks.
+
+        If it turns out to be corrupt, it is deleted, so that it can be fetched again, and
+        DriverError follows the last chunk.
+        """
 
     async def hold(self, tree: ImageTree) -> None:
         """Keeps the staged blobs of an image until `release`. Pruning does not affect them."""

@@ -7,7 +7,7 @@ import hashlib
 from collections.abc import AsyncGenerator, AsyncIterable, Callable
 from datetime import UTC, datetime
 
-from warren.model.errors import ImageUnavailable, InvalidInput, NotFound
+from warren.model.errors import DriverError, ImageUnavailable, InvalidInput, NotFound
 from warren.model.image_trees import HeldImage, ImageTree
 from warren.model.images import DiskSpace
 from warren.model.pushed_images import ImageBlob
@@ -55,7 +55,11 @@ class FakeContent:
         return len(self.blobs[digest]) if digest in self.blobs else None
 
     async def read(self, digest: str) -> AsyncGenerator[bytes, None]:
-        yield self.blobs[digest]
+        yield (data := self.blobs[digest])
+        if digest != f"sha256:{hashlib.sha256(data).hexdigest()}":
+            for blobs in (self.blobs, *self._installed.values()):
+                blobs.pop(digest, None)
+            raise DriverError(f"blob {digest[:19]} was corrupt on the disk, and was deleted")
 
     async def hold(self, tree: ImageTree) -> None:
         self.blobs |= self._take(tree)

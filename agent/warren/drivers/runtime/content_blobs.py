@@ -110,6 +110,13 @@ async def label(
     await invoke(channel, f"{_SERVICE}/Update", request, metadata=metadata)
 
 
+async def delete(channel: grpc.aio.Channel, digest: str, metadata: Metadata) -> None:
+    """Removes a blob from the namespace. The next garbage collection deletes its file."""
+    with ignoring(grpc.StatusCode.NOT_FOUND):
+        request = own.ContentInfoRequest(digest=digest)
+        await invoke(channel, f"{_SERVICE}/Delete", request, metadata=metadata)
+
+
 def descriptor(tree: ImageTree) -> own.Descriptor:
     """Returns the tree's root as containerd describes it."""
     return own.Descriptor(media_type=tree.media_type, digest=tree.blob.digest, size=tree.blob.size)

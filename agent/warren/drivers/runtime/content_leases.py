@@ -68,6 +68,11 @@ class Leases:
             await self._delete(lease.id, collect=lease is expired[-1])
         return len(expired) < len(leases) or bool(self._in_use)
 
+    async def collect(self) -> None:
+        """Collects containerd's garbage. Its API offers that only with a deletion."""
+        async with self.lease() as leased:
+            await self._delete(dict(leased)["containerd-lease"], collect=True)
+
     async def _idle(self) -> list[own.Lease]:
         leases = own.Leases.FromString(await self._call("List", own.Nothing())).leases
         return [each for each in leases if _BLOB in each.labels and each.id not in self._in_use]

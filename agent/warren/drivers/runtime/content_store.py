@@ -5,7 +5,10 @@ not see. A held image is an image record whose name is its digest, and `gc.ref` 
 its blobs. An installed image is an ordinary image in CRI's namespace. The two share their files.
 """
 
+import asyncio
+import hashlib
 import json
+import logging
 from collections.abc import AsyncGenerator, AsyncIterable, Mapping, Sequence
 from contextlib import aclosing
 from datetime import UTC, datetime, timedelta
@@ -21,12 +24,14 @@ from warren.drivers.runtime.containerd_calls import NAMESPACE, Metadata, ignorin
 from warren.drivers.runtime.content_leases import Leases
 from warren.drivers.runtime.image_unpacking import Unpacker
 from warren.model.backoff import Backoff
-from warren.model.errors import NotFound, RuntimeUnavailable
+from warren.model.errors import DriverError, InvalidInput, NotFound, RuntimeUnavailable
 from warren.model.image_names import full_name
 from warren.model.image_trees import HeldImage, ImageTree
 from warren.model.images import DiskSpace
 from warren.model.pushed_images import ImageBlob
 from warren.retrying import RetryBackoff
+
+log = logging.getLogger(__name__)
 
 _HELD: Metadata = (("containerd-namespace", "warren"),)
 _CHILD = "containerd.io/gc.ref.content.warren."
@@ -79,10 +84,15 @@ class ContainerdContent:
             return await content_blobs.size(self._open(), digest, _HELD)
 
     async def read(self, digest: str) -> AsyncGenerator[bytes, None]:
+        checksum = hashlib.sha256()
         with cri_errors.translated("read a blob"):
             async with aclosing(content_blobs.read(self._open(), digest, _HELD)) as chunks:
                 async for chunk in chunks:
+                    checksum.update(chunk)
                     yield chunk
+            if digest != f"sha256:{checksum.hexdigest()}":
+                await asyncio.shield(self._discard(digest))
+                raise DriverError(f"blob {digest[:19]} was corrupt on the disk, and was deleted")
 
     async def hold(self, tree: ImageTree) -> None:
         labels = {
@@ -119,7 +129,7 @@ class ContainerdContent:
         with cri_errors.translated("unpack the image"):
             async with self._installing.lease() as leased:
                 await self._link_tree(tree, leased)
-                await Unpacker(self._open(), await self._snapshotter(), leased).unpack(manifest)
+                await self._unpack(manifest, leased)
                 await content_blobs.label(
                     self._open(), tree.blob.digest, {_SOURCE: "pushed"}, leased
                 )
@@ -159,6 +169,24 @@ class ContainerdContent:
         if self._channel is not None:
             await self._channel.close(grace=None)
             self._channel = None
+
+    async def _unpack(self, manifest: ImageTree, leased: Metadata) -> None:
+        """Unpacks the layers. After a failure, it looks for a corrupt blob as the cause."""
+        try:
+            await Unpacker(self._open(), await self._snapshotter(), leased).unpack(manifest)
+        except (grpc.aio.AioRpcError, InvalidInput):
+            for blob in manifest.blobs:
+                if await self.size(blob.digest) is not None:
+                    async for _ in self.read(blob.digest):
+                        pass
+            raise
+
+    async def _discard(self, digest: str) -> None:
+        """Deletes a corrupt blob. A namespace that kept it would share the same file again."""
+        log.warning("deleting blob %s, which is corrupt on the disk", digest)
+        for namespace in (_HELD, NAMESPACE):
+            await content_blobs.delete(self._open(), digest, namespace)
+        await self._staging.collect()
 
     async def _images(self, namespace: Metadata) -> Sequence[own.Image]:
         method = "images.v1.Images/List"

@@ -12,7 +12,7 @@ import pytest
 from warren.drivers.ports import ContentStore, HostImage, ImageStore, Runtime
 from warren.drivers.runtime.content_store import ContainerdContent
 from warren.drivers.runtime.cri_images import CriImages
-from warren.model.errors import InvalidInput, NotFound
+from warren.model.errors import DriverError, InvalidInput, NotFound
 from warren.model.image_trees import ImageTree
 from warren.model.services import PullPolicy
 from warren.testing.fake_content import FakeContent
@@ -60,6 +60,14 @@ class Host:
         if self.containerd is not None:
             self.ctr("warren", "leases", "create", "--id", "collect")
             self.ctr("warren", "leases", "delete", "--sync", "collect")
+
+    def corrupt(self, tree: ImageTree) -> None:
+        data = self.blobs.data[tree.blob.digest][::-1]
+        if isinstance(self.content, FakeContent):
+            self.content.blobs[tree.blob.digest] = data
+        if self.containerd is not None:
+            (path,) = self.containerd.directory.glob(f"root/*/blobs/*/{tree.blob.digest[7:]}")
+            path.write_bytes(data)
 
     def ctr(self, namespace: str, *words: str) -> list[str]:
         assert self.containerd is not None
@@ -195,17 +203,32 @@ async def test_an_incomplete_image_is_not_held(host: Host) -> None:
     assert await host.content.held() == ()
 
 
-async def test_a_copy_that_lost_a_blob_is_not_listed(host: Host) -> None:
+async def test_a_corrupt_blob_is_deleted_so_that_the_copy_can_be_repaired(host: Host) -> None:
     tree = host.blobs.manifest({"app": b"damaged"})
-    await host.blobs.stage(host.content, tree)
+    await host.install(tree)
     await host.content.hold(tree)
+    host.corrupt(layer := tree.children[1])
 
-    if isinstance(host.content, FakeContent):
-        del host.content.blobs[tree.blobs[-1].digest]
-    else:
-        host.ctr("warren", "content", "delete", tree.blobs[-1].digest)
+    with pytest.raises(DriverError, match="was corrupt on the disk"):
+        await host.read(layer)
 
-    assert await host.content.held() == ()
+    assert (await host.content.held(), await host.present(layer)) == ((), [False])
+    await host.blobs.stage(host.content, layer)
+    await host.content.hold(tree)
+    assert await host.read(layer) == host.blobs.data[layer.blob.digest]
+    assert len(await host.content.held()) == 1
+
+
+@REAL_ONLY
+async def test_unpacking_finds_a_corrupt_blob_and_succeeds_with_a_new_one(host: Host) -> None:
+    tree = host.blobs.manifest({"app": b"not unpacked"})
+    await host.blobs.stage(host.content, tree)
+    host.corrupt(tree.children[1])
+
+    with pytest.raises(DriverError, match="was corrupt on the disk"):
+        await host.install(tree)
+
+    await host.runtime.ensure_image(await host.install(tree), PullPolicy.NEVER, None)
 
 
 async def test_an_installed_image_is_local_and_can_be_pruned_but_its_held_copy_stays(
