@@ -213,11 +213,16 @@ options:
         429, 502, 503, 504).
       - The whole value is replaced, not merged.
     type: dict
-  partial_match:
+  path_match:
     description:
-      - Let the path prefix end within a segment, so that /admin matches /admin.php.
-      - Defaults to V(false) when the route is created.
-    type: bool
+      - 'How path is compared: by whole segments, as a prefix that may end within
+        a segment, or as the exact path.'
+      - Defaults to V(segments) when the route is created.
+    type: str
+    choices:
+      - segments
+      - prefix
+      - exact
   service:
     description:
       - Service that receives the requests.

@@ -677,11 +677,16 @@ options:
           - HTML pages for errors from the ingress proxy, by status code (403, 413,
             429, 502, 503, 504).
         type: dict
-      partial_match:
+      path_match:
         description:
-          - Let the path prefix end within a segment, so that /admin matches /admin.php.
-        type: bool
-        default: false
+          - 'How path is compared: by whole segments, as a prefix that may end within
+            a segment, or as the exact path.'
+        type: str
+        choices:
+          - segments
+          - prefix
+          - exact
+        default: segments
   aliases:
     description:
       - Additional DNS names by which tasks in the same stack resolve the service.

@@ -34,7 +34,7 @@ ROUTE_ARGUMENTS: dict[str, dict[str, Any]] = {
     "compression": {"type": "bool"},
     "hsts": {"type": "dict"},
     "error_pages": {"type": "dict"},
-    "partial_match": {"type": "bool"},
+    "path_match": {"type": "str", "choices": ["segments", "prefix", "exact"]},
     "service": {"type": "str"},
     "redirect": {"type": "str"},
     "labels": {"type": "dict"},

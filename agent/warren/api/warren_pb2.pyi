@@ -321,6 +321,25 @@ NETWORK_MODE_CLUSTER: NetworkMode.ValueType  # 1
 NETWORK_MODE_HOST: NetworkMode.ValueType  # 2
 Global___NetworkMode: _TypeAlias = NetworkMode  # noqa: Y015
 
+class _PathMatch:
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
+
+class _PathMatchEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_PathMatch.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
+    PATH_MATCH_UNSPECIFIED: _PathMatch.ValueType  # 0
+    PATH_MATCH_SEGMENTS: _PathMatch.ValueType  # 1
+    PATH_MATCH_PREFIX: _PathMatch.ValueType  # 2
+    PATH_MATCH_EXACT: _PathMatch.ValueType  # 3
+
+class PathMatch(_PathMatch, metaclass=_PathMatchEnumTypeWrapper): ...
+
+PATH_MATCH_UNSPECIFIED: PathMatch.ValueType  # 0
+PATH_MATCH_SEGMENTS: PathMatch.ValueType  # 1
+PATH_MATCH_PREFIX: PathMatch.ValueType  # 2
+PATH_MATCH_EXACT: PathMatch.ValueType  # 3
+Global___PathMatch: _TypeAlias = PathMatch  # noqa: Y015
+
 class _RunState:
     ValueType = _typing.NewType("ValueType", _builtins.int)
     V: _TypeAlias = ValueType  # noqa: Y015
@@ -1702,7 +1721,7 @@ class Route(_message.Message):
     COMPRESSION_FIELD_NUMBER: _builtins.int
     HSTS_FIELD_NUMBER: _builtins.int
     ERROR_PAGES_FIELD_NUMBER: _builtins.int
-    PARTIAL_MATCH_FIELD_NUMBER: _builtins.int
+    PATH_MATCH_FIELD_NUMBER: _builtins.int
     host: _builtins.str
     path: _builtins.str
     strip_path: _builtins.bool
@@ -1722,7 +1741,7 @@ class Route(_message.Message):
     proxy_protocol: Global___ProxyProtocol.ValueType
     max_body_size: _builtins.int
     compression: _builtins.bool
-    partial_match: _builtins.bool
+    path_match: Global___PathMatch.ValueType
     @_builtins.property
     def allow(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
@@ -1769,11 +1788,11 @@ class Route(_message.Message):
         compression: _builtins.bool = ...,
         hsts: Global___Hsts | None = ...,
         error_pages: _abc.Mapping[_builtins.str, _builtins.str] | None = ...,
-        partial_match: _builtins.bool = ...,
+        path_match: Global___PathMatch.ValueType = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_forward_auth", b"_forward_auth", "_hsts", b"_hsts", "_rate_limit", b"_rate_limit", "forward_auth", b"forward_auth", "hsts", b"hsts", "rate_limit", b"rate_limit", "timeout", b"timeout"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_forward_auth", b"_forward_auth", "_hsts", b"_hsts", "_rate_limit", b"_rate_limit", "affinity", b"affinity", "allow", b"allow", "allow_preflight", b"allow_preflight", "client_ca_secret", b"client_ca_secret", "compression", b"compression", "default_certificate", b"default_certificate", "error_pages", b"error_pages", "forward_auth", b"forward_auth", "host", b"host", "hsts", b"hsts", "maintenance", b"maintenance", "max_body_size", b"max_body_size", "max_requests", b"max_requests", "partial_match", b"partial_match", "path", b"path", "port", b"port", "protocol", b"protocol", "proxy_protocol", b"proxy_protocol", "rate_limit", b"rate_limit", "request_headers", b"request_headers", "response_headers", b"response_headers", "strip_path", b"strip_path", "task_ca_secret", b"task_ca_secret", "task_server_name", b"task_server_name", "timeout", b"timeout", "tls", b"tls", "tls_secret", b"tls_secret", "users_secret", b"users_secret"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_forward_auth", b"_forward_auth", "_hsts", b"_hsts", "_rate_limit", b"_rate_limit", "affinity", b"affinity", "allow", b"allow", "allow_preflight", b"allow_preflight", "client_ca_secret", b"client_ca_secret", "compression", b"compression", "default_certificate", b"default_certificate", "error_pages", b"error_pages", "forward_auth", b"forward_auth", "host", b"host", "hsts", b"hsts", "maintenance", b"maintenance", "max_body_size", b"max_body_size", "max_requests", b"max_requests", "path", b"path", "path_match", b"path_match", "port", b"port", "protocol", b"protocol", "proxy_protocol", b"proxy_protocol", "rate_limit", b"rate_limit", "request_headers", b"request_headers", "response_headers", b"response_headers", "strip_path", b"strip_path", "task_ca_secret", b"task_ca_secret", "task_server_name", b"task_server_name", "timeout", b"timeout", "tls", b"tls", "tls_secret", b"tls_secret", "users_secret", b"users_secret"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__forward_auth: _TypeAlias = _typing.Literal["forward_auth"]  # noqa: Y015
     _WhichOneofArgType__forward_auth: _TypeAlias = _typing.Literal["_forward_auth", b"_forward_auth"]  # noqa: Y015
@@ -15434,7 +15453,7 @@ class NamedRoute(_message.Message):
     COMPRESSION_FIELD_NUMBER: _builtins.int
     HSTS_FIELD_NUMBER: _builtins.int
     ERROR_PAGES_FIELD_NUMBER: _builtins.int
-    PARTIAL_MATCH_FIELD_NUMBER: _builtins.int
+    PATH_MATCH_FIELD_NUMBER: _builtins.int
     NAME_FIELD_NUMBER: _builtins.int
     SERVICE_FIELD_NUMBER: _builtins.int
     REDIRECT_FIELD_NUMBER: _builtins.int
@@ -15458,7 +15477,7 @@ class NamedRoute(_message.Message):
     proxy_protocol: Global___ProxyProtocol.ValueType
     max_body_size: _builtins.int
     compression: _builtins.bool
-    partial_match: _builtins.bool
+    path_match: Global___PathMatch.ValueType
     name: _builtins.str
     service: _builtins.str
     redirect: _builtins.str
@@ -15510,7 +15529,7 @@ class NamedRoute(_message.Message):
         compression: _builtins.bool = ...,
         hsts: Global___Hsts | None = ...,
         error_pages: _abc.Mapping[_builtins.str, _builtins.str] | None = ...,
-        partial_match: _builtins.bool = ...,
+        path_match: Global___PathMatch.ValueType = ...,
         name: _builtins.str = ...,
         service: _builtins.str = ...,
         redirect: _builtins.str = ...,
@@ -15518,7 +15537,7 @@ class NamedRoute(_message.Message):
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_forward_auth", b"_forward_auth", "_hsts", b"_hsts", "_rate_limit", b"_rate_limit", "forward_auth", b"forward_auth", "hsts", b"hsts", "rate_limit", b"rate_limit", "timeout", b"timeout"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_forward_auth", b"_forward_auth", "_hsts", b"_hsts", "_rate_limit", b"_rate_limit", "affinity", b"affinity", "allow", b"allow", "allow_preflight", b"allow_preflight", "client_ca_secret", b"client_ca_secret", "compression", b"compression", "default_certificate", b"default_certificate", "error_pages", b"error_pages", "forward_auth", b"forward_auth", "host", b"host", "hsts", b"hsts", "labels", b"labels", "maintenance", b"maintenance", "max_body_size", b"max_body_size", "max_requests", b"max_requests", "name", b"name", "partial_match", b"partial_match", "path", b"path", "port", b"port", "protocol", b"protocol", "proxy_protocol", b"proxy_protocol", "rate_limit", b"rate_limit", "redirect", b"redirect", "request_headers", b"request_headers", "response_headers", b"response_headers", "service", b"service", "strip_path", b"strip_path", "task_ca_secret", b"task_ca_secret", "task_server_name", b"task_server_name", "timeout", b"timeout", "tls", b"tls", "tls_secret", b"tls_secret", "users_secret", b"users_secret"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_forward_auth", b"_forward_auth", "_hsts", b"_hsts", "_rate_limit", b"_rate_limit", "affinity", b"affinity", "allow", b"allow", "allow_preflight", b"allow_preflight", "client_ca_secret", b"client_ca_secret", "compression", b"compression", "default_certificate", b"default_certificate", "error_pages", b"error_pages", "forward_auth", b"forward_auth", "host", b"host", "hsts", b"hsts", "labels", b"labels", "maintenance", b"maintenance", "max_body_size", b"max_body_size", "max_requests", b"max_requests", "name", b"name", "path", b"path", "path_match", b"path_match", "port", b"port", "protocol", b"protocol", "proxy_protocol", b"proxy_protocol", "rate_limit", b"rate_limit", "redirect", b"redirect", "request_headers", b"request_headers", "response_headers", b"response_headers", "service", b"service", "strip_path", b"strip_path", "task_ca_secret", b"task_ca_secret", "task_server_name", b"task_server_name", "timeout", b"timeout", "tls", b"tls", "tls_secret", b"tls_secret", "users_secret", b"users_secret"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__forward_auth: _TypeAlias = _typing.Literal["forward_auth"]  # noqa: Y015
     _WhichOneofArgType__forward_auth: _TypeAlias = _typing.Literal["_forward_auth", b"_forward_auth"]  # noqa: Y015

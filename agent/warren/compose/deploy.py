@@ -18,6 +18,8 @@ from warren.client.answers import DeclarationApplied
 from warren.compose import handovers, populate
 from warren.compose.converting import ConvertedProject, builds, convert, folders, waves
 from warren.compose.converting.names import label, stack
+from warren.compose.converting.proxies import projects as proxies
+from warren.compose.converting.proxies.ingress import Ingress
 from warren.compose.project import Project
 from warren.model import containers, declarations
 from warren.model.declarations import Declaration, Declared, Ownership
@@ -29,14 +31,18 @@ from warren.model.tasks import TaskState
 from warren.model.units import format_duration
 from warren.model.views import ServiceApplied, ServiceView, VolumeApplied
 
+_ROUTE_OPTIONS_SINCE = 6
+"""The command version from which managers know all route keys that the converter writes."""
+
 
 def convert_for(client: Client, project: Project, owner: str = "") -> ConvertedProject:
     """Converts the project so that its folders keep the volumes that they have in the cluster.
 
     `owner` is the owner of the declaration, if that is not the project itself.
     """
+    ingress = _ingress(client, project) if proxies.needs_ingress(project) else None
     if not any(folders.binds(project)):
-        return convert(project)
+        return convert(project, ingress=ingress)
     owners = ("", owner, stack(project))
     specs = (view.service.spec for view in client.list_services(summary=True))
     volumes = (view.volume for view in client.list_volumes(usage=False))
@@ -48,7 +54,7 @@ def convert_for(client: Client, project: Project, owner: str = "") -> ConvertedP
             if not each.removing and (each.provenance is None or each.provenance.owner in owners)
         ),
     )
-    return convert(project, deployed=deployed)
+    return convert(project, deployed=deployed, ingress=ingress)
 
 
 def builds_of(project: Project, keys: Sequence[str]) -> tuple[Declaration, tuple[str, ...]]:
@@ -65,6 +71,24 @@ def builds_of(project: Project, keys: Sequence[str]) -> tuple[Declaration, tuple
     services = [builds.only_builds(each) for each in converted.sections["services"]]
     declaration = declarations.parse({"services": services}, declaration_files.read)
     return declaration, tuple(builds.image_of(project, key) for key in keys)
+
+
+def _ingress(client: Client, project: Project) -> Ingress:
+    cluster = client.get_cluster()
+    specs = (view.service.spec for view in client.list_services(summary=True))
+    own = {spec.name for spec in specs if spec.stack == stack(project)}
+    return Ingress(
+        has_edges=any(view.node.spec.edge for view in client.list_nodes()),
+        has_acme=bool(cluster.spec.acme.email),
+        has_private_ca=bool(cluster.spec.acme.directory),
+        has_dns_hook=bool(cluster.spec.acme.dns_hook),
+        is_outdated=cluster.commands_version < _ROUTE_OPTIONS_SINCE,
+        routes=tuple(
+            view.spec
+            for view in client.list_routes()
+            if view.id.partition(".routes[")[0] not in own
+        ),
+    )
 
 
 def _mounts_by_service(spec: ServiceSpec) -> Iterator[tuple[tuple[str, str], MountSpec]]:

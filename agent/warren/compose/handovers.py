@@ -56,4 +56,4 @@ def _is_taken(port: Port, taken: Collection[PortSpan]) -> bool:
 
 
 def _route_key(route: Route) -> Hashable:
-    return route.host, route.path
+    return route.address

@@ -45,6 +45,8 @@ class Project:
     volumes: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
     configs: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
     secrets: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
+    extension: Mapping[str, Any] = field(default_factory=dict)
+    """The value of the top-level `x-warren` key."""
     notes: tuple[Note, ...] = ()
     locations: Mapping[str, SourceLocation] = field(default_factory=dict)
     """The source location of each path, down to the keys of services."""

@@ -55,6 +55,14 @@ class RouteTls(Enum):
     PASSTHROUGH = "passthrough"
 
 
+class PathMatch(Enum):
+    """How a route's path is compared. For `/a`, SEGMENTS also matches `/a/b`, and PREFIX `/ab`."""
+
+    SEGMENTS = "segments"
+    PREFIX = "prefix"
+    EXACT = "exact"
+
+
 class RouteProtocol(Enum):
     """The protocol to tasks: HTTP/1.1, HTTP/2 without TLS (gRPC), or either of them over TLS."""
 
@@ -257,10 +265,13 @@ class Route:
             "503, 504)"
         ),
     ] = field(default_factory=dict)
-    partial_match: Annotated[
-        bool,
-        FieldDoc("let the path prefix end within a segment, so that /admin matches /admin.php"),
-    ] = False
+    path_match: Annotated[
+        PathMatch,
+        FieldDoc(
+            "how path is compared: by whole segments, as a prefix that may end within a segment, "
+            "or as the exact path"
+        ),
+    ] = PathMatch.SEGMENTS
 
     def __post_init__(self) -> None:
         """Normalizes the host and path, so that they are stored and compared in one form."""
@@ -296,7 +307,8 @@ class Route:
     def needs_current_worker(self) -> bool:
         """True if a worker that ignores the newer options would serve the route unsafely."""
         return (
-            bool(self.forward_auth or self.client_ca_secret or self.partial_match)
+            bool(self.forward_auth or self.client_ca_secret)
+            or self.path_match is not PathMatch.SEGMENTS
             or self.tls is RouteTls.PASSTHROUGH
             or self.protocol is RouteProtocol.HTTPS
             or self.proxy_protocol is not ProxyProtocol.NONE

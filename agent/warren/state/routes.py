@@ -14,6 +14,7 @@ from warren.model import port_spans
 from warren.model.nodes import NodeSpec
 from warren.model.routes import Route
 from warren.model.services import NetworkMode, Port, Protocol, Service, ServiceSpec
+from warren.model.web_addresses import ANY_HOST
 from warren.state.cluster import ClusterState
 
 EDGE_PORTS = (80, 443)
@@ -69,8 +70,19 @@ def conflict(state: ClusterState, requested: Iterable[RouteEntry]) -> str:
         service = state.holder_of_route(each.route.address)
         for holder in (f"service {service}" if service else "", named.get(each.route.address, "")):
             if holder and holder != each.holder:
-                return f"{each.id}: {each.route.address} is already used by {holder}"
+                used = f"{each.route.address} is already used by {holder}"
+                return f"{each.id}: {used}{_hint(each.route)}"
     return ""
+
+
+def _hint(route: Route) -> str:
+    if route.host != ANY_HOST or route.path != "/":
+        return ""
+    return (
+        f", which gets port {443 if route.takes_other_tls else 80} for all hosts without a route; "
+        "give one of the two a host name with routes: [{host: app.example}], which goes under "
+        "x-warren in a Compose file"
+    )
 
 
 def has_route(state: ClusterState, spec: ServiceSpec) -> bool:
@@ -133,10 +145,23 @@ def service_port_conflict(state: ClusterState, spec: ServiceSpec) -> str:
             shown = nodes[0] if len(nodes) == 1 else f"{nodes[0]} and {len(nodes) - 1} more"
             return (
                 f"{spec.name}.ports[{position}].published: {number}/tcp is used by the "
-                f"ingress nodes ({shown}); remove the published port and use routes: "
-                f"[{{host: …}}] instead"
+                f"ingress nodes ({shown}); remove the published port and use "
+                f"{_replacement(spec.ports)}"
             )
     return ""
+
+
+def _replacement(ports: Iterable[Port]) -> str:
+    """Returns the routes that replace the published ports of the ingress nodes, as text."""
+    found = [
+        (each.target + number - each.published, tls)
+        for each in ports
+        for number, tls in zip(EDGE_PORTS, ("off", "passthrough"), strict=True)
+        if each.published and port_spans.published(each).covers(number, Protocol.TCP)
+    ]
+    keys = ", ".join(f'{{host: "*", port: {target}, tls: {tls}}}' for target, tls in found)
+    flags = " ".join(f"--routes 'host=*,port={target},tls={tls}'" for target, tls in found)
+    return f'routes: [{keys}] (or {flags}), or a host name in place of "*"'
 
 
 def node_port_conflict(state: ClusterState, spec: NodeSpec) -> str:

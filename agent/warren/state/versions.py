@@ -84,7 +84,7 @@ _ROUTE_FIELDS_V6 = (
     "client_ca_secret",
     "forward_auth",
     "allow_preflight",
-    "partial_match",
+    "path_match",
     "task_ca_secret",
     "task_server_name",
     "proxy_protocol",

@@ -126,6 +126,7 @@ def test_edge_nodes_and_services_do_not_share_ports() -> None:
     assert first == [f"FailedPrecondition: w1.edge: {wanted}"]
     assert second == [
         "FailedPrecondition: web.ports[0].published: 80/tcp is used by the ingress nodes (w1); "
-        "remove the published port and use routes: [{host: …}] instead"
+        'remove the published port and use routes: [{host: "*", port: 8080, tls: off}] (or '
+        "--routes 'host=*,port=8080,tls=off'), or a host name in place of \"*\""
     ]
     assert joined == [f"FailedPrecondition: w2.edge: {wanted}"]

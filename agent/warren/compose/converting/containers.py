@@ -36,10 +36,7 @@ def _text(value: Any) -> str:
     return str(value).lower() if isinstance(value, bool) else str(value)
 
 
-def labels(value: Any, path: str, service: ComposeService) -> Manifest:
-    if any(name.startswith("traefik.") for name in value):
-        text = "Traefik labels have no effect: define routes under x-warren (docs/ingress.md)"
-        service.diagnostics.converted(path, text)
+def labels(value: Any, _path: str, _subject: ComposeService) -> Manifest:
     return {"labels": {name: _text(text or "") for name, text in value.items()}}
 
 

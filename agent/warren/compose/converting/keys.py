@@ -108,7 +108,7 @@ SERVICE: Mapping[str, KeySupport] = {
     ),
     "isolation": _rejected("this key is Windows-only: remove it", "default"),
     "label_file": _converted("`labels`; resolved when the file is loaded"),
-    "labels": _converted("`labels`; Traefik labels have no effect"),
+    "labels": _converted("`labels`; a proxy's labels also become [routes](compose-proxies.md)"),
     "links": _converted("an entry in the other service's `aliases`"),
     "logging": _ignored(
         "logs stay on the node for warren compose logs; to ship them, see docs/log-shipping.md"

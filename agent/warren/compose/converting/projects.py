@@ -24,6 +24,9 @@ from warren.compose.converting import (
 )
 from warren.compose.converting.diagnostics import Diagnostic, Diagnostics, format_notes
 from warren.compose.converting.keys import Support
+from warren.compose.converting.proxies import edge_ports
+from warren.compose.converting.proxies import projects as proxies
+from warren.compose.converting.proxies.ingress import Ingress
 from warren.compose.converting.scopes import ComposeService, Manifest, ProjectScope, merged
 from warren.compose.converting.waves import Conditions, waves
 from warren.compose.project import Note, Project
@@ -101,12 +104,16 @@ def convert(
     deployed: folders.DeployedState | None = None,
     *,
     from_swarm: bool = False,
+    ingress: Ingress | None = None,
 ) -> ConvertedProject:
     """Converts a project, collecting all errors instead of stopping at the first.
 
     With `deployed`, each folder keeps the volume that it already has in the cluster.
     """
     diagnostics = Diagnostics(project.locations)
+    ingress = ingress or Ingress()
+    proxied = proxies.convert(project, read_path, ingress, diagnostics)
+    project = proxied.project
     depends = {key: _conditions(project, key) for key in project.services}
     awaited = {
         name
@@ -132,6 +139,10 @@ def convert(
     converted, depends = sidecars.fold(scope, converted, depends)
     sources = [each for each in sources if each.key in converted]
     result = networks.with_allow_from(project, converted.items())
+    result = [
+        edge_ports.convert(one, each, ingress, is_proxied=each.key in proxied.routed)
+        for each, one in zip(sources, result, strict=True)
+    ]
     jobs = {each.key for each, one in zip(sources, result, strict=True) if modes.is_job(one)}
     _report_dependencies(project, depends, jobs, diagnostics)
     cluster_names = {each.key: each.name for each in sources}

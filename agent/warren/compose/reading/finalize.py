@@ -42,10 +42,18 @@ def project(
         name=name,
         directory=str(load_context.directory),
         written=load_context.written,
+        extension=_extension(model),
         notes=(*_unset(load_context), *finalizer.notes),
         locations=model.locations.for_sections(sections),
         **sections,
     )
+
+
+def _extension(model: Model) -> Mapping[str, Any]:
+    found = model.data.get("x-warren") or {}
+    if not isinstance(found, Mapping):
+        raise model.locations.error("x-warren", "must be a mapping")
+    return found
 
 
 def _unset(load_context: LoadContext) -> Iterator[Note]:

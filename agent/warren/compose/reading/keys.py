@@ -512,6 +512,7 @@ _FILE: Mapping[str, Schema] = {
 INCLUDED = _or_text(_keys(path=_TEXT_OR_LIST, env_file=_TEXT_OR_LIST, project_directory=_TEXT))
 PROJECT = Schema(
     keys={
+        "x-warren": _OPAQUE,
         "configs": _named(_keys(**_FILE, content=_TEXT)),
         "include": Schema(items=INCLUDED),
         "jobs": _OPAQUE,

@@ -6,7 +6,7 @@ from datetime import timedelta
 from ipaddress import IPv4Address
 
 from warren.model.errors import InvalidInput
-from warren.model.routes import ProxyProtocol, Route, RouteProtocol, RouteTls
+from warren.model.routes import PathMatch, ProxyProtocol, Route, RouteProtocol, RouteTls
 from warren.model.units import format_duration
 from warren.model.web_addresses import ANY_HOST
 
@@ -32,6 +32,8 @@ def check(route: Route, path: str) -> None:
     _check_task_connection(route, path)
     if route.allow_preflight and not (route.users_secret or route.forward_auth):
         raise InvalidInput("requires users_secret or forward_auth", path=f"{path}.allow_preflight")
+    if route.path_match is not PathMatch.SEGMENTS and route.strip_path:
+        raise InvalidInput("cannot be used with strip_path", path=f"{path}.path_match")
     _check_range(route.timeout, _TIMEOUT, f"{path}.timeout")
     if route.rate_limit is not None:
         _check_range(route.rate_limit.per, _PERIOD, f"{path}.rate_limit.per")
@@ -43,9 +45,6 @@ def check(route: Route, path: str) -> None:
 
 
 def _check_passthrough(route: Route, path: str) -> None:
-    if route.host == ANY_HOST:
-        message = "must be a name or a wildcard: passthrough routes are selected by SNI"
-        raise InvalidInput(message, path=f"{path}.host")
     plain = Route(host=route.host)
     for name in (each.name for each in fields(Route) if each.name not in _PASSTHROUGH_OPTIONS):
         if getattr(route, name) != getattr(plain, name):
@@ -62,7 +61,7 @@ def _check_tls(route: Route, path: str) -> None:
     elif _is_address(route.host):
         message = f"{route.host} is an IP address, which clients do not send in SNI: set tls: off"
         raise InvalidInput(message, path=f"{path}.host")
-    elif route.host == ANY_HOST and not route.tls_secret:
+    elif route.host == ANY_HOST and route.terminates_tls and not route.tls_secret:
         message = "no certificate can be ordered for '*': set tls_secret, or tls: off"
         raise InvalidInput(message, path=f"{path}.host")
     elif route.host == ANY_HOST and route.client_ca_secret:

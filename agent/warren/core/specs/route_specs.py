@@ -99,7 +99,8 @@ def _check_conflicts(state: ClusterState, wanted: tuple[routes.RouteEntry, ...])
 
 def _conflict_candidates(state: ClusterState, route: Route) -> Iterator[routes.RouteEntry]:
     """Yields the stored routes that can conflict with the TLS options of `route`."""
-    if route.tls is RouteTls.PASSTHROUGH or route.client_ca_secret or route.default_certificate:
+    is_special = route.tls is RouteTls.PASSTHROUGH or route.host == web_addresses.ANY_HOST
+    if is_special or route.client_ca_secret or route.default_certificate:
         yield from routes.all_routes(state)
         return
     # Only a passthrough route can conflict, and its path is /. This avoids a scan of all services.
@@ -118,6 +119,13 @@ def _tls_conflict(wanted: routes.RouteEntry, other: routes.RouteEntry) -> str:
         return (
             f"{wanted.id}.default_certificate: {other.id} already provides the default certificate"
         )
+    if mine.takes_other_tls or theirs.takes_other_tls:
+        rest = theirs if mine.takes_other_tls else mine
+        if rest.default_certificate or (
+            rest.host == web_addresses.ANY_HOST and rest.terminates_tls
+        ):
+            return f"{wanted.id}: {other.id} already gets the TLS connections for all other hosts"
+        return ""
     if mine.host != theirs.host:
         return ""
     if RouteTls.PASSTHROUGH in (mine.tls, theirs.tls):

@@ -85,6 +85,7 @@ def _builtin_paths(config: ProxyConfig) -> Iterator[str]:
             f' lf-string "%[path,field(4,/)].{config.thumbprint}"'
             " if !{ ssl_fc } { path_beg /.well-known/acme-challenge/ }"
             " { path -m reg ^/.well-known/acme-challenge/[A-Za-z0-9_-]+$ }"
+            f"{passthrough.own_hosts_condition(config)}"
         )
 
 

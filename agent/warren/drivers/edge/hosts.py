@@ -12,7 +12,11 @@ from dataclasses import dataclass
 from urllib.parse import unquote_to_bytes
 
 from warren.model.ingress import ProxyConfig, Site
+from warren.model.routes import PathMatch, Route
 from warren.model.web_addresses import patterns_for
+
+PATH_END = "/?"
+"""The text that marks the end of a path in a lookup. A path cannot contain a question mark."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -20,7 +24,7 @@ class PathTarget:
     """A route of a host."""
 
     prefix: str
-    """The path with a trailing slash."""
+    """The path, as `route_prefix` returns it."""
     site: Site | None
     """The route's site, or None if the route is not served."""
 
@@ -49,7 +53,8 @@ def reachable(config: ProxyConfig) -> Mapping[str, tuple[PathTarget, ...]]:
     own: dict[str, list[PathTarget]] = {}
     for site in config.sites.values():
         route = site.route.route
-        own.setdefault(route.host, []).append(PathTarget(prefix=prefix_of(route.path), site=site))
+        if not route.takes_other_tls:
+            own.setdefault(route.host, []).append(PathTarget(prefix=route_prefix(route), site=site))
     for host, path in sorted(config.unserved):
         own.setdefault(host, []).append(PathTarget(prefix=prefix_of(path), site=None))
     found = {}
@@ -82,6 +87,13 @@ def client_ca(targets: tuple[PathTarget, ...]) -> str:
     return next(filter(None, secrets), "")
 
 
+def route_prefix(route: Route) -> str:
+    """Returns the text that the route's paths start with, once `PATH_END` is appended to them."""
+    if route.path_match is PathMatch.EXACT:
+        return route.path + PATH_END
+    return route.path if route.path_match is PathMatch.PREFIX else prefix_of(route.path)
+
+
 def prefix_of(path: str) -> str:
     """Adds a trailing slash, so that `/api/` matches `/api/x/` but not `/apix/`."""
     return f"{path.rstrip('/')}/"
@@ -89,11 +101,13 @@ def prefix_of(path: str) -> str:
 
 def canonical(path: str) -> bytes:
     """Decodes and lowercases the path, drops `;parameters`, and merges slashes and backslashes."""
+    if path.endswith(PATH_END):
+        return canonical(path.removesuffix(PATH_END)) + PATH_END.encode()
     return re.sub(rb"[/\\]+", b"/", re.sub(rb";[^/\\]*", b"", unquote_to_bytes(path).lower()))
 
 
 def _prefixes(prefix: bytes) -> Iterator[bytes]:
-    return (prefix[: found.end()] for found in re.finditer(rb"/", prefix))
+    return (prefix[: end + 1] for end in range(len(prefix)))
 
 
 def _guard(prefix: bytes, restricted: list[PathTarget]) -> PathGuard:

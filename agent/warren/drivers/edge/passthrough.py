@@ -48,6 +48,16 @@ def maps(config: ProxyConfig) -> Mapping[str, str]:
     return {"passthrough.map": map_file(found.items())}
 
 
+def own_hosts_condition(config: ProxyConfig) -> str:
+    """Returns a condition that excludes the hosts of the catch-all passthrough route, if it exists.
+
+    Its tasks order the certificates for those hosts, so they must get the ACME challenges.
+    """
+    if not any(site.route.route.takes_other_tls for site in config.sites.values()):
+        return ""
+    return " { req.fhdr(host),field(1,:),rtrim(.),lower,map(passthrough.map) -m found }"
+
+
 def _frontend(host_settings: HostSettings, config: ProxyConfig) -> Iterator[str]:
     yield f"bind {host_settings.addresses(443)}"
     yield from logs.connection_log(config.settings)

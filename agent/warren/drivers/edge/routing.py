@@ -65,12 +65,14 @@ class Routing:
         """Returns the maps that the rules read, by file name."""
         config = self._served
         routes = [
-            (s.route.route.host, s.route.route.path, target(s)) for s in config.sites.values()
+            (site.route.route.host, hosts.route_prefix(site.route.route), target(site))
+            for site in config.sites.values()
+            if not site.route.route.takes_other_tls
         ]
-        routes += ((host, path, UNSERVED) for host, path in sorted(config.unserved))
-        found = {
-            "routes.map": map_file((host + hosts.prefix_of(path), to) for host, path, to in routes)
-        }
+        routes += (
+            (host, hosts.prefix_of(path), UNSERVED) for host, path in sorted(config.unserved)
+        )
+        found = {"routes.map": map_file((host + prefix, to) for host, prefix, to in routes)}
         if not self._is_guarded:
             return found
         return found | {
@@ -84,13 +86,13 @@ class Routing:
                 for guard in guards
             ),
             "prefixes.map": map_file(
-                (to, _hex(hosts.canonical(hosts.prefix_of(path)))) for _, path, to in routes
+                (to, _hex(hosts.canonical(prefix))) for _, prefix, to in routes
             ),
         }
 
     def _select(self, condition: str) -> Iterator[str]:
         when = f" if {condition}" if condition else ""
-        lookup = "concat(,txn.path,/),map_beg(routes.map)"
+        lookup = f"concat(,txn.path,{hosts.PATH_END}),map_beg(routes.map)"
         otherwise = f"if {condition} !{{ var(txn.to) -m found }}"
         yield f"http-request set-var(txn.path) path{when}"
         yield f"http-request set-var(txn.to) var(txn.host),{lookup}{when}"
@@ -131,7 +133,8 @@ def _compare(condition: str) -> Iterator[str]:
     yield f"http-request set-var(txn.canonical) {_CANONICAL} if {condition}"
     yield (
         "http-request set-var(txn.wanted)"
-        f" var(txn.guard),concat(,txn.canonical,/),hex,map_beg(guards.map) if {condition}"
+        f" var(txn.guard),concat(,txn.canonical,{hosts.PATH_END}),hex,map_beg(guards.map)"
+        f" if {condition}"
     )
     yield (
         "http-request set-var(txn.selected)"

@@ -40,10 +40,9 @@ def test_a_port_is_published_as_the_file_says(
 def test_a_port_keeps_its_address(address: str, callers: dict[str, Any]) -> None:
     port = {"target": 80, "published": "8080", "host_ip": address}
 
-    assert convert_web(ports=[port]) == (
-        {"ports": [{"target": 80, "published": 8080, "address": address}], **callers},
-        [],
-    )
+    manifest, _ = convert_web(ports=[port])
+
+    assert manifest == {"ports": [{"target": 80, "published": 8080, "address": address}], **callers}
 
 
 def test_a_port_on_one_ipv6_address_is_not_published() -> None:

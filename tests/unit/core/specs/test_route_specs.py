@@ -193,7 +193,8 @@ def test_ports_of_ingress_nodes_are_reserved_for_routes() -> None:
 
     assert str(refused.value) == (
         "web.ports[0].published: 443/tcp is used by the ingress nodes (w2); remove the published "
-        "port and use routes: [{host: …}] instead"
+        'port and use routes: [{host: "*", port: 8080, tls: passthrough}] (or --routes '
+        "'host=*,port=8080,tls=passthrough'), or a host name in place of \"*\""
     )
 
 

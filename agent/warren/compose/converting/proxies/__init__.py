@@ -1,0 +1,1 @@
+"""Replaces a project's reverse proxy with routes. `projects.py` is the entry point."""

@@ -1,0 +1,245 @@
+"""Rewrites a project so that routes do the work of its Traefik, nginx-proxy or Caddy.
+
+The result is the project as its user would have to write it: without the proxy, and with
+`x-warren.routes`. A router that cannot be converted is an error if the proxy is in the project.
+Otherwise it is a warning, because such a project can be deployed without its routes.
+"""
+
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import Any
+
+from warren.compose.converting import modes
+from warren.compose.converting.diagnostics import Diagnostics
+from warren.compose.converting.files import PathReader
+from warren.compose.converting.proxies import (
+    caddy,
+    containers,
+    edge_ports,
+    nginx_proxy,
+    removal,
+    routes,
+    traefik,
+    traefik_proxy,
+)
+from warren.compose.converting.proxies.containers import Container
+from warren.compose.converting.proxies.ingress import Ingress
+from warren.compose.converting.proxies.routers import Router
+from warren.compose.project import Project
+
+SWITCH = "convert_proxies"
+"""The key of the top-level `x-warren` that turns this conversion off."""
+_EXTENSION = "x-warren"
+_CREDENTIALS = re.compile(
+    r"(?i)(traefik|caddy)\b.*(basic_?auth|digestauth|auth\.(basic|digest))|caddy_.*auth"
+)
+_ADVICE = "or write the route under x-warren (docs/compose-proxies.md)"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Proxied:
+    """A project whose proxy has been replaced."""
+
+    project: Project
+    left_out: tuple[str, ...] = ()
+    """The keys of the proxies and their companions."""
+    routed: frozenset[str] = frozenset()
+    """The keys of the services that got routes."""
+
+
+def needs_ingress(project: Project) -> bool:
+    """Returns True if the conversion may depend on the cluster's ingress."""
+    return any(
+        each.image == "traefik"
+        or any(name.startswith(("traefik.", "caddy")) for name in each.labels)
+        or any(name.startswith("VIRTUAL_HOST") for name in each.environment)
+        or any(map(edge_ports.is_edge_port, each.compose.get("ports") or ()))
+        for each in containers.of_project(project, lambda _path: None)
+    )
+
+
+def convert(
+    project: Project,
+    read_path: PathReader,
+    ingress: Ingress,
+    diagnostics: Diagnostics,
+) -> Proxied:
+    """Returns the rewritten project."""
+    switch = project.extension.get(SWITCH, True)
+    if not isinstance(switch, bool):
+        diagnostics.rejected(f"{_EXTENSION}.{SWITCH}", f"is {switch!r}: use true or false")
+    if switch is not True:
+        return Proxied(project=project)
+    if ingress.is_outdated:
+        diagnostics.converted("services", "get no routes until all managers have been upgraded")
+        return Proxied(project=project)
+    members = containers.of_project(project, read_path)
+    neighbors = [
+        one for each in ingress.neighbors for one in containers.of_project(each, read_path)
+    ]
+    proxies = [each for each in members if _is_proxy(each, members)]
+    gone = [*proxies, *removal.companions(proxies, members)] if proxies else []
+    left_out = tuple(each.key for each in gone)
+    routers = [
+        each
+        for each in _routers(members, neighbors, diagnostics)
+        if _is_wanted(each, project, left_out)
+    ]
+    found = routes.convert(routers, ingress)
+    _report(routers, found, diagnostics, is_strict=bool(proxies))
+    _report_proxies(proxies, gone, members, diagnostics)
+    if found and ingress.has_edges is False:
+        text = "the routes are not served until the cluster has an edge node (docs/ingress.md)"
+        diagnostics.converted(found[0][0].source, text)
+    if gone and len(gone) == len(members) and not neighbors:
+        text = "has nothing to deploy but the proxy: deploy the projects that use it instead"
+        diagnostics.rejected("services", text)
+    project = _with_routes(removal.without(project, left_out), routers, found)
+    return Proxied(
+        project=project,
+        left_out=left_out,
+        routed=frozenset(_network_owner(project, router.service) for router, _ in found),
+    )
+
+
+def _is_proxy(container: Container, members: Sequence[Container]) -> bool:
+    if traefik_proxy.find(container) is not None:
+        return True
+    return nginx_proxy.is_proxy(container, members) or caddy.is_proxy(container)
+
+
+def _routers(
+    members: Sequence[Container], neighbors: Sequence[Container], diagnostics: Diagnostics
+) -> Iterator[Router]:
+    """Yields the routers of the known proxies, or of all kinds if the proxy is elsewhere."""
+    everyone = [*members, *neighbors]
+    traefiks = [found for each in everyone if (found := traefik_proxy.find(each))]
+    nginxes = [each for each in everyone if nginx_proxy.is_proxy(each, everyone)]
+    has_caddy = any(map(caddy.is_proxy, everyone))
+    is_elsewhere = not (traefiks or nginxes or has_caddy)
+    if is_elsewhere and not any(each.image == "traefik" for each in everyone):
+        traefiks = [traefik_proxy.Traefik()]
+    for proxy in traefiks:
+        yield from traefik.routers(proxy, members, neighbors)
+        for path in proxy.unread if proxy.container in members else ():
+            assert proxy.container is not None
+            text = f"{path} cannot be read here, so its settings and routers are not converted"
+            diagnostics.converted(f"services.{proxy.container.key}.volumes", text)
+    for nginx in [None] if is_elsewhere else nginxes:
+        yield from nginx_proxy.routers(nginx, members)
+    if is_elsewhere or has_caddy:
+        yield from caddy.routers(members)
+
+
+def _is_wanted(router: Router, project: Project, left_out: Sequence[str]) -> bool:
+    """Returns False if the router's service has its own routes or serves no requests."""
+    if router.service not in project.services:
+        return False
+    if router.service in left_out:
+        return bool(router.refusal) or not router.matches
+    own = (
+        project.services[key] for key in (router.service, _network_owner(project, router.service))
+    )
+    extensions = [each.get(_EXTENSION, {}) or {} for each in own]
+    return all(
+        isinstance(e, Mapping) and "routes" not in e and not modes.is_job(e) for e in extensions
+    )
+
+
+def _network_owner(project: Project, key: str) -> str:
+    """Returns the service that has the ports of a service with `network_mode: service:NAME`."""
+    owner = str(project.services[key].get("network_mode")).partition("service:")[2]
+    return owner if owner in project.services else key
+
+
+def _report(
+    routers: Sequence[Router],
+    found: Sequence[tuple[Router, Mapping[str, Any]]],
+    diagnostics: Diagnostics,
+    *,
+    is_strict: bool,
+) -> None:
+    secure = {(owner.service, route["host"]) for owner, route in found if owner.is_secure}
+    for router in routers:
+        hosts = {(router.service, match.host) for match in router.matches}
+        if router.refusal and (not router.is_secure and hosts <= secure):
+            continue  # Its requests are redirected to HTTPS.
+        if router.refusal:
+            report = diagnostics.rejected if is_strict else diagnostics.converted
+            text = f"{router.title} is refused and gets no route: {router.refusal}"
+            report(router.source, f"{text}; change that, {_ADVICE}")
+            continue
+        results = [f"the route {_url(route)}" for owner, route in found if owner is router]
+        results += [f"the published port {port.get('published')}" for port in router.published]
+        if results:
+            diagnostics.converted(router.source, f"{router.title} becomes {' and '.join(results)}")
+        for note in router.notes if results or not router.is_redirect else ():
+            diagnostics.converted(router.source, f"{router.title} {note}")
+
+
+def _url(route: Mapping[str, Any]) -> str:
+    scheme = "http" if route.get("tls") == "off" else "https"
+    return f"{scheme}://{route['host']}{route.get('path', '')}"
+
+
+def _report_proxies(
+    proxies: Sequence[Container],
+    gone: Sequence[Container],
+    members: Sequence[Container],
+    diagnostics: Diagnostics,
+) -> None:
+    for each in gone:
+        text = (
+            "Warren's edge nodes serve the routes and order the certificates"
+            if each in proxies
+            else f"only {proxies[0].key} needs it"
+        )
+        diagnostics.converted(f"services.{each.key}", f"is left out: {text}")
+    for each in members if proxies else ():
+        is_enabled = each.labels.flag("traefik.enable") and each not in gone
+        if is_enabled and not any(re.search("routers|frontend", key) for key in each.labels):
+            text = "has no router: add a rule, unless the proxy's defaultRule applies"
+            diagnostics.converted(each.labels_path, text)
+
+
+def _with_routes(
+    project: Project, routers: Sequence[Router], found: Sequence[tuple[Router, dict[str, Any]]]
+) -> Project:
+    services = {key: _without_credentials(each) for key, each in project.services.items()}
+    secrets = dict(project.secrets)
+    for router in routers:
+        if router.published and not router.refusal:
+            service = services[_network_owner(project, router.service)]
+            service["ports"] = [*(service.get("ports") or ()), *router.published]
+    for router, route in found:
+        service = services[_network_owner(project, router.service)]
+        extension = service.get(_EXTENSION) or {}
+        service[_EXTENSION] = {**extension, "routes": [*extension.get("routes", ()), route]}
+        _expose(service, router.port)
+        if router.auth_service:
+            _expose(services[router.auth_service], route["forward_auth"]["port"])
+        if router.users:
+            secrets[route["users_secret"]] = {
+                "name": route["users_secret"],
+                "content": router.users,
+            }
+    return replace(project, services=services, secrets=secrets)
+
+
+def _expose(service: dict[str, Any], port: int) -> None:
+    service["expose"] = [*(service.get("expose") or ()), str(port)]
+
+
+def _without_credentials(service: Mapping[str, Any]) -> dict[str, Any]:
+    """Removes the labels with password hashes, because every reader of a service sees labels."""
+    found = dict(service)
+    if "labels" in found:
+        found["labels"] = {k: v for k, v in found["labels"].items() if not _has_credentials(k)}
+    if "deploy" in found:
+        found["deploy"] = _without_credentials(found["deploy"] or {})
+    return found
+
+
+def _has_credentials(label: str) -> bool:
+    return _CREDENTIALS.match(label) is not None

@@ -1,0 +1,219 @@
+"""Turns the routers of a project into routes.
+
+The law: no route gives a client access that the proxy denied. A router that cannot keep its
+restrictions is refused, together with the routes that would receive its requests instead.
+"""
+
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from warren.compose.converting.proxies.ingress import Ingress
+from warren.compose.converting.proxies.routers import (
+    RESTRICTIONS,
+    Match,
+    Router,
+    Unconvertible,
+    intersection,
+)
+from warren.core.specs import route_options
+from warren.model import manifest
+from warren.model.errors import InvalidInput
+from warren.model.routes import Route
+from warren.model.web_addresses import ANY_HOST, clean_path, patterns_for
+
+_NEVER_CERTIFIED = re.compile(r"\*|[0-9.]+|(.*\.)?localhost")
+_PRIVATE = re.compile(r"[^.]*|.*\.(local|localdomain|lan|home|home\.arpa|internal|test|docker)")
+"""The names for which no public CA issues certificates."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True, eq=False)
+class Candidate:
+    """One alternative of a router's rule."""
+
+    router: Router
+    match: Match
+
+    @property
+    def address(self) -> str:
+        """The host and path of its route."""
+        return f"{self.match.host}{clean_path(self.match.path)}"
+
+    @property
+    def rank(self) -> tuple[int, ...]:
+        """The sort key for candidates with one address, of which the highest becomes the route."""
+        router, match = self.router, self.match
+        width = (not match.is_exact, -len(match.path))
+        return router.serves_https, not router.is_redirect, *width, router.priority
+
+    def covers(self, other: "Candidate") -> bool:
+        """Returns True if its host and path include all requests of the other."""
+        mine, theirs = self.match, other.match
+        if mine.is_exact and not (theirs.is_exact and mine.path == theirs.path):
+            return False
+        return mine.host in patterns_for(theirs.host) and theirs.path.startswith(mine.path)
+
+
+def convert(routers: Sequence[Router], ingress: Ingress) -> list[tuple[Router, dict[str, Any]]]:
+    """Returns the routes with their routers. Notes and refusals are added to the routers."""
+    served = {each.service for each in routers if not each.is_redirect}
+    candidates = [
+        Candidate(router=router, match=match)
+        for router in routers
+        for match in router.matches
+        # A route redirects HTTP by itself. A lone redirect implies that the proxy adds HTTPS.
+        if not router.is_redirect or (router.service not in served and match.host != ANY_HOST)
+    ]
+    while True:  # Each refusal can change which of the remaining routers gets an address.
+        _refuse_bypasses(candidates)
+        usable = [each for each in candidates if not each.router.refusal]
+        found = []
+        for each in usable:
+            try:
+                if _wins(each, usable):
+                    _check_wider(each, candidates)
+                    found.append((each.router, _route(each, usable, ingress)))
+            except Unconvertible as error:
+                each.router.refusal = str(error)
+                each.router.is_guard |= bool(each.match.clients) or bool(_restrictions(each))
+        if not any(each.router.refusal for each in usable):
+            return found
+
+
+def _wins(candidate: Candidate, usable: Sequence[Candidate]) -> bool:
+    """Returns False if another router gets the candidate's address or all of its requests."""
+    same = (each for each in usable if each.address == candidate.address)
+    winner = max(same, key=lambda each: each.rank)
+    if winner is candidate:
+        winner = next((each for each in usable if _shadows(each, candidate)), candidate)
+    if winner.router is candidate.router or _is_twin(candidate, winner):
+        return winner is candidate
+    if _is_stricter(candidate, winner) and not _shadows(winner, candidate):
+        raise Unconvertible(f"{winner.router.title} has the same host and path")
+    text = f"has no route for {candidate.address}, because {winner.router.title} takes precedence"
+    candidate.router.notes.append(text)
+    return False
+
+
+def _is_twin(one: Candidate, other: Candidate) -> bool:
+    """Returns True if one is the HTTP router for the other's HTTPS."""
+    return one.router.is_secure != other.router.is_secure and one.address == other.address
+
+
+def _shadows(one: Candidate, other: Candidate) -> bool:
+    is_whole = not (one.match.excluded or one.match.clients)
+    is_first = one.router.priority > other.router.priority and one.router is not other.router
+    is_same_port = one.router.is_secure == other.router.is_secure
+    return is_whole and is_first and is_same_port and one.covers(other)
+
+
+def _restrictions(candidate: Candidate) -> dict[str, Any]:
+    options = candidate.router.options
+    found = {key: options[key] for key in RESTRICTIONS if key in options}
+    if candidate.match.clients:
+        found["allow"] = intersection(found.get("allow"), candidate.match.clients)
+    return found
+
+
+def _check_wider(candidate: Candidate, candidates: Sequence[Candidate]) -> None:
+    """Raises Unconvertible if the route would pass on requests that the proxy kept back."""
+    router, match = candidate.router, candidate.match
+    siblings = [each for each in candidates if each is not candidate]
+    for path in match.excluded:
+        taken = (each for each in siblings if not each.match.is_exact and not each.router.refusal)
+        is_taken = any((e.match.host, e.match.path) == (match.host, path) for e in taken)
+        if path.startswith(match.path) and not is_taken:
+            raise Unconvertible(f"its rule excludes {path}, which a route cannot do")
+    if match.is_exact and match.path != clean_path(match.path):
+        raise Unconvertible(f"the exact path of a route cannot end with a slash, like {match.path}")
+    for each in siblings if router.is_diverted else ():
+        is_same = each.router.service == router.service and not _is_twin(each, candidate)
+        if is_same and _is_stricter(each, candidate):
+            raise Unconvertible(f"without its redirect or rewrite, it bypasses {each.router.title}")
+
+
+def _is_stricter(one: Candidate, other: Candidate) -> bool:
+    """Returns True if one may have a restriction that the other lacks."""
+    if one.router.refusal:
+        return one.router.is_guard
+    known = _restrictions(other)
+    return any(known.get(key) != v for key, v in _restrictions(one).items())
+
+
+def _route(
+    candidate: Candidate, candidates: Sequence[Candidate], ingress: Ingress
+) -> dict[str, Any]:
+    router, match = candidate.router, candidate.match
+    path = clean_path(match.path)
+    route: dict[str, Any] = {"host": match.host, **({"path": path} if path != "/" else {})}
+    stripped = [each for each in map(clean_path, router.stripped) if each != "/"]
+    if path in stripped:
+        route["strip_path"] = True
+    elif any(each.startswith(path) or path.startswith(each) for each in stripped):
+        router.notes.append("loses stripPrefix, because a route can only remove its own path")
+    if match.is_exact or not (match.path.endswith("/") or "strip_path" in route):
+        route["path_match"] = "exact" if match.is_exact else "prefix"
+    route |= {"port": router.port, **router.options, **_restrictions(candidate)}
+    twins = [each for each in candidates if each.address == candidate.address]
+    serves_http = any(each.router.serves_http and not each.router.refusal for each in twins)
+    if "tls" not in route and not _uses_tls(candidate, ingress, serves_http=serves_http):
+        route["tls"] = "off"
+        route.pop("hsts", None)
+    try:
+        route_options.check(manifest.parse(Route, route, "route")[0], "route")
+    except InvalidInput as error:
+        raise Unconvertible(error.message.removeprefix("route.")) from None
+    _check_free(candidate, route, ingress)
+    return route
+
+
+def _uses_tls(candidate: Candidate, ingress: Ingress, *, serves_http: bool) -> bool:
+    """Decides between HTTPS and HTTP, as a route serves only one of them."""
+    router, host = candidate.router, candidate.match.host
+    if not router.serves_https:
+        return False
+    is_private = _PRIVATE.fullmatch(host) and not (ingress.has_acme and ingress.has_private_ca)
+    if _NEVER_CERTIFIED.fullmatch(host) or is_private:
+        has_credentials = router.users or router.auth_service
+        if has_credentials and not serves_http and not host.endswith("localhost"):
+            raise Unconvertible(
+                f"no certificate can be ordered for {host}, and its users would sign in over plain "
+                "HTTP: routes have tls_secret"
+            )
+        router.notes.append(f"serves {host} over plain HTTP: no certificate can be ordered for it")
+        return False
+    missing = "" if ingress.has_dns_hook or not host.startswith("*") else "warren_acme_dns_hook"
+    missing = missing if ingress.has_acme else "warren_acme_email"
+    if missing and serves_http:
+        router.notes.append(f"serves {host} only over plain HTTP until you set {missing}")
+        return False
+    if missing:
+        router.notes.append(f"does not serve {host} until you set {missing} (docs/https.md)")
+    elif serves_http:
+        router.notes.append(f"redirects HTTP requests for {host} to HTTPS")
+    return True
+
+
+def _check_free(candidate: Candidate, route: dict[str, Any], ingress: Ingress) -> None:
+    for other in ingress.routes:
+        if other.host != route["host"]:
+            continue
+        is_whole_host = "passthrough" in (other.tls.value, route.get("tls"))
+        if other.address == candidate.address or (is_whole_host and other.host != ANY_HOST):
+            holder = f"service {other.service}" if other.service else f"route {other.name}"
+            raise Unconvertible(f"{other.address} already leads to {holder}")
+
+
+def _refuse_bypasses(candidates: Sequence[Candidate]) -> None:
+    """Refuses the routers that would get the requests of a refused guard, for the same service."""
+    guards = [each for each in candidates if each.router.refusal and each.router.is_guard]
+    for guard in guards:
+        for each in candidates:
+            hosts = (guard.match.host, each.match.host)
+            overlaps = hosts[0] in patterns_for(hosts[1]) or hosts[1] in patterns_for(hosts[0])
+            is_same = each.router.service == guard.router.service
+            # Requests for a refused HTTP router are redirected to HTTPS, which had its own rules.
+            is_exposed = guard.router.is_secure or not each.router.is_secure
+            if overlaps and is_same and is_exposed and not each.router.refusal:
+                each.router.refusal = f"it would get the requests of {guard.router.title}"
