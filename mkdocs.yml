@@ -114,6 +114,7 @@ nav:
           - Route certificates: design/certificates.md
           - Secrets: design/secrets.md
           - Volumes: design/volumes.md
+          - Pushed images: design/images.md
           - Identity and access: design/access.md
           - Data deletion: design/deletion.md
       - Design decisions: decisions/README.md
