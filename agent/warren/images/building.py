@@ -10,7 +10,7 @@ import subprocess
 import tempfile
 from collections import deque
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 from warren.images import contexts
@@ -39,6 +39,21 @@ class BuildJob:
 
 def build(tool: Tool, job: BuildJob, scratch: Path, report: Callable[[str], None]) -> LocalImage:
     """Builds the image, and passes each line of the builder's output to `report`."""
+    architectures = (job.platform.split("/")[1],)
+    image = _build(tool, job, scratch, report)
+    if image.architectures != architectures and tool.name != "docker" and not job.no_cache:
+        # The cache of buildah 1.28 ignores the platform of a stage that starts from scratch.
+        image = _build(tool, replace(job, no_cache=True), scratch, report)
+    if image.architectures != architectures:
+        found = ", ".join(image.architectures)
+        raise DriverError(
+            f"{job.sources.path}: {tool.name} built an image for {found} instead of "
+            f"{job.platform}; check the architecture of the base image"
+        )
+    return image
+
+
+def _build(tool: Tool, job: BuildJob, scratch: Path, report: Callable[[str], None]) -> LocalImage:
     # Another build on this machine may take the image's own name before it is exported.
     tag = f"localhost/warren-build:{secrets.token_hex(8)}"
     arguments = [
@@ -51,16 +66,9 @@ def build(tool: Tool, job: BuildJob, scratch: Path, report: Callable[[str], None
     if code:
         raise DriverError("\n  ".join([_failure(tool, job, code, output), *output]))
     try:
-        image = export(tool, tag, scratch, label=job.name)
+        return export(tool, tag, scratch, label=job.name)
     finally:
         tool.run("rmi", tag)
-    if image.architectures != (job.platform.split("/")[1],):
-        found = ", ".join(image.architectures)
-        raise DriverError(
-            f"{job.sources.path}: {tool.name} built an image for {found} instead of "
-            f"{job.platform}; check the architecture of the base image"
-        )
-    return image
 
 
 def _command(tool: Tool, job: BuildJob, directory: Path) -> Iterator[str]:
@@ -70,7 +78,7 @@ def _command(tool: Tool, job: BuildJob, directory: Path) -> Iterator[str]:
     # the Dockerfile, so these copies make them read the files that the hash covers.
     dockerfile, ignore_file = directory / "Dockerfile", directory / "Dockerfile.dockerignore"
     dockerfile.write_bytes(sources.dockerfile)
-    ignore_file.write_bytes(sources.ignore_file.read_bytes() if sources.ignore_file else b"")
+    ignore_file.write_text(str(sources.ignored), encoding="utf-8")
     if tool.name != "docker":
         # The OCI format would ignore SHELL. The export converts the image.
         yield from (

@@ -37,6 +37,7 @@ class Sources:
     context: Path
     dockerfile: bytes
     ignore_file: Path | None
+    ignored: IgnoreRules
     additional_contexts: Mapping[str, Path | str]
     """A directory, or a `docker-image://` reference, by name."""
 
@@ -53,10 +54,10 @@ class Sources:
         spec = self.spec
         try:
             files = _hash_files(
-                self.context, self.ignore_file, dockerfiles.used_paths(_text(self.dockerfile))
+                self.context, self.ignored, dockerfiles.used_paths(_text(self.dockerfile))
             )
             contexts = {
-                name: each if isinstance(each, str) else _hash_files(each, None, None)
+                name: each if isinstance(each, str) else _hash_files(each, IgnoreRules(), None)
                 for name, each in self.additional_contexts.items()
             }
         except OSError as error:
@@ -65,8 +66,6 @@ class Sources:
                 "list it in .dockerignore",
                 path=self.path,
             ) from error
-        except ValueError as error:
-            raise InvalidInput(f"{self.ignore_file}: {error}", path=self.path) from error
         inputs = {
             "args": spec.args,
             "bases": sorted(bases),
@@ -97,6 +96,9 @@ def locate(spec: BuildSpec, path: str, scratch: Path) -> Sources:
             dockerfile = file.read_bytes()
             candidates[:0] = (file.with_name(file.name + name) for name in _IGNORE_FILES)
         ignore_file = next((each for each in candidates if each.is_file()), None)
+        ignored = IgnoreRules.parse(_text(ignore_file.read_bytes()) if ignore_file else "")
+    except ValueError as error:
+        raise InvalidInput(f"{ignore_file}: {error}", path=path) from error
     except OSError as error:
         raise InvalidInput(f"cannot read {error.filename}: {error.strerror}", path=path) from error
     return Sources(
@@ -105,6 +107,7 @@ def locate(spec: BuildSpec, path: str, scratch: Path) -> Sources:
         context=context,
         dockerfile=dockerfile,
         ignore_file=ignore_file,
+        ignored=ignored,
         additional_contexts={
             name: each
             if each.startswith(builds.IMAGE_PREFIX)
@@ -168,14 +171,13 @@ def _checkout(context: str, path: str, scratch: Path) -> Path:
     return directory
 
 
-def _hash_files(root: Path, ignore_file: Path | None, used: tuple[PathPattern, ...] | None) -> str:
-    rules = IgnoreRules.parse(_text(ignore_file.read_bytes())) if ignore_file else IgnoreRules()
+def _hash_files(root: Path, rules: IgnoreRules, used: tuple[PathPattern, ...] | None) -> str:
     hashed = hashlib.sha256()
     for name, mode in _walk(root, rules, used):
         content = ""
         if stat.S_ISLNK(mode):
             if used is not None and any(each.leads_through(name) for each in used):
-                return _hash_files(root, ignore_file, None)  # COPY follows the link.
+                return _hash_files(root, rules, None)  # COPY follows the link.
             content, mode = str((root / name).readlink()), stat.S_IFLNK
         elif stat.S_ISREG(mode):
             with (root / name).open("rb") as file:

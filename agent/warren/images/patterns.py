@@ -11,6 +11,8 @@ _PART = re.compile(r"\*\*/?|\\.|\[\^?(?:\\.|[^\]])+\]|.", re.DOTALL)
 class PathPattern:
     """A pattern of Go's `filepath.Match`, with `**`. It starts at the root of the context."""
 
+    text: str
+    """The pattern without redundant slashes and dots."""
     whole: re.Pattern[str]
     components: tuple[re.Pattern[str] | None, ...]
     """The pattern of each path component, or None for one with `**`."""
@@ -25,7 +27,9 @@ class PathPattern:
                 for each in re.split(r"/(?![^\[]*\])", text)
             )
             return cls(
-                whole=re.compile(f"{_regex(text)}(/.*)?", re.DOTALL), components=tuple(components)
+                text=text,
+                whole=re.compile(f"{_regex(text)}(/.*)?", re.DOTALL),
+                components=tuple(components),
             )
         except re.error as error:
             raise ValueError(f"{text!r} is not a valid pattern") from error
@@ -64,6 +68,18 @@ class IgnoreRules:
                 if line
             )
         )
+
+    def __str__(self) -> str:
+        """Returns the rules in a form that all builders read alike.
+
+        Podman 4 does not match a pattern such as `/build/` if it comes from `--ignorefile`.
+        """
+        lines = (
+            ("" if excludes else "!") + re.sub("^([#!])", r"\\\1", each.text)
+            for each, excludes in self.rules
+            if each.text
+        )
+        return "".join(f"{line}\n" for line in lines)
 
     def excludes(self, path: str) -> bool:
         return next(

@@ -77,6 +77,7 @@ class Tool:
             return subprocess.run(
                 [self.program, *arguments],
                 cwd=directory,
+                env=os.environ,
                 stdin=subprocess.DEVNULL,
                 capture_output=True,
                 encoding="utf-8",
