@@ -20,7 +20,7 @@ from warren.retrying import RetryBackoff
 
 log = logging.getLogger(__name__)
 
-PORT = 7447
+PORT = 7449
 _CONNECT_TIMEOUT = 5.0
 _TRANSFERS_MAX = 16
 """The number of blobs that a node sends at a time. Further readers are told to try again."""
