@@ -51,6 +51,7 @@ nav:
       - Moving volumes: moving-volumes.md
       - Stateful services: stateful.md
       - Images: images.md
+      - Pushing images: pushing-images.md
       - Building images: building-images.md
       - Load balancing: traffic.md
       - Host networking and ports: host-networking.md

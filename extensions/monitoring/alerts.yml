@@ -200,6 +200,14 @@ groups:
           summary: "Processes of {{ $labels.task }} were OOM-killed at the memory limit."
           description: "Raise resources.limits.memory of {{ $labels.service }}, or reduce its memory usage."
           runbook_url: https://github.com/cuemby/warren-ansible/blob/HEAD/docs/services.md
+      - alert: WarrenImageDegraded
+        expr: max(warren_pushed_images_degraded) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A pushed image has too few copies."
+          description: "To see which one and why, run: warren image ls."
+          runbook_url: https://github.com/cuemby/warren-ansible/blob/HEAD/docs/pushing-images.md
       - alert: WarrenCertificateExpires
         expr: max by (secret) (warren_certificate_warning_timestamp_seconds) < time()
         for: 5m

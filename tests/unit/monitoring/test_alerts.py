@@ -151,6 +151,7 @@ CASES: list[tuple[str, dict[str, str], int, int, dict[str, str]]] = [
         16,
         {"secret": "tls"},
     ),
+    ("WarrenImageDegraded", {"warren_pushed_images_degraded": "1x30"}, 14, 16, {}),
     ("WarrenBackupOld", {"warren_backup_timestamp_seconds": "0x200 _x2000"}, DAY, DAY + 121, {}),
 ]
 """The test cases: the alert, the values per minute, a minute in which it does not fire, a minute in
