@@ -29,6 +29,7 @@ from warren.manager.gateway import application  # noqa: F401 - its lazy import w
 from warren.manager.leader.reconciler import Reconciler
 from warren.manager.manager import Manager
 from warren.manager.rpc.tls_credentials import CredentialFiles
+from warren.model.assignments import Assignment
 from warren.model.events import Event
 from warren.model.nodes import Node
 from warren.model.services import ServiceSpec
@@ -154,6 +155,10 @@ class InMemoryManager:
         self.state = replace(self.state, nodes={**self.state.nodes, node.id: node})
         self._run(lambda: self._start_worker(node))
 
+    def assignment_of(self, name: str) -> Assignment:
+        """Returns the assignment that a worker has put together from what it was sent."""
+        return self._run(lambda: self._workers[name].assignment)
+
     def store_conditions(self) -> None:
         """Gives every node a condition, as real agents do. The simulated workers report none."""
         state, conditions = self.state, (a_condition("mesh"),)
@@ -165,6 +170,11 @@ class InMemoryManager:
         for name in names:
             self._run(self._workers[name].announce_restart)
             self._run(self._tasks[name].cancel)
+
+    def crash(self, name: str) -> None:
+        """Ends a worker's session, as if its last heartbeat had been long ago."""
+        self._run(self._tasks[name].cancel)
+        self._run(lambda: self._manager._liveness.grant_grace_period(name, -timedelta(days=1)))
 
     def volume_directory(self, name: str) -> Path:
         """Returns the directory of a local volume on its node. Only a copy creates it."""
@@ -289,8 +299,11 @@ class InMemoryManager:
         drivers = MountDrivers(volumes=local, mounts=mock.sentinel.mounts, mounts_dir=Path())
         volumes = VolumeManager(drivers, node.spec.name, self._directory / node.id / "holds.json")
         commands = self.hosts.commands
-        streams = ExecStreamServer(commands, lambda _: mock.sentinel.instance, connect, volumes)
-        worker = SimulatedWorker(node, self.hosts, self._manager.dispatcher, streams.begin)
+        pushed = self.hosts.image_stores.add(node.id, node.mesh.address)
+        streams = ExecStreamServer(
+            commands, lambda _: mock.sentinel.instance, connect, volumes, pushed
+        )
+        worker = SimulatedWorker(node, self.hosts, self._manager.dispatcher, streams.begin, pushed)
 
         async def run() -> None:
             async with asyncio.TaskGroup() as group:

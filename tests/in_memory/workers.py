@@ -16,14 +16,18 @@ from warren.api import convert, warren_pb2
 from warren.core.assignment_deltas import apply_delta
 from warren.manager.workers.dispatcher import Dispatcher
 from warren.model.assignments import Assignment, AssignmentDelta
+from warren.model.errors import WarrenError
 from warren.model.images import ImageFindings
 from warren.model.nodes import Node, NodeMesh
+from warren.model.pushed_images import HoldOrder
 from warren.model.tasks import DesiredState, Task, TaskState, TaskStatus
 from warren.model.usages import NodeUsage
 from warren.model.views import MeshLink, NodeImages
 from warren.testing.builders import a_mesh_key
+from warren.worker.tasks.pushed_images import PushedImages
 
 from tests.in_memory.commands import ScriptedCommands
+from tests.in_memory.images import ImageStores
 from tests.in_memory.transfers import ScriptedTransfers
 from tests.unit.manager.manager_kit import ScriptedWorker
 
@@ -47,6 +51,7 @@ class Hosts:
     cut_links: set[tuple[str, str]] = field(default_factory=set)
     """The pairs of source and target between which the mesh drops all traffic."""
     transfers: ScriptedTransfers = field(default_factory=ScriptedTransfers)
+    image_stores: ImageStores = field(default_factory=ImageStores)
     rotate_keys: bool = True
     stop_tasks: bool = True
 
@@ -60,14 +65,26 @@ class SimulatedWorker:
     """The worker of one node."""
 
     def __init__(
-        self, node: Node, hosts: Hosts, dispatcher: Dispatcher, begin_stream: Callable[[str], None]
+        self,
+        node: Node,
+        hosts: Hosts,
+        dispatcher: Dispatcher,
+        begin_stream: Callable[[str], None],
+        pushed_images: PushedImages,
     ) -> None:
+        self._pushed_images = pushed_images
         self._node = node
         self._hosts = hosts
         self._begin_stream = begin_stream
         self._session = ScriptedWorker(dispatcher, node.id)
         self._assignment: Assignment | None = None
         self._statuses: dict[str, TaskStatus] = {}
+
+    @property
+    def assignment(self) -> Assignment:
+        """The latest assignment."""
+        assert self._assignment is not None
+        return self._assignment
 
     async def run(self) -> None:
         """Serves the session until this task is canceled."""
@@ -90,7 +107,7 @@ class SimulatedWorker:
             async with asyncio.TaskGroup() as group:
                 group.create_task(self._send_heartbeats())
                 while True:
-                    self._handle(await self._session.receive())
+                    self._handle(await self._session.receive(), group)
         finally:
             self._session.session.cancel()
             await asyncio.gather(self._session.session, return_exceptions=True)
@@ -111,7 +128,7 @@ class SimulatedWorker:
             await asyncio.sleep(HEARTBEAT_SECONDS)
             self._session.say(heartbeat=warren_pb2.Heartbeat())
 
-    def _handle(self, message: warren_pb2.ManagerMessage) -> None:
+    def _handle(self, message: warren_pb2.ManagerMessage, group: asyncio.TaskGroup) -> None:
         match kind := message.WhichOneof("message"):
             case "assignment":
                 self._follow(convert.from_message(message.assignment, Assignment))
@@ -127,6 +144,8 @@ class SimulatedWorker:
                 result = self._hosts.transfers.answer(self._node.id, message.transfer)
                 if result is not None:
                     self._session.say(transfer=result)
+            case "hold":
+                group.create_task(self._hold(message.hold))
             case "heard" | "files" | "cancel":
                 pass
             case _:
@@ -135,8 +154,18 @@ class SimulatedWorker:
                 answer.request_id = request.request_id
                 self._session.say(**{name: answer})
 
+    async def _hold(self, command: warren_pb2.HoldCommand) -> None:
+        answer = warren_pb2.HoldAnswer(request_id=command.request_id)
+        try:
+            order = convert.from_message(command.order, HoldOrder)
+            answer.digests.extend(await self._pushed_images.perform(order))
+        except WarrenError as error:
+            answer.error = str(error)
+        self._session.say(hold=answer)
+
     def _follow(self, assignment: Assignment) -> None:
         self._assignment = assignment
+        self._pushed_images.assign(assignment)
         for task in assignment.tasks:
             state = self._statuses.get(task.id, task.status).state
             if state.terminal:

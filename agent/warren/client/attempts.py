@@ -22,8 +22,12 @@ from warren.model.errors import (
 
 FIRST_ATTEMPT_TIMEOUT = 1.0
 """The timeout for the first attempt, in seconds. It doubles after each attempt that times out."""
-_SLOW_METHODS = {"MoveStore": 60.0, "PushImage": 60.0}
+_SLOW_METHODS = {"MoveStore": 60.0}
 """The timeouts for the first attempt of the methods that take longer on a healthy manager."""
+_LONG_METHODS = {"PushImage": 35 * 60.0}
+"""The timeouts for each attempt of the methods whose duration depends on the amount of data. The
+call's own timeout then only limits the search for a manager that serves it.
+"""
 CHANGES = ("Apply", "Delete", "Create", "Promote", "Pause", "Resume", "Abort", "RollBack")
 """Name prefixes of some write methods, kept for compatibility. Use `api.methods` instead."""
 
@@ -38,6 +42,7 @@ class Attempts:
         self._retryable = methods.control(method).repeatable
         self._deadline = None if timeout is None else time.monotonic() + timeout
         self._call_id = uuid.uuid4().hex
+        self._spare_timeout = timeout if method in _LONG_METHODS else None
         self._count = 0
         self._attempt_timeout = _SLOW_METHODS.get(method, FIRST_ATTEMPT_TIMEOUT)
         self._maybe_done = False
@@ -62,11 +67,16 @@ class Attempts:
         left = self.left()
         if not self._retryable or left is None:
             return left
+        if self.method in _LONG_METHODS:
+            return _LONG_METHODS[self.method]
         return min(self._attempt_timeout, left)
 
     def note(self, error: grpc.RpcError) -> WarrenError:
         """Records a failed attempt and returns its error as a `WarrenError`."""
         failure = status.error_from_rpc(error)
+        if self._spare_timeout is not None and not isinstance(failure, DeadlineExceeded):
+            # The search starts again once, because the first manager may have worked for long.
+            self._deadline, self._spare_timeout = time.monotonic() + self._spare_timeout, None
         if status.is_from_manager(error):
             self._manager_error = failure
         if isinstance(failure, DeadlineExceeded):

@@ -5,7 +5,6 @@ from collections.abc import Callable, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from dataclasses import replace
-from datetime import timedelta
 from typing import TYPE_CHECKING
 
 from warren.api import convert, warren_pb2
@@ -17,7 +16,6 @@ from warren.model.errors import (
     FailedPrecondition,
     InvalidInput,
     NotFound,
-    OutcomeUnknown,
     Unavailable,
     Unsupported,
 )
@@ -32,11 +30,8 @@ from warren.model.views import NodeView
 if TYPE_CHECKING:
     from warren.images.contents import LocalImage
 
-PUSH_TIMEOUT = timedelta(minutes=35)
-"""The timeout for the nodes to copy an image to each other, which the managers limit too."""
 _ROUNDS = 8
 """The number of times that the client sends blobs, to the same node or to another one."""
-_NODE_ERRORS = (DeadlineExceeded, DriverError, FailedPrecondition, OutcomeUnknown, Unavailable)
 
 Progress = Callable[[int, int], None]
 """Takes the number of bytes that the receiving node has got, and the number that it lacked."""
@@ -75,8 +70,9 @@ class PushedImageCalls(RpcCalls):
         )
         sender = _BlobSender(self, image, progress)
         blobs = {blob.digest: blob for blob in content.blobs}
+        interrupted: set[str] = set()
         for _ in range(_ROUNDS):
-            response = self._call("PushImage", request, timeout=PUSH_TIMEOUT.total_seconds())
+            response = self._call("PushImage", request)
             result = convert.from_message(response.result, ImagePush)
             missing = [blobs[digest] for digest in response.missing]
             if dry_run:
@@ -87,15 +83,20 @@ class PushedImageCalls(RpcCalls):
             request.failures.update(response.failures)
             try:
                 sender.send(response.node, missing)
-            except _NODE_ERRORS as error:
+            except (DriverError, FailedPrecondition) as error:
                 request.failures[response.node] = str(error)
+            except (DeadlineExceeded, Unavailable):
+                # The cause may be a manager, so the node gets a second chance.
+                if response.node in interrupted:
+                    request.failures[response.node] = "the connection was lost twice"
+                interrupted.add(response.node)
         raise FailedPrecondition(f"{name} was not pushed: {_explain(request.failures)}")
 
     def tag_pushed_image(self, digest: str, name: str, *, dry_run: bool = False) -> ImagePush:
         """Gives a name to an image that the cluster has. Raises NotFound if it does not."""
         content = convert.to_message(ImageContent(digest=digest))
         request = warren_pb2.PushImageRequest(name=name, content=content, dry_run=dry_run)
-        response = self._call("PushImage", request, timeout=PUSH_TIMEOUT.total_seconds())
+        response = self._call("PushImage", request)
         return convert.from_message(response.result, ImagePush)
 
     def find_pushed_image(self, name: str = "", *, source_hash: str = "") -> PushedImageView | None:
@@ -167,4 +168,4 @@ class _BlobSender:
 
 def _explain(failures: Mapping[str, str]) -> str:
     reasons = (f"node {node}: {reason}" for node, reason in sorted(failures.items()))
-    return "; ".join(reasons) or "the nodes keep losing its layers"
+    return "; ".join(reasons) or "the transfer was interrupted too often"

@@ -22,6 +22,8 @@ DOWN_GRACE = timedelta(minutes=5)
 """The time for which a holder that is down still counts, so that a reboot copies nothing."""
 UNUSED_GRACE = timedelta(hours=1)
 """The time for which an image remains once it has no name and nothing needs it."""
+_FAILURES_MAX = 5
+"""The number of recent failures at which copying pauses, since the source is the likely cause."""
 _REQUIRED_SUBSYSTEMS = frozenset({Subsystem.RUNTIME, Subsystem.DISK, Subsystem.MESH})
 
 
@@ -79,10 +81,11 @@ def next_step(
         if node_id in reports.connected and node_id not in reports.failed:
             return Release(node_id)
     has_source = any(each in reports.connected for each in image.holders)
-    if not has_source or len(lasting_holders(state, image, now)) >= COPIES:
+    has_enough = len(lasting_holders(state, image, now)) >= COPIES
+    if has_enough or not has_source or len(reports.failed) >= _FAILURES_MAX:
         return None
-    for node in candidates(state, image.digest):
-        if node.id in reports.connected and node.id not in (*recorded, *reports.failed):
+    for node in candidates(state, image.digest, excluded=(*recorded, *reports.failed)):
+        if node.id in reports.connected:
             return Copy(node.id)
     return None
 
@@ -136,14 +139,15 @@ def can_hold(node: Node) -> bool:
     )
 
 
-def candidates(state: ClusterState, digest: str) -> list[Node]:
+def candidates(state: ClusterState, digest: str, excluded: Container[str] = ()) -> list[Node]:
     """Returns the nodes that can take a copy, best first.
 
     Nodes that run tasks come first, because they may need the layers anyway. Among those, the ones
     that hold the fewest bytes do. The digest breaks ties, so that concurrent copies spread out.
     """
+    usable = [node for node in state.nodes.values() if node.id not in excluded and can_hold(node)]
     held: dict[str, int] = {}
-    for image in state.images.values():
+    for image in state.images.values() if usable else ():
         for node_id in image.holders:
             held[node_id] = held.get(node_id, 0) + image.size
 
@@ -151,7 +155,7 @@ def candidates(state: ClusterState, digest: str) -> list[Node]:
         tie = hashlib.sha256(f"{digest} {node.id}".encode()).digest()
         return NodeRole.WORKER not in node.spec.roles, held.get(node.id, 0), tie
 
-    return sorted(filter(can_hold, state.nodes.values()), key=rank)
+    return sorted(usable, key=rank)
 
 
 def unused_since(

@@ -107,6 +107,9 @@ class ImagesApi:
         except WarrenError as error:
             return warren_pb2.NodeImages(node=name, trouble=str(error))
         response.node = name
+        for image in response.images:
+            if (record := self._context.store.state.images.get(image.id)) and not image.names:
+                image.names.extend(record.names)
         return response
 
 

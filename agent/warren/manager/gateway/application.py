@@ -73,7 +73,7 @@ def create_app(
         ),
         *(
             Route(
-                PREFIX + each.path,
+                PREFIX + each.pattern,
                 sessions.renewing(_handler_for(calls, each)),
                 methods=[each.verb],
             )

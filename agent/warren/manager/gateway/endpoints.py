@@ -56,6 +56,11 @@ class RestEndpoint:
         found: Descriptor = CONTROL.methods_by_name[self.method].input_type
         return found
 
+    @property
+    def pattern(self) -> str:
+        """The path in the router's syntax. Only the name of an image can contain slashes."""
+        return self.path.replace("/pushed-images/{name}", "/pushed-images/{name:path}")
+
     def path_fields(self) -> tuple[str, ...]:
         """Returns the names of the path parameters, in order."""
         return tuple(re.findall(r"{(\w+)}", self.path))

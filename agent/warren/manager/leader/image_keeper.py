@@ -27,7 +27,7 @@ logger = logging.getLogger(__name__)
 POLL_INTERVAL = timedelta(seconds=5)
 LIST_INTERVAL = timedelta(minutes=1)
 """The time between two checks of a holder's copies, and of which images are unused."""
-RETRY_INTERVAL = timedelta(minutes=1)
+RETRY_INTERVAL = timedelta(seconds=30)
 """The time for which a node that has failed is left out for that image."""
 CONCURRENT_STEPS = 4
 _LOG = ""
@@ -100,25 +100,31 @@ class ImageKeeper:
                 group.create_task(self._list(session, state))
 
     async def _list(self, session: Session, state: ClusterState) -> None:
-        """Compares a node's images with `state`. An image without a record is left alone."""
+        """Compares a node's images with `state`.
+
+        A copy without a record is left alone, and counts as soon as the image is pushed again.
+        """
         try:
             held = frozenset(await session.hold(HoldOrder(action=HoldAction.LIST)))
         except WarrenError as error:
             logger.debug("%s could not list its pushed images: %s", session.node_name, error)
             self._listed.pop(session.node_id, None)
             return
-        for digest, image in state.images.items():
-            if digest in held and session.node_id not in (*image.holders, *image.leftovers):
-                self._observed[digest].found.add(session.node_id)
-                self._progress.set(None)
-            elif digest not in held and session.node_id in image.holders:
-                self._observed[digest].absent.add(session.node_id)
-                self._progress.set(None)
+        node_id, records = session.node_id, state.images.items()
+        holds = {digest for digest, image in records if node_id in image.holders}
+        releases = {digest for digest, image in records if node_id in image.leftovers}
+        for digest in held - holds - releases:
+            self._observed[digest].found.add(node_id)
+        for digest in holds - held:
+            self._observed[digest].absent.add(node_id)
+        if held != holds:
+            self._progress.set(None)
 
     def _start_steps(self, group: asyncio.TaskGroup, state: ClusterState, now: datetime) -> None:
         running = {key for key, each in self._observed.items() if each.job and not each.job.done()}
         for digest in self._observed.keys() - state.images.keys() - running:
-            del self._observed[digest]
+            if not self._observed[digest].found:
+                del self._observed[digest]
         for digest in state.images.keys() - running:
             if len(running) >= CONCURRENT_STEPS:
                 return
