@@ -82,6 +82,7 @@ nav:
       - Node conditions: node-conditions.md
       - Metrics: metrics.md
       - Log shipping: log-shipping.md
+      - Security check: security-check.md
       - Audit trail: audit.md
       - Dashboard: dashboard.md
       - Troubleshooting: troubleshooting.md

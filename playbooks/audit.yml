@@ -32,7 +32,7 @@
         quiet: true
 
 - name: Check the security of the cluster and its hosts
-  hosts: warren_managers:warren_workers:warren_etcd
+  hosts: "{{ ['warren_managers', 'warren_workers', 'warren_etcd'] | select('in', groups) | join(':') or '!all' }}"
   gather_facts: false
   vars:
     audit_answers: >-

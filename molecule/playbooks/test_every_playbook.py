@@ -77,6 +77,15 @@ def test_a_service_is_deployed_compared_and_removed(
     assert [view.service.spec.name for view in client.list_services()] == ["report", "store", "web"]
 
 
+def test_the_audit_writes_its_report(cluster: FleetCluster, tmp_path: Path) -> None:
+    report = tmp_path / "report.txt"
+
+    cluster.play("audit.yml", audit_report=report, audit_fail_on="never")
+
+    assert "HOST-03" in report.read_text()
+    assert "ERROR" not in report.read_text()
+
+
 def test_a_job_runs(cluster: FleetCluster) -> None:
     assert "hello from store" in cluster.play("run-job.yml", job_name="report")
 

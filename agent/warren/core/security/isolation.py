@@ -55,24 +55,27 @@ def evaluate(facts: ClusterFacts, outcomes: Iterable[Probe]) -> Iterator[Result]
         if probe.reached is None:
             yield NotRun(checks=(probe.check,), object=probe.object, reason=probe.problem)
         elif probe.reached:
-            message = f"{probe.task} connected to {probe.address}:{probe.port} ({probe.item})"
-            yield Finding(probe.check, probe.object, message, _fix(probe), probe.item)
+            yield _finding(probe)
     for subject in plan(facts):
         if (subject.check, subject.object) not in tested:
             reason = subject.reason or "the host of the connecting task was not audited"
             yield NotRun(checks=(subject.check,), object=subject.object, reason=reason)
 
 
-def _fix(probe: Probe) -> str:
+def _finding(probe: Probe) -> Finding:
     if probe.check == "ISO-02":
-        return (
-            "Run `systemctl restart warren-worker` on the service's nodes, and look for errors in "
-            "its journal. Remove whatever flushes the nftables table `ip warren_guard`."
+        message = f"{probe.task} connected to {probe.address}:{probe.port}"
+        fix = (
+            "Remove the program or rule that changes the nftables table `ip warren_guard` on the "
+            "service's nodes, and look for errors in `journalctl -u warren-worker`."
         )
-    return (
-        "Turn on firewalld or ufw, and run site.yml. With ufw, allow SSH only from your own "
-        "networks, as in `ufw allow from 192.0.2.0/24 to any port 22 && ufw delete allow ssh`."
-    )
+    else:
+        message = f"a task connected to port {probe.port} ({probe.item})"
+        fix = (
+            "Turn on firewalld or ufw, and run site.yml. With ufw, allow SSH only from your own "
+            "networks, as in `ufw allow from 192.0.2.0/24 to any port 22 && ufw delete allow ssh`."
+        )
+    return Finding(probe.check, probe.object, message, fix, probe.item)
 
 
 def _services(

@@ -165,8 +165,12 @@ def _network(subject: str, spec: ServiceSpec, access: DefaultAccess) -> Iterator
         tcp = next((port.target for port in spec.ports if port.protocol is Protocol.TCP), None)
         fix = f"Set `health: {{tcp: {{port: {tcp}}}}}`, or an HTTP check."
         yield Finding("SVC-14", subject, "health is not set", fix if tcp else "Add `health.exec`.")
+    for key, is_shared in (("host_pid", spec.host_pid), ("host_ipc", spec.host_ipc)):
+        if is_shared:
+            yield Finding("SVC-10", subject, f"{key} is true", f"Set `{key}: false`.", key)
     if spec.network_mode is NetworkMode.HOST:
-        yield Finding("SVC-10", subject, "network_mode is host", "Set `network_mode: cluster`.")
+        fix = "Set `network_mode: cluster`."
+        yield Finding("SVC-10", subject, "network_mode is host", fix, "network_mode")
         return
     for port in _open_ports(spec):
         where = "every node" if port.mode is PortMode.MESH else "the nodes of its tasks"
