@@ -43,11 +43,11 @@ class Sources:
 
     @property
     def used_images(self) -> frozenset[str]:
-        """Returns every name that may refer to an image that the build starts from."""
+        """Returns the names of the images that the build uses."""
         contexts = (each for each in self.additional_contexts.values() if isinstance(each, str))
         named = {each.removeprefix(builds.IMAGE_PREFIX) for each in contexts}
-        in_file = dockerfiles.used_images(_text(self.dockerfile)) - self.additional_contexts.keys()
-        return in_file | named | set(self.spec.args.values())
+        in_file = dockerfiles.used_images(_text(self.dockerfile), self.spec.args)
+        return in_file.difference(self.additional_contexts) | named
 
     def hash(self, bases: tuple[str, ...] = (), platforms: tuple[str, ...] = ()) -> str:
         """Returns the source hash. `bases` are those of the built images that this one uses."""

@@ -7,7 +7,7 @@ This is no complete parser: whenever it is in doubt, it answers that the whole c
 import json
 import posixpath
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 
 from warren.images.patterns import PathPattern
 
@@ -16,6 +16,7 @@ _INDIRECT = re.compile(
     re.IGNORECASE | re.MULTILINE,
 )
 """Finds signs that instructions come from a base image, or have another syntax."""
+_VARIABLE = re.compile(r"\$(?:(\w+)|\{(\w+)[^}]*\})")
 _MOUNTS_WITHOUT_FILES = ("cache", "secret", "ssh", "tmpfs")
 
 
@@ -38,12 +39,21 @@ def used_paths(dockerfile: str) -> tuple[PathPattern, ...] | None:
         return None
 
 
-def used_images(dockerfile: str) -> frozenset[str]:
-    """Returns the names in `FROM` and `--from`, which are images or stages."""
-    found: set[str] = set()
+def used_images(dockerfile: str, arguments: Mapping[str, str]) -> frozenset[str]:
+    """Returns the names in `FROM` and `--from` that are not stages."""
+    found: list[str] = []
+    stages: set[str] = set()
+    values = dict(arguments)
     for verb, flags, rest in _instructions(dockerfile):
-        found.update(rest.split()[:1] if verb == "FROM" else ())
-        found.update(re.findall(r"\bfrom=([^\s,]+)", " ".join(flags)))
+        words = rest.split()
+        if verb == "ARG":
+            for name, _, default in (each.partition("=") for each in words):
+                values.setdefault(name, default.strip("\"'"))
+        names = words[:1] if verb == "FROM" else re.findall(r"\bfrom=([^\s,]+)", " ".join(flags))
+        for name in names:
+            image = _VARIABLE.sub(lambda each: values.get(each[1] or each[2], ""), name)
+            found += [] if image.lower() in stages else [image]
+        stages.update(each.lower() for each in words[2:3] if verb == "FROM")
     return frozenset(found)
 
 

@@ -67,13 +67,16 @@ def export(tool: tools.Tool, reference: str, scratch: Path, *, label: str = "") 
 def _path_of(source: str, base: Path) -> Path | None:
     text = _FILE_PREFIX.sub("", source, count=1) if _FILE_PREFIX.match(source) else source
     path = base / os.path.expanduser(text)  # noqa: PTH111 - this accepts an unknown user
-    # An image often has the name of the directory or program that it was built from.
-    if (path / "oci-layout").is_file():
-        return path
-    if text == source and not _LOOKS_LIKE_PATH.fullmatch(source):
-        return path if path.is_file() and tarfile.is_tarfile(path) else None
-    if not path.exists():
-        raise NotFound(f"the image archive {path} does not exist")
+    try:
+        # An image often has the name of the directory or program that it was built from.
+        if (path / "oci-layout").is_file():
+            return path
+        if text == source and not _LOOKS_LIKE_PATH.fullmatch(source):
+            return path if path.is_file() and tarfile.is_tarfile(path) else None
+        if not path.exists():
+            raise NotFound(f"the image archive {path} does not exist")
+    except OSError as error:
+        raise InvalidInput(f"cannot read {path}: {error.strerror}") from error
     return path
 
 

@@ -60,6 +60,16 @@ class Tool:
                 reference,
                 "oci:image",
             )
+        elif self.name == "podman":  # The client of a Podman machine can push only to registries.
+            arguments = (
+                "save",
+                "--quiet",
+                "--format",
+                "oci-archive",
+                "--output",
+                "image",
+                reference,
+            )
         else:
             arguments = ("push", "--quiet", "--remove-signatures", reference, "oci:image")
         done = self.run(*arguments, directory=directory)

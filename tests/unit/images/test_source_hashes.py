@@ -100,6 +100,22 @@ def test_only_the_files_that_the_dockerfile_reads_count(
     assert (first != second, second != third) == (reads_notes, True)
 
 
+def test_stages_and_other_arguments_are_not_taken_for_images(tmp_path: Path) -> None:
+    dockerfile = """
+        ARG BASE=unused TAG="1"
+        FROM --platform=$BUILDPLATFORM ${BASE}:$TAG AS Web
+        FROM tools AS tools
+        FROM web
+        COPY --from=tools /a /a
+        COPY --from=assets /b /b
+    """
+    spec = BuildSpec(
+        context=str(tmp_path), dockerfile_inline=dockerfile, args={"BASE": "base", "PEER": "api"}
+    )
+
+    assert contexts.locate(spec, "", tmp_path).used_images == {"base:1", "tools", "assets"}
+
+
 @pytest.mark.parametrize("winner", [".containerignore", "Dockerfile.dockerignore"])
 def test_a_more_specific_ignore_file_replaces_dockerignore(tmp_path: Path, winner: str) -> None:
     first = hash_of(write_files(tmp_path, FILES | {".dockerignore": "src", winner: "*.txt\r\n"}))
