@@ -5,7 +5,7 @@ idempotent, so a worker that crashed during a call can repeat it.
 """
 
 import socket
-from collections.abc import AsyncGenerator, AsyncIterable, Callable, Mapping, Sequence
+from collections.abc import AsyncGenerator, AsyncIterable, Callable, Collection, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
@@ -319,6 +319,9 @@ class ContentStore(Protocol):
         """Unpacks the staged blobs of one platform, so that the runtime has `image` as if it had
         pulled it.
         """
+
+    async def unstage(self, digests: Collection[str]) -> None:
+        """Lets these blobs be deleted as soon as no image uses them."""
 
     async def expire(self) -> bool:
         """Deletes the blobs that have been staged for too long. Returns True if others remain."""

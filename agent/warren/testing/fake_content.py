@@ -4,7 +4,7 @@ They pass the contract tests of the real drivers (tests/contract/drivers/runtime
 """
 
 import hashlib
-from collections.abc import AsyncGenerator, AsyncIterable, Callable
+from collections.abc import AsyncGenerator, AsyncIterable, Callable, Collection
 from datetime import UTC, datetime
 
 from warren.model.errors import DriverError, ImageUnavailable, InvalidInput, NotFound
@@ -62,7 +62,7 @@ class FakeContent:
             raise DriverError(f"blob {digest[:19]} was corrupt on the disk, and was deleted")
 
     async def hold(self, tree: ImageTree) -> None:
-        self.blobs |= self._take(tree)
+        self.blobs |= self._blobs_of(tree)
         self._held[tree.blob.digest] = tree
 
     async def release(self, digest: str) -> None:
@@ -77,9 +77,12 @@ class FakeContent:
         )
 
     async def install(self, image: str, tree: ImageTree) -> None:
-        self._installed[image] = self._take(tree)
+        self._installed[image] = self._blobs_of(tree)
         self.runtime.local_images.add(image)
         self.runtime.fetched.add(image)
+
+    async def unstage(self, digests: Collection[str]) -> None:
+        self.staged.difference_update(digests)
         self._collect()
 
     async def expire(self) -> bool:
@@ -100,14 +103,12 @@ class FakeContent:
         found = (each[blob.digest] for each in (self.blobs, *installed) if blob.digest in each)
         return next((data for data in found if len(data) == blob.size), None)
 
-    def _take(self, tree: ImageTree) -> dict[str, bytes]:
-        """Returns the tree's blobs, which are then no longer staged."""
+    def _blobs_of(self, tree: ImageTree) -> dict[str, bytes]:
         taken = {}
         for blob in tree.blobs:
             if (data := self._find(blob)) is None:
                 raise NotFound(f"blob {blob.digest[:19]} is missing")
             taken[blob.digest] = data
-        self.staged -= set(taken)
         return taken
 
     def _collect(self) -> None:

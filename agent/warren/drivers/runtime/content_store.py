@@ -9,7 +9,7 @@ import asyncio
 import hashlib
 import json
 import logging
-from collections.abc import AsyncGenerator, AsyncIterable, Mapping, Sequence
+from collections.abc import AsyncGenerator, AsyncIterable, Collection, Mapping, Sequence
 from contextlib import aclosing
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -103,7 +103,6 @@ class ContainerdContent:
             async with self._staging.lease() as leased:
                 await self._link_tree(tree, leased)
                 await self._record(tree.blob.digest, tree, labels, leased)
-            await self._staging.drop({blob.digest for blob in tree.blobs})
 
     async def release(self, digest: str) -> None:
         with cri_errors.translated("release the image"):
@@ -134,8 +133,11 @@ class ContainerdContent:
                     self._open(), tree.blob.digest, {_SOURCE: "pushed"}, leased
                 )
                 await self._record(full_name(image), tree, {}, leased)
-            await self._staging.drop({blob.digest for blob in tree.blobs})
             await self._wait_listed(image)
+
+    async def unstage(self, digests: Collection[str]) -> None:
+        with cri_errors.translated("unstage blobs"):
+            await self._staging.drop(digests)
 
     async def expire(self) -> bool:
         with cri_errors.translated("delete abandoned blobs"), _without_containerd():

@@ -34,6 +34,8 @@ class PushedImages:
         self._peers = peers
         self._fetcher = ImageFetcher(content, peers)
         self._assignment: Assignment | None = None
+        self._offered: set[str] = set()
+        """The staged blobs of a push, which another node may be about to copy."""
         self._changed = asyncio.Event()
         self._refreshing = asyncio.Lock()
 
@@ -79,7 +81,7 @@ class PushedImages:
                 case HoldAction.STAGE:
                     await self._stage(order.image)
                 case HoldAction.HOLD:
-                    await self._content.hold(await self._stage(order.image))
+                    await self._hold(await self._stage(order.image))
                     log.info("holding a copy of image %s", order.image.digest)
                 case HoldAction.RELEASE:
                     await self._content.release(order.image.digest)
@@ -118,6 +120,7 @@ class PushedImages:
             if any(each.is_index and not each.children for each in tree.walk()):
                 raise DriverError(f"it has no build for {architecture}")
             await self._content.install(image, tree)
+            await self._content.unstage(_digests(tree) - self._offered)
         except WarrenError as error:
             message = f"cannot get pushed image {image.partition('@')[0]}: {error}"
             raise (type(error) if error.transient else ImageUnavailable)(message) from error
@@ -134,13 +137,21 @@ class PushedImages:
         """Completes the image, and serves it at once, because another node copies it next."""
         tree = await self._fetcher.fetch(source.digest, self._holders(source))
         async with self._refreshing:
+            self._offered |= _digests(tree)
             await self._serve()
         return tree
+
+    async def _hold(self, tree: ImageTree) -> None:
+        await self._content.hold(tree)
+        await self._content.unstage(_digests(tree))
+        self._offered -= _digests(tree)
 
     async def _refresh(self) -> bool:
         """Starts or stops serving. Returns True if there are staged blobs."""
         async with self._refreshing:
             has_staged = await self._content.expire()
+            if not has_staged:
+                self._offered.clear()
             if has_staged or await self._content.held():
                 await self._serve()
             else:
@@ -159,3 +170,7 @@ class PushedImages:
         """Returns the names of the other nodes that hold the image, by address."""
         peers = self._assignment.peers if self._assignment is not None else ()
         return {peer.address: peer.name for peer in peers if peer.address in source.holders}
+
+
+def _digests(tree: ImageTree) -> set[str]:
+    return {blob.digest for blob in tree.blobs}

@@ -46,7 +46,15 @@ class Host:
     async def install(self, tree: ImageTree) -> str:
         await self.blobs.stage(self.content, tree)
         await self.content.install(name := f"shop:1@{tree.blob.digest}", tree)
+        await self.unstage(tree)
         return name
+
+    async def hold(self, tree: ImageTree) -> None:
+        await self.content.hold(tree)
+        await self.unstage(tree)
+
+    async def unstage(self, tree: ImageTree) -> None:
+        await self.content.unstage({blob.digest for blob in tree.blobs})
 
     async def installed(self) -> list[HostImage]:
         images = await self.images.images()
@@ -168,8 +176,8 @@ async def test_a_held_index_is_kept_whole_until_it_is_released(host: Host) -> No
     index = host.blobs.index(amd64=amd64, arm64=arm64)
     await host.blobs.stage(host.content, index)
 
-    await host.content.hold(index)
-    await host.content.hold(index)
+    await host.hold(index)
+    await host.hold(index)
     await host.expire()
     held, present = await host.content.held(), await host.present(index)
     await host.content.release(index.blob.digest)
@@ -185,7 +193,7 @@ async def test_a_release_keeps_the_layers_of_other_images(host: Host) -> None:
     old, new = (host.blobs.manifest({"base": b"2"}, {"app": each}) for each in (b"1", b"2"))
     for tree in (old, new):
         await host.blobs.stage(host.content, tree)
-        await host.content.hold(tree)
+        await host.hold(tree)
 
     await host.content.release(old.blob.digest)
 
@@ -198,7 +206,7 @@ async def test_an_incomplete_image_is_not_held(host: Host) -> None:
     await host.blobs.stage(host.content, replace(tree, children=tree.children[:1]))
 
     with pytest.raises(NotFound, match="is missing"):
-        await host.content.hold(tree)
+        await host.hold(tree)
 
     assert await host.content.held() == ()
 
@@ -206,7 +214,7 @@ async def test_an_incomplete_image_is_not_held(host: Host) -> None:
 async def test_a_corrupt_blob_is_deleted_so_that_the_copy_can_be_repaired(host: Host) -> None:
     tree = host.blobs.manifest({"app": b"damaged"})
     await host.install(tree)
-    await host.content.hold(tree)
+    await host.hold(tree)
     host.corrupt(layer := tree.children[1])
 
     with pytest.raises(DriverError, match="was corrupt on the disk"):
@@ -214,7 +222,7 @@ async def test_a_corrupt_blob_is_deleted_so_that_the_copy_can_be_repaired(host: 
 
     assert (await host.content.held(), await host.present(layer)) == ((), [False])
     await host.blobs.stage(host.content, layer)
-    await host.content.hold(tree)
+    await host.hold(tree)
     assert await host.read(layer) == host.blobs.data[layer.blob.digest]
     assert len(await host.content.held()) == 1
 
@@ -236,7 +244,7 @@ async def test_an_installed_image_is_local_and_can_be_pruned_but_its_held_copy_s
 ) -> None:
     tree = host.blobs.manifest({"app": b"pruned"})
     await host.blobs.stage(host.content, tree)
-    await host.content.hold(tree)
+    await host.hold(tree)
 
     name = await host.install(tree)
     await host.runtime.ensure_image(name, PullPolicy.NEVER, None)
@@ -285,7 +293,7 @@ async def test_a_reset_deletes_all_pushed_images_and_no_other(host: Host) -> Non
     before = await host.images.images()
     held, staged = host.blobs.manifest({"app": b"held"}), host.blobs.manifest({"app": b"staged"})
     await host.install(held)
-    await host.content.hold(held)
+    await host.hold(held)
     await host.blobs.stage(host.content, staged)
 
     await host.content.clear()

@@ -285,3 +285,15 @@ async def test_a_restarted_worker_keeps_and_serves_a_copy_that_no_assignment_lis
         await w2.start(OWN, "w1")
 
     assert (w2.fetched(), w1.is_serving) == (digests(*OWN.walk()), False)
+
+
+async def test_a_task_does_not_unstage_a_layer_that_a_push_shares_with_it() -> None:
+    w1, w2, w3 = three_nodes()
+    await w3.hold(OWN)
+    await BLOBS.stage(w1.content, NEXT)
+    await w1.order(HoldAction.STAGE, NEXT)
+
+    await w1.start(OWN, "w3")
+    await w2.order(HoldAction.HOLD, NEXT, "w1")
+
+    assert sorted(w1.content.staged) == digests(*NEXT.walk())
