@@ -28,6 +28,8 @@ _ACTIONS: Mapping[type, tuple[str, str, str]] = {
     c.RemoveVolume: ("removed", "volume", "name"),
     c.BeginVolumeMove: ("requested a move of", "volume", "name"),
     c.CancelVolumeMove: ("canceled the move of", "volume", "name"),
+    c.PutImage: ("pushed", "image", "reference"),
+    c.RemoveImage: ("removed", "image", "reference"),
     c.RemoveRoute: ("removed", "route", "name"),
     c.AddNode: ("joined", "node", "node.spec.name"),
     c.RenameNode: ("renamed", "node", "node_id"),
@@ -98,12 +100,6 @@ def _change(
     key = provenances.target_of(command)
     if key is not None:
         return _declared_object_change(before, after, command, key)
-    if isinstance(command, c.PutImage):
-        name = f"{' '.join(command.image.names)}@{command.image.digest}"
-        return {"object": f"image {name}", "did": "pushed"}
-    if isinstance(command, c.RemoveImage):
-        name = f"{command.names[0]}@{command.digest}" if command.names else command.digest
-        return {"object": f"image {name}", "did": "removed"}
     if type(command) in _CLUSTER_ACTIONS:
         return {"object": "cluster", "did": _CLUSTER_ACTIONS[type(command)]}
     if type(command) not in _ACTIONS:

@@ -144,6 +144,7 @@ CASES: list[tuple[str, dict[str, str], int, int, dict[str, str]]] = [
         6,
         TASK,
     ),
+    ("WarrenImageDegraded", {"warren_pushed_images_degraded": "1x30"}, 14, 16, {}),
     (
         "WarrenCertificateExpires",
         {'warren_certificate_warning_timestamp_seconds{secret="tls"}': "600x30"},
@@ -151,7 +152,6 @@ CASES: list[tuple[str, dict[str, str], int, int, dict[str, str]]] = [
         16,
         {"secret": "tls"},
     ),
-    ("WarrenImageDegraded", {"warren_pushed_images_degraded": "1x30"}, 14, 16, {}),
     ("WarrenBackupOld", {"warren_backup_timestamp_seconds": "0x200 _x2000"}, DAY, DAY + 121, {}),
 ]
 """The test cases: the alert, the values per minute, a minute in which it does not fire, a minute in

@@ -174,6 +174,7 @@ BY_THE_CLUSTER = {
     "ForgetService",
     "ForgetVolume",
     "ForgetVolumeLeftover",
+    "SetImageCopies",
     "SetVolumeMove",
     "OfferNodeKey",
     "RecordAnalysis",

@@ -17,6 +17,11 @@ class PutImage:
 
     image: PushedImage
 
+    @property
+    def reference(self) -> str:
+        """Returns the names with the digest, for the audit trail."""
+        return _reference(self.image.names, self.image.digest)
+
 
 @since(6)
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -29,6 +34,11 @@ class RemoveImage:
     digest: str
     names: tuple[str, ...] = ()
     """The names to remove. The image remains if it has others."""
+
+    @property
+    def reference(self) -> str:
+        """Returns the names with the digest, for the audit trail."""
+        return _reference(self.names, self.digest)
 
 
 @since(6)
@@ -43,3 +53,7 @@ class SetImageCopies:
     """The holders whose copies become leftovers."""
     released: tuple[str, ...] = ()
     """The nodes that have released their leftovers, or that no longer exist."""
+
+
+def _reference(names: tuple[str, ...], digest: str) -> str:
+    return f"{','.join(names)}@{digest}" if names else digest
