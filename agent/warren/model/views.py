@@ -288,7 +288,10 @@ class Departure:
     reason: str = ""
     """The condition that the first of these tasks is waiting for."""
     volume: str = ""
-    """Set instead of `service` for a volume that the drain has yet to move."""
+    """Set instead of `service` for a volume that the drain has yet to move.
+
+    A pushed image that has yet to be copied has only a `reason`.
+    """
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -130,6 +130,19 @@ def shadow_warnings(state: ClusterState, name: str) -> tuple[str, ...]:
     )
 
 
+def rollout_warnings(state: ClusterState, name: str, digest: str) -> tuple[str, ...]:
+    """Returns a warning for a dry run that would move a name that services use.
+
+    A later dry run of such a service still resolves the name to the old image.
+    """
+    previous = images.find(state, name)
+    is_moving = previous is not None and previous.digest != digest
+    services = services_naming(state, name, pushed=True) if is_moving else ()
+    if not services:
+        return ()
+    return (f"after this push, the next apply of {', '.join(services)} rolls out the new {name}",)
+
+
 def services_naming(state: ClusterState, name: str, *, pushed: bool) -> list[str]:
     """Returns the services whose current spec has a pushed, or another, image of this name."""
     # Comparing the last component first avoids parsing the image of every service.

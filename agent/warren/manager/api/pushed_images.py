@@ -265,6 +265,9 @@ def _result(
     previous, stored = images.find(state, push.name), images.find(state, push.content.digest)
     skipped = (f"node {name} was skipped: {why}" for name, why in sorted(push.failures.items()))
     shadowed = pushes.shadow_warnings(state, push.name) if changed else ()
+    rollouts = (
+        pushes.rollout_warnings(state, push.name, push.content.digest) if push.dry_run else ()
+    )
     return ImagePush(
         changed=changed,
         name=push.name,
@@ -272,5 +275,5 @@ def _result(
         previous_digest=previous.digest if previous is not None else "",
         size=stored.size if stored else sum(blob.size for blob in push.content.blobs),
         nodes=tuple(sorted({node.spec.name for node in holders})),
-        warnings=(*skipped, *shadowed),
+        warnings=(*skipped, *shadowed, *rollouts),
     )

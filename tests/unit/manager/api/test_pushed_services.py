@@ -62,6 +62,7 @@ def test_a_moved_name_is_followed_only_by_a_request_that_names_the_image(
 ) -> None:
     first = client.push_image(an_image(tmp_path), "shop:1")
     apply(client, image="shop:1", update={"monitor": "0s"})
+    planned = client.push_image(an_image(tmp_path, 2), "shop:1", dry_run=True)
     second = client.push_image(an_image(tmp_path, 2), "shop:1")
 
     scaled = apply(client, replicas=2, env={"A": "b"})
@@ -69,6 +70,9 @@ def test_a_moved_name_is_followed_only_by_a_request_that_names_the_image(
 
     assert (scaled.after.image, scaled.after.pushed) == (first.reference, True)
     assert (applied.after.image, bool(applied.rollout)) == (second.reference, True)
+    assert planned.warnings == (
+        "after this push, the next apply of service web rolls out the new shop:1",
+    )
 
 
 def test_a_registry_image_is_replaced_visibly_and_comes_back_by_another_name(
