@@ -39,12 +39,12 @@ _CLONE_NEWNET = 0x40000000
 
 
 def run_all(probes: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:
-    """Returns the tests with their outcomes, in `reached` or `problem`."""
+    """Returns the tests with their outcomes, in `reached`, `skipped` or `error`."""
     probes = probes[:PROBES_MAX]
     try:
         networks = cluster_networks() if probes else []
     except (security_facts.CommandError, security_facts.NotApplicableError, ValueError) as error:
-        return [{**each, "problem": f"cannot read the routes: {error}"} for each in probes]
+        return [{**each, "error": f"cannot read the routes: {error}"} for each in probes]
     namespaces = {task: namespace_of(task) for task in {each["task_id"] for each in probes}}
     with ThreadPoolExecutor(_THREADS) as pool:
         outcomes = pool.map(lambda p: _outcome(p, networks, namespaces[p["task_id"]]), probes)
@@ -89,19 +89,19 @@ def _outcome(
     address, port, source = probe["address"], int(probe["port"]), probe["source"]
     for each in (address, probe["control"]):
         if not any(ipaddress.IPv4Address(each) in network for network in networks):
-            return {"problem": f"{each} is not in the cluster's networks"}
+            return {"error": f"{each} is not in the cluster's networks"}
     if namespace is None:
-        return {"problem": f"{probe['task']} is no longer running"}
+        return {"skipped": f"{probe['task']} is no longer running"}
     try:
         if connect(address, port, namespace, source) == 0:
             return {"reached": True}
         if connect(address, port) != 0:
-            return {"problem": f"the control failed: the node cannot reach port {port} either"}
+            return {"skipped": f"the control failed: the node cannot reach port {port} either"}
         # A refusal shows as well as a connection that the task's packets arrive.
         if connect(probe["control"], _DNS_PORT, namespace, source) not in (0, errno.ECONNREFUSED):
-            return {"problem": f"the control failed: {probe['task']} cannot reach its node"}
+            return {"error": f"the control failed: {probe['task']} cannot reach its node"}
     except OSError as error:
-        return {"problem": f"cannot use the network of {probe['task']}: {error.strerror}"}
+        return {"error": f"cannot use the network of {probe['task']}: {error.strerror}"}
     return {"reached": False}
 
 

@@ -26,7 +26,7 @@ def outcome(target: socket.socket, **values: Any) -> Any:
     address, port = target.getsockname()
     probe = {"task_id": "t", "task": "web.1", "source": "127.0.0.2", "control": "127.0.0.1"}
     (done,) = task_probes.run_all([{**probe, "address": address, "port": port, **values}])
-    return done.get("reached", done.get("problem"))
+    return done.get("reached", done.get("skipped", done.get("error")))
 
 
 def test_an_open_port_is_reached_from_the_address_of_the_task(server: socket.socket) -> None:

@@ -93,8 +93,10 @@ class Probe:
     port: int
     reached: bool | None = None
     """True if the task connected, or None if the test has no result."""
-    problem: str = ""
-    """The reason why the test has no result."""
+    skipped: str = ""
+    """The reason why there was nothing to test, such as a port that nothing listens on."""
+    error: str = ""
+    """The reason why the test itself failed."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -53,7 +53,8 @@ def evaluate(facts: ClusterFacts, outcomes: Iterable[Probe]) -> Iterator[Result]
     for probe in outcomes:
         tested.add((probe.check, probe.object))
         if probe.reached is None:
-            yield NotRun(checks=(probe.check,), object=probe.object, reason=probe.problem)
+            reason, is_error = probe.error or probe.skipped, not probe.skipped
+            yield NotRun(checks=(probe.check,), object=probe.object, reason=reason, error=is_error)
         elif probe.reached:
             yield _finding(probe)
     for subject in plan(facts):

@@ -13,7 +13,9 @@ from warren.api import certificates
 from warren.client import Client
 from warren.client.connection import Connection, Credentials
 from warren.core.security.checks import Finding, NotRun
+from warren.model.errors import Unavailable
 from warren.model.nodes import NodeDescription
+from warren.model.views import ClusterView
 from warren.model.volumes import MountKind, MountSpec
 from warren.security import api_probe
 from warren.testing.builders import a_spec
@@ -55,6 +57,21 @@ def test_a_check_that_cannot_run_fails_the_command(warren: Run, manager: InMemor
     assert "  - ERROR: MGR-05, MGR-06: " in done.out
 
 
+def test_a_cluster_without_a_leader_is_checked_from_a_stale_copy(
+    warren: Run, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    get_cluster = Client.get_cluster
+
+    def only_stale(client: Client, *, stale: bool = False) -> ClusterView:
+        if not stale:
+            raise Unavailable("there is no leader")
+        return get_cluster(client, stale=True)
+
+    monkeypatch.setattr(Client, "get_cluster", only_stale)
+
+    assert "  - cluster: has no leader\n" in warren(*CHECK).out
+
+
 def test_the_json_format_is_stable(warren: Run, manager: InMemoryManager) -> None:
     manager.put(UNSAFE)
 
@@ -71,8 +88,12 @@ def test_the_json_format_is_stable(warren: Run, manager: InMemoryManager) -> Non
         "id severity title status",
     ]
     assert report["summary"] == {
-        "high": 1, "medium": 0, "low": 5,
-        "accepted": 0, "fixed": 0, "errors": 0,
+        "high": 1,
+        "medium": 0,
+        "low": 5,
+        "accepted": 0,
+        "fixed": 0,
+        "errors": 0,
     }
 
 

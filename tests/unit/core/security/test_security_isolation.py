@@ -93,7 +93,7 @@ def test_only_a_refused_connection_with_working_controls_passes() -> None:
     facts = facts_of(DB, BLOG)
     task, vip = probes(facts, "ISO-02")
     closed = [replace(each, reached=False) for each in probes(facts, "ISO-03")[:2]]
-    outcomes = (replace(task, reached=True), replace(vip, problem="no control"), *closed)
+    outcomes = (replace(task, reached=True), replace(vip, error="no control"), *closed)
 
     found, *not_run = isolation.evaluate(facts, outcomes)
 
@@ -101,6 +101,6 @@ def test_only_a_refused_connection_with_working_controls_passes() -> None:
     assert found.key == ("ISO-02", "service db", "task")
     absent = "the host of the connecting task was not audited"
     assert not_run == [
-        NotRun(checks=("ISO-02",), object="service db", reason="no control"),
+        NotRun(checks=("ISO-02",), object="service db", reason="no control", error=True),
         NotRun(checks=("ISO-03",), object="node w2", reason=absent),
     ]
