@@ -19,6 +19,7 @@ from tests.vm.cluster import ROOT, Cluster
 pytestmark = pytest.mark.fleet
 
 TRUST = {r"\(yes/no/\[fingerprint\]\)\? ": "yes\n"}
+SUDO = "echo 'deploy ALL=(ALL) {}' > /etc/sudoers.d/deploy"
 ADD_USER = "useradd --create-home deploy && cp -r /root/.ssh ~deploy && chown -R deploy ~deploy"
 
 
@@ -104,15 +105,16 @@ def test_an_unusable_host_is_refused_before_anything_changes(
 
 
 def test_a_further_host_extends_the_cluster_and_edits_stay(user: Newcomer, hosts: Cluster) -> None:
-    hosts.on_host("m2", "echo 'deploy ALL=(ALL) NOPASSWD: ALL' > /etc/sudoers.d/deploy")
+    hosts.on_host("m2", "echo 'deploy:{{ x' | chpasswd; " + SUDO.format("ALL"))
     path = user.inventory / "hosts.yml"
     edit = "      warren_node_labels: {rack: a}  # mine\n"
     edited = path.read_text().replace("      ansible_user", f"{edit}      ansible_user")
     path.write_text(edited)
     preview, extend = commands(documented.DOCS / "quickstart.md", "Add hosts")
 
-    assert "+    second:" in user.run(preview)
+    assert "+    second:" in user.run(f"{preview} -K", {"sudo password: ": "{{ x\n"})
     assert path.read_text() == edited
+    hosts.on_host("m2", SUDO.format("NOPASSWD: ALL"))
     user.run(extend)
 
     assert edit in path.read_text()

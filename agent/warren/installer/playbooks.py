@@ -69,7 +69,7 @@ class Run:
     """The state of a playbook run, which its events update."""
 
     play: str = ""
-    """The latest play that has started a task."""
+    """The latest play that had something to do."""
     task: str = ""
     running: list[str] = field(default_factory=list)
     """The hosts that are working on the task."""
@@ -89,11 +89,13 @@ class Run:
             case "playbook_on_start":
                 self.process = event["pid"]
             case "runner_on_start":
-                self.play, self.task = data["play"], data["task"]
+                self.task = data["task"]
                 self.running.append(host)
                 return
-            case "runner_on_ok" if data["res"].get("changed"):
-                self.changes.setdefault(data["task"], []).append(host)
+            case "runner_on_ok" if not data["task_action"].endswith("validate_argument_spec"):
+                self.play = data["play"]
+                if data["res"].get("changed"):
+                    self.changes.setdefault(data["task"], []).append(host)
             case "runner_on_failed" if not data.get("ignore_errors"):
                 reason = _reason(data["res"])
                 # The message of a failed command does not say what the command was for.
@@ -117,7 +119,7 @@ class Run:
 
     def _fail(self, host: str, reason: str) -> None:
         self.failures.pop(host, None)
-        self.failures[host] = reason
+        self.failures[host] = reason.replace(f"{host}: ", "")  # The preflight checks name the host.
 
 
 def find() -> Ansible:
