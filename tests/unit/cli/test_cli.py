@@ -534,6 +534,7 @@ def test_an_issued_context_is_added_and_removed(warren: Run, tmp_path: Path) -> 
         (
             [""],
             [
+                "init",
                 "service",
                 "stack",
                 "job",
@@ -541,6 +542,7 @@ def test_an_issued_context_is_added_and_removed(warren: Run, tmp_path: Path) -> 
                 "secret",
                 "config",
                 "volume",
+                "image",
                 "route",
                 "certificate",
                 "task",
@@ -554,6 +556,7 @@ def test_an_issued_context_is_added_and_removed(warren: Run, tmp_path: Path) -> 
                 "ui",
                 "events",
                 "audit",
+                "security",
                 "ls",
                 "ps",
                 "restart",

@@ -77,10 +77,11 @@ def next_step(
     for node_id in image.holders:
         if node_id in reports.absent and node_id in reports.connected:
             return Repair(node_id)
+    has_source = any(each in reports.connected for each in image.holders)
     for node_id in image.leftovers:
         if node_id in reports.connected and node_id not in reports.failed:
-            return Release(node_id)
-    has_source = any(each in reports.connected for each in image.holders)
+            # The node may have been dropped for a passing error, and have the only copy.
+            return Release(node_id) if image.removing or has_source else Copy(node_id)
     has_enough = len(lasting_holders(state, image, now)) >= COPIES
     if has_enough or not has_source or len(reports.failed) >= _FAILURES_MAX:
         return None

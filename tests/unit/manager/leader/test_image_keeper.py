@@ -130,6 +130,18 @@ def test_a_holder_that_cannot_fetch_a_lost_copy_is_replaced(
     assert holders(manager, pushed) == sorted(set(NODES) - {broken})
 
 
+@pytest.mark.parametrize(
+    ("connected", "step"), [(("w1",), copies.Copy("w1")), (("w1", "w2"), copies.Release("w1"))]
+)
+def test_a_dropped_copy_is_released_only_while_another_holder_is_connected(
+    connected: tuple[str, ...], step: copies.CopyStep
+) -> None:
+    image = PushedImage(digest="sha256:a", holders=("w2",), leftovers=("w1",), pushed_at=NOON)
+    state = a_state(nodes=[a_node("w1"), a_node("w2")])
+
+    assert copies.next_step(state, image, copies.CopyReports(connected=connected), NOON) == step
+
+
 def test_a_copy_that_fails_shows_its_cause(
     client: Client, manager: InMemoryManager, pushed: ImagePush
 ) -> None:
