@@ -12,6 +12,8 @@
 #   services             several manifests, as a list or a mapping by name; can be combined with `service`
 #   routes               standalone routes, with the options of warren.core.warren_route
 #   compose              Compose files of one application; resources that they no longer define are removed
+#   without_docker_socket  leave out the services in `compose` that only watch Docker, and run the others without
+#                        its socket (default: false)
 #   deploy_src           manifest file or directory, or a list of them; see docs/declarations.md
 #   deploy_owner         owner of the declaration (default: none)
 #   deploy_prune         remove the resources of deploy_owner that are no longer declared (default: false)
@@ -39,6 +41,7 @@
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
     deploy_answers: >-
       {{ lookup('warren.core.answers', service={}, services=[], routes=[], compose=[], deploy_src=[],
+                without_docker_socket=false,
                 deploy_prune=false, deploy_prune_keys=false, deploy_forget_keys=false,
                 deploy_build_force=false, deploy_build_pull=false,
                 deploy_update={}, deploy_wait=true, deploy_wait_timeout=300) }}
@@ -58,6 +61,7 @@
             services: "{{ deploy_manifests }}"
             routes: "{{ deploy_answers.routes }}"
             compose: "{{ deploy_answers.compose }}"
+            without_docker_socket: "{{ deploy_answers.without_docker_socket }}"
             owner: "{{ deploy_owner | default(omit, true) }}"
             prune: "{{ deploy_answers.deploy_prune or deploy_answers.compose | length > 0 }}"
             prune_keys: "{{ deploy_answers.deploy_prune_keys }}"

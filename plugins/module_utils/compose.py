@@ -42,8 +42,11 @@ def projects_of(
     from warren.compose import reading
 
     project = reading.load(files, environment=os.environ, **load_options)
+    owner = module.params.get("owner") or ""
+    # An older release of the package lacks the parameter.
+    consent = {"without_docker_socket": True} if module.params["without_docker_socket"] else {}
     with module.client() as client:
-        converted = _convert_for(module)(client, project, module.params.get("owner") or "")
+        converted = _convert_for(module)(client, project, owner, **consent)
     if module.check_mode:
         for note in notes_of((converted,)):
             module.warn(note)

@@ -121,6 +121,13 @@ options:
     type: bool
     default: false
     version_added: 0.2.0
+  without_docker_socket:
+    description:
+      - Whether to leave out the Compose services that only watch Docker, such as Watchtower, and
+        to run the others without Docker's socket. Each of them gets an entry in RV(notes).
+      - Applications that control Docker, such as Portainer, are rejected in either case.
+    type: bool
+    default: false
   take_over:
     description: Whether to transfer declared objects that belong to another owner to O(owner).
     type: bool
@@ -321,6 +328,7 @@ def main() -> None:
             "prune": {"type": "bool", "default": False},
             "prune_volumes": {"type": "bool", "default": False},
             "allow_empty": {"type": "bool", "default": False},
+            "without_docker_socket": {"type": "bool", "default": False},
             "take_over": {"type": "bool", "default": False},
             "prune_keys": {"type": "bool", "default": False},
             "forget_keys": {"type": "bool", "default": False},

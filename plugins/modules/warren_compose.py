@@ -52,6 +52,13 @@ options:
       Whether to also remove volumes that are no longer in the files, including their data.
     type: bool
     default: false
+  without_docker_socket:
+    description:
+      - Whether to leave out the Compose services that only watch Docker, such as Watchtower, and
+        to run the others without Docker's socket. Each of them gets an entry in RV(notes).
+      - Applications that control Docker, such as Portainer, are rejected in either case.
+    type: bool
+    default: false
   take_over:
     description: Whether to transfer objects that belong to another owner to this application.
     type: bool
@@ -184,6 +191,7 @@ def main() -> None:
             "env_files": {"type": "list", "elements": "path", "default": []},
             "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
             "prune_volumes": {"type": "bool", "default": False},
+            "without_docker_socket": {"type": "bool", "default": False},
             "take_over": {"type": "bool", "default": False},
             **builds.BUILD_ARGUMENTS,
             **WAIT_ARGUMENTS,

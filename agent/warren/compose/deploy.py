@@ -9,6 +9,7 @@ because a removed service may hold a port that another one needs.
 """
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from contextlib import suppress
 from datetime import timedelta
 from itertools import pairwise
 from typing import Any
@@ -16,7 +17,7 @@ from typing import Any
 from warren.client import Client, declaration_files, rollouts, runs, waits, watching
 from warren.client.answers import DeclarationApplied
 from warren.compose import handovers, populate
-from warren.compose.converting import ConvertedProject, builds, convert, folders, waves
+from warren.compose.converting import ConvertedProject, builds, convert, folders, snapshots, waves
 from warren.compose.converting.names import label, stack
 from warren.compose.converting.proxies import projects as proxies
 from warren.compose.converting.proxies.ingress import Ingress
@@ -24,7 +25,7 @@ from warren.compose.project import Project
 from warren.model import containers, declarations
 from warren.model.declarations import Declaration, Declared, Ownership
 from warren.model.dependencies import DependencyCondition
-from warren.model.errors import InvalidInput, NotFound, WaitFailed
+from warren.model.errors import FailedPrecondition, InvalidInput, NotFound, WaitFailed
 from warren.model.records import replace
 from warren.model.services import MountSpec, ServiceSpec
 from warren.model.tasks import TaskState
@@ -35,26 +36,33 @@ _ROUTE_OPTIONS_SINCE = 6
 """The command version from which managers know all route keys that the converter writes."""
 
 
-def convert_for(client: Client, project: Project, owner: str = "") -> ConvertedProject:
+def convert_for(
+    client: Client, project: Project, owner: str = "", *, without_docker_socket: bool = False
+) -> ConvertedProject:
     """Converts the project so that its folders keep the volumes that they have in the cluster.
 
     `owner` is the owner of the declaration, if that is not the project itself.
     """
     ingress = _ingress(client, project) if proxies.needs_ingress(project) else None
-    if not any(folders.binds(project)):
-        return convert(project, ingress=ingress)
-    owners = ("", owner, stack(project))
-    specs = (view.service.spec for view in client.list_services(summary=True))
-    volumes = (view.volume for view in client.list_volumes(usage=False))
-    deployed = folders.DeployedState(
-        mounts={key: mount for spec in specs for key, mount in _mounts_by_service(spec)},
-        volumes=frozenset(
-            each.spec.name
-            for each in volumes
-            if not each.removing and (each.provenance is None or each.provenance.owner in owners)
-        ),
+    deployed = _deployed(client, (owner, stack(project))) if any(folders.binds(project)) else None
+    return convert(
+        project, deployed=deployed, ingress=ingress, without_docker_socket=without_docker_socket
     )
-    return convert(project, deployed=deployed, ingress=ingress)
+
+
+def _deployed(client: Client, owners: Collection[str]) -> folders.DeployedState:
+    specs = (view.service.spec for view in client.list_services(summary=True))
+    volumes = [view.volume for view in client.list_volumes(usage=False) if not view.volume.removing]
+    owned = {each.spec.name: each.provenance.owner if each.provenance else "" for each in volumes}
+    return folders.DeployedState(
+        mounts={key: mount for spec in specs for key, mount in _mounts_by_service(spec)},
+        volumes=frozenset(name for name, owner in owned.items() if not owner or owner in owners),
+        snapshots={
+            each.spec.name: each.spec.labels[snapshots.LABEL]
+            for each in volumes
+            if snapshots.LABEL in each.spec.labels and owned[each.spec.name] in filter(None, owners)
+        },
+    )
 
 
 def builds_of(project: Project, keys: Sequence[str]) -> tuple[Declaration, tuple[str, ...]]:
@@ -121,6 +129,9 @@ def apply(
         return client.apply_declaration(declaration, ownership)
     without_prune = replace(ownership, prune=False, prune_volumes=False, allow_empty=False)
     created = _populate_volumes(client, converted, declaration, without_prune, planned, on_fill)
+    for name in converted.superseded:
+        with suppress(FailedPrecondition):  # A rollout has not finished with it.
+            client.delete_volume(name)
     if len(order) < 2:
         return _with_volumes(client.apply_declaration(declaration, ownership), created)
     awaited = waves.required_conditions(converted.dependencies)

@@ -11,7 +11,8 @@ from dataclasses import replace
 from pathlib import Path
 
 from warren.client import Client, copies
-from warren.compose.converting.files import PLACEHOLDERS
+from warren.compose.converting import snapshots
+from warren.compose.converting.files import GIT, PLACEHOLDERS
 from warren.model.copies import CONTENTS, CopyOrder
 from warren.model.errors import NotFound, WarrenError
 from warren.model.services import ServiceSpec
@@ -28,13 +29,19 @@ def populate_volume(
     excluded = _placeholders(folder)
     if view.services or _is_empty(folder, excluded):
         return
+    if snapshots.LABEL in view.volume.spec.labels:
+        excluded = frozenset({f"{folder}/{GIT}"})
+    is_file = os.path.isfile(folder)  # noqa: PTH113 - `Path.is_file` raises without permission
+    source, name = (folder, Path(folder).name) if is_file else (f"{folder}/.", CONTENTS)
     remote = copies.Remote(volume=volume, planned=tuple(services))
-    order = CopyOrder(path="/", name=CONTENTS, fill=True, keep_owners=not view.volume.spec.uid)
+    order = CopyOrder(
+        path="/", name=name, fill=True, follow_link=is_file, keep_owners=not view.volume.spec.uid
+    )
     try:
         if _needs_content(client, remote, order):
             copies.upload(
                 client,
-                f"{folder}/.",
+                source,
                 remote,
                 order,
                 exclude=excluded,

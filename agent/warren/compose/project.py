@@ -4,6 +4,9 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+TRIGGERS = "x-warren-triggers"
+"""The key that marks a top-level job among the services, and holds its triggers."""
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SourceLocation:
@@ -21,6 +24,12 @@ def path_and_ancestors(path: str) -> Iterator[str]:
     while path:
         yield path
         path = path[: max(path.rfind("."), path.rfind("["), 0)]
+
+
+def network_owner(service: Mapping[str, Any]) -> str:
+    """Returns the key of the service whose network this one joins, or "" if it has its own."""
+    mode = str(service.get("network_mode") or "")
+    return mode.removeprefix("service:") if mode.startswith("service:") else ""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -118,7 +118,6 @@ def test_warns_about_values_that_may_be_misread(tmp_path: Path) -> None:
         + "    environment:\n      VERSION: 1.10\n      MODE: 0755\n      PORT: 80\n"
         + "      DAY: 2024-01-02\n      AGAIN: $MISSING\n"
         + "    labels: {when: 2024-01-02}\n"
-        + "jobs: {clean: {image: nginx}}\n"
     )
 
     project = reading.load(directory=tmp_path)
@@ -156,7 +155,6 @@ def test_warns_about_values_that_may_be_misread(tmp_path: Path) -> None:
             f"2024-01-02 is read as {moment}: put it in quotes to keep it unchanged",
             11,
         ),
-        ("jobs", "are ignored: define them as Warren jobs", 12),
     ]
 
 

@@ -7,6 +7,7 @@ import argparse
 import os
 import shlex
 from collections.abc import Sequence
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from warren.cli import common
@@ -33,7 +34,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     commands = noun.add_subparsers(metavar="COMMAND", required=True)
 
     summary = "convert Compose files to manifests for warren apply"
-    common.add_command(commands, shared, "convert", summary, convert)
+    _add_socket_option(common.add_command(commands, shared, "convert", summary, convert))
     common.add_command(
         commands,
         shared,
@@ -47,6 +48,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--dry-run", action="store_true", help="show the planned changes without applying them"
     )
+    _add_socket_option(parser)
     more = "take over resources that belong to another owner"
     parser.add_argument("--take-over", action="store_true", help=more)
     build_options.add_options(parser)
@@ -87,6 +89,11 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     logs.add_options(parser)
 
 
+def _add_socket_option(parser: argparse.ArgumentParser) -> None:
+    more = "leave out services that only watch Docker, and run the others without its socket"
+    parser.add_argument("--without-docker-socket", action="store_true", help=more)
+
+
 def _add_project_options(noun: argparse.ArgumentParser) -> None:
     more = (
         "Compose file (repeatable; default: $COMPOSE_FILE, or compose.yaml in this or a parent "
@@ -114,9 +121,12 @@ def convert(options: Options) -> int:
     from warren.compose import converting
     from warren.compose.converting.builds import without_secret_values
 
-    converted = _report_notes(converting.convert(_project(options)))
+    converted = _report_notes(
+        converting.convert(_project(options), without_docker_socket=options.without_docker_socket)
+    )
     for volume, folder in converted.fills.items():
-        command = f"warren cp {shlex.quote(f'{folder}/.')} volume:{volume}"
+        source = folder if Path(folder).is_file() else f"{folder}/."
+        command = f"warren cp {shlex.quote(source)} volume:{volume}"
         common.print_stderr(
             f"{volume}: warren apply creates this volume empty; populate it with {command}"
         )
@@ -151,7 +161,19 @@ def config(options: Options) -> int:
                 for name, each in found.items()
             }
         data |= {section: found} if found else {}
-    return _show(options, data)
+    return _show(options, data | _services_and_jobs(project))
+
+
+def _services_and_jobs(project: "Project") -> dict[str, Any]:
+    """Separates the jobs from the services again, which the loader has combined."""
+    from warren.compose.project import TRIGGERS
+
+    jobs = {
+        key: _without(dict(each), TRIGGERS) | {"triggers": _without(each[TRIGGERS], "job")}
+        for key, each in project.services.items()
+        if TRIGGERS in each
+    }
+    return {"services": _without(dict(project.services), *jobs), "jobs": jobs} if jobs else {}
 
 
 def _show(options: Options, data: Any) -> int:
@@ -218,7 +240,11 @@ def up(options: Options) -> int:
 
     project = _project(options)
     with common.client(options) as client:
-        converted = _report_notes(compose_deploying.convert_for(client, project))
+        converted = _report_notes(
+            compose_deploying.convert_for(
+                client, project, without_docker_socket=options.without_docker_socket
+            )
+        )
         declaration = declarations.parse(converted.sections_with_defaults, declaration_files.read)
         ownership = declarations.Ownership(
             owner=converted.name, prune=True, take_over=options.take_over

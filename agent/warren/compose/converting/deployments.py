@@ -9,6 +9,8 @@ from warren.compose.converting.keys import DEPLOY, Support
 from warren.compose.converting.scopes import ComposeService, Manifest, Rule, merged
 
 _CPU_PERIOD = 100_000
+_CONDITIONS = {"no": "none", "always": "any", "unless-stopped": "any"}
+"""The values of `restart` that Compose also accepts in a restart policy."""
 _PROPERTIES = {
     "node.hostname": "node.name",
     "node.platform.arch": "node.arch",
@@ -23,7 +25,8 @@ _KNOWN = ("node.labels.", "node.role", "node.name", "node.arch", "node.os")
 
 def _restart(value: Any, _path: str, service: ComposeService) -> Manifest:
     """Converts `restart`, unless `deploy.restart_policy` overrides it."""
-    if (service.compose.get("deploy") or {}).get("restart_policy"):
+    deploy = service.compose.get("deploy") or {}
+    if deploy.get("restart_policy") or str(deploy.get("mode")).endswith("-job"):
         return {}
     condition, _, attempts = str(value).partition(":")
     found: Manifest = {
@@ -100,6 +103,9 @@ def _deploy(value: Any, path: str, service: ComposeService) -> Manifest:
             found = merged(found, DEPLOY_RULES[key](inner, where, service))
     if found.get("mode") == "global":
         found.pop("replicas", None)
+    if str(value.get("mode")).endswith("-job"):  # Swarm never restarts a job that has succeeded.
+        is_once = (value.get("restart_policy") or {}).get("condition") == "none"
+        found = merged(found, {"restart": {"condition": "none" if is_once else "on_failure"}})
     return found
 
 
@@ -107,9 +113,7 @@ def _mode(value: Any, path: str, service: ComposeService) -> Manifest:
     if str(value).endswith("-job"):
         text = "becomes a service whose tasks run to completion; for repeated runs, define a job"
         service.diagnostics.converted(path, f"{value} {text} (docs/jobs.md)")
-        restart = {"restart": {"condition": "on_failure"}}
-        return ({"mode": "global"} if value == "global-job" else {}) | restart
-    return {"mode": "global"} if value == "global" else {}
+    return {"mode": "global"} if value in ("global", "global-job") else {}
 
 
 def _resources(value: Any, _path: str, _subject: ComposeService) -> Manifest:
@@ -131,7 +135,8 @@ def _resources(value: Any, _path: str, _subject: ComposeService) -> Manifest:
 def _restart_policy(value: Any, _path: str, _subject: ComposeService) -> Manifest:
     found: Manifest = {}
     if value.get("condition"):
-        found["condition"] = str(value["condition"]).replace("-", "_")
+        condition = str(value["condition"])
+        found["condition"] = _CONDITIONS.get(condition, condition.replace("-", "_"))
     if value.get("max_attempts"):
         found["max_attempts"] = int(value["max_attempts"])
     for name in ("delay", "window"):

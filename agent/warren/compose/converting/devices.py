@@ -9,12 +9,13 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from warren.compose.converting.scopes import ComposeService, Manifest
+from warren.compose.converting.scopes import ComposeService, Manifest, Rule
 from warren.model.devices import ALL, GPU_KIND, KIND
 
 _KINDS = {"gpu": GPU_KIND, "nvidia": GPU_KIND, "amd": "amd.com/gpu"}
 """The CDI kind of each device driver, and of each generic resource without its suffix `-gpu`."""
 _GPU_CAPABILITIES = {"gpu", "compute", "utility", "graphics", "video", "display", "compat32"}
+_NVIDIA = "nvidia"
 _ADVICE = "set resources.reservations.devices in x-warren instead (docs/gpus.md)"
 
 _Request = tuple[str, str, int | None]
@@ -24,7 +25,7 @@ _Request = tuple[str, str, int | None]
 def convert(service: ComposeService) -> Manifest:
     """Returns the service's device reservations."""
     counts: dict[str, int | None] = {}
-    for path, kind, count in _requests(service):
+    for path, kind, count in list(_requests(service)) or _of_runtime(service):
         if count == 0:
             continue
         if kind not in counts:
@@ -64,6 +65,22 @@ def _requests(service: ComposeService) -> Iterator[_Request]:
         yield from _generic_resource(spec, f"{path}.generic_resources[{index}]", service)
 
 
+def _of_runtime(service: ComposeService) -> Iterator[_Request]:
+    """Yields the GPUs of `runtime: nvidia`, which a variable selects. The default is all."""
+    if service.compose.get("runtime") != _NVIDIA:
+        return
+    path = f"services.{service.key}.runtime"
+    visible = (service.compose.get("environment") or {}).get("NVIDIA_VISIBLE_DEVICES", ALL)
+    if visible not in (None, "", "none", "void"):
+        yield from (_named(f"{GPU_KIND}={each}", path, service) for each in str(visible).split(","))
+
+
+def _runtime(value: Any, path: str, service: ComposeService) -> Manifest:
+    if value != _NVIDIA:
+        service.diagnostics.rejected(path, f"{value}: Warren runs all tasks with runc")
+    return {}
+
+
 def _device_request(
     request: Mapping[str, Any], path: str, service: ComposeService
 ) -> Iterator[_Request]:
@@ -101,3 +118,6 @@ def _named(name: str, path: str, service: ComposeService) -> _Request:
         text = "only the number of devices is kept: the node chooses which ones a task gets"
         service.diagnostics.converted(path, text)
     return path, kind, None if device == ALL else 1
+
+
+RULES: Mapping[str, Rule] = {"runtime": _runtime}

@@ -3,10 +3,13 @@
 The converter receives `read_path` as a parameter, so callers can supply files from another source.
 """
 
+import hashlib
 import os
 import re
+import stat
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
+from functools import partial
 from itertools import islice
 from pathlib import Path
 
@@ -16,6 +19,10 @@ from warren.model.units import format_bytes_short
 FILES_MAX = 50
 BYTES_MAX = 2 * 2**20
 """The limit for the total size of a directory's files, which are all sent in one request."""
+SNAPSHOT_FILES_MAX = 100_000
+SNAPSHOT_BYTES_MAX = 2**30
+"""The limits for a path that every deployment reads to find out whether it has changed."""
+GIT = ".git"
 _PRIVATE_KEY_MARKER = b"PRIVATE KEY-----"
 _SENSITIVE_NAME = re.compile(r"(^|/)\.env|\.key$|passw|secret|credential|token", re.IGNORECASE)
 """Matches the names of files that are likely to be sensitive."""
@@ -47,6 +54,8 @@ class PathContents:
     is_directory: bool = False
     error: str = ""
     """The reason why the path cannot become configs, worded to follow its name."""
+    digest: Callable[[], str] | None = field(default=None, compare=False)
+    """Hashes a path that is too large for configs. It raises ValueError, worded like `error`."""
 
 
 def is_private(path: str, file: LocalFile) -> bool:
@@ -87,32 +96,67 @@ def _file(path: Path) -> PathContents:
         return PathContents(error="is neither a regular file nor a directory")
     size = path.stat().st_size
     if size > VALUE_BYTES_MAX:
-        return PathContents(error=_too_large(size))
+        return _large(path, _too_large(size))
     return PathContents(files={"": _read(path)})
 
 
 def _directory(root: Path) -> PathContents:
     paths = list(islice(_files_below(root), FILES_MAX + 1))
     if len(paths) > FILES_MAX:
-        return PathContents(is_directory=True, error=f"has more than {FILES_MAX} files")
+        return _large(root, f"has more than {FILES_MAX} files")
     sizes = {path: path.stat().st_size for path in paths}
     for path, size in sizes.items():
         if size > VALUE_BYTES_MAX:
-            return PathContents(
-                is_directory=True, error=f"contains {path.name}, which {_too_large(size)}"
-            )
+            return _large(root, f"contains {path.name}, which {_too_large(size)}")
     total = sum(sizes.values())
     if total > BYTES_MAX:
-        return PathContents(
-            is_directory=True, error=f"contains {format_bytes_short(total)} of files"
-        )
+        return _large(root, f"contains {format_bytes_short(total)} of files")
     files = {str(path.relative_to(root)): _read(path) for path in paths}
     return PathContents(files=files, is_directory=True)
 
 
+def _large(path: Path, error: str) -> PathContents:
+    return PathContents(is_directory=path.is_dir(), error=error, digest=partial(_digest, path))
+
+
+def _digest(root: Path) -> str:
+    """Hashes names, modes and contents. Owners and times differ between checkouts."""
+    found = hashlib.sha256()
+    try:
+        root = root.resolve()
+        for path, status in _checked_entries(root):
+            found.update(b"%s\0%o\0" % (bytes(path.relative_to(root)), status.st_mode))
+            if stat.S_ISLNK(status.st_mode):
+                found.update(bytes(path.readlink()) + b"\0")
+            elif stat.S_ISREG(status.st_mode):
+                with path.open("rb") as file:
+                    found.update(hashlib.file_digest(file, "sha256").digest())
+    except OSError as error:
+        raise ValueError(f"cannot be read: {error.filename}: {error.strerror}") from error
+    return found.hexdigest()
+
+
+def _checked_entries(root: Path) -> list[tuple[Path, os.stat_result]]:
+    entries = [(path, path.lstat()) for path in islice(_entries(root), SNAPSHOT_FILES_MAX + 1)]
+    if len(entries) > SNAPSHOT_FILES_MAX:
+        raise ValueError(f"has more than {SNAPSHOT_FILES_MAX} files")
+    if sum(status.st_size for _, status in entries) > SNAPSHOT_BYTES_MAX:
+        raise ValueError(f"is larger than {format_bytes_short(SNAPSHOT_BYTES_MAX)}")
+    return entries
+
+
+def _entries(root: Path) -> Iterator[Path]:
+    """Yields the path and all below it, except Git's own directory."""
+    pending = [root]
+    while pending:
+        yield (path := pending.pop())
+        if path.is_dir() and not path.is_symlink():
+            pending += sorted(set(path.iterdir()) - {root / GIT})
+
+
 def _files_below(root: Path) -> Iterator[Path]:
     for directory, inner, names in os.walk(root):
-        inner[:] = sorted(set(inner) - {".git"})
+        inner[:] = sorted(set(inner) - {GIT})
         for name in sorted(names):
             path = Path(directory, name)
             if name not in PLACEHOLDERS and path.is_file():

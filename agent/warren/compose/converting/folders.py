@@ -31,6 +31,8 @@ class DeployedState:
     """The mounts, keyed by service name and target."""
     volumes: frozenset[str] = frozenset()
     """The volumes that do not belong to another owner."""
+    snapshots: Mapping[str, str] = field(default_factory=dict)
+    """The project's snapshots (`snapshots.py`), with the value of their label."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -46,6 +48,8 @@ class Folder:
     """True if the volume exists in the cluster."""
     is_mounted: bool = False
     """True if a deployed service mounts the volume in place of the folder."""
+    file: str = ""
+    """The file that a deployed service mounts from the volume, if the path is a file."""
     candidates: tuple[str, ...] = ()
     """The volumes that might hold the folder's data, if there are several and none is mounted."""
     node_path: str = ""
@@ -167,6 +171,7 @@ def _folder(
         volume=next(iter(mounted or stored), name),
         exists=bool(mounted or stored),
         is_mounted=bool(mounted),
+        file=next((each.file for each in mounts if each.source in mounted), ""),
         candidates=tuple(stored) if len(stored) > 1 and not mounted else (),
         node_path=next(same, ""),
     )

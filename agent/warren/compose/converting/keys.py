@@ -39,8 +39,8 @@ def _direct(field: str) -> KeySupport:
     return KeySupport(support=Support.DIRECT, text=field)
 
 
-def _converted(text: str) -> KeySupport:
-    return KeySupport(support=Support.CONVERTED, text=text)
+def _converted(text: str, *accepted_values: object) -> KeySupport:
+    return KeySupport(support=Support.CONVERTED, text=text, accepted_values=accepted_values)
 
 
 def _ignored(text: str, *accepted_values: object) -> KeySupport:
@@ -62,7 +62,7 @@ SERVICE: Mapping[str, KeySupport] = {
     "build": _converted("`build`; see [Building images](building-images.md#compose-files)"),
     "cap_add": _converted("`security.capabilities.add`"),
     "cap_drop": _direct("security.capabilities.drop"),
-    "cgroup": _rejected("each task has its own cgroup namespace: remove this key", "private"),
+    "cgroup": _converted("`host` is accepted with `privileged`, which implies it", "private"),
     "cgroup_parent": _rejected("Warren manages the cgroups of tasks: remove this key"),
     "command": _converted("`args`"),
     "configs": _converted("`configs`, mounted at `/NAME` unless `target` is set"),
@@ -103,8 +103,10 @@ SERVICE: Mapping[str, KeySupport] = {
     ),
     "image": _direct("image"),
     "init": _direct("init"),
-    "ipc": _rejected(
-        "tasks cannot share an IPC namespace: remove this key", "private", "shareable"
+    "ipc": _converted(
+        "`host` becomes `host_ipc`; `service:NAME` needs the same `network_mode`",
+        "private",
+        "shareable",
     ),
     "isolation": _rejected("this key is Windows-only: remove it", "default"),
     "label_file": _converted("`labels`; resolved when the file is loaded"),
@@ -122,8 +124,8 @@ SERVICE: Mapping[str, KeySupport] = {
         "Warren does not run models: run the model as a service, and pass its name in environment"
     ),
     "network_mode": _converted(
-        "`host` becomes [`network_mode: host`](host-networking.md), and `service:NAME` a "
-        "[sidecar](sidecars.md#compose); `none` and `container:NAME` are rejected"
+        "`host` becomes [`network_mode: host`](host-networking.md), and `service:NAME` or "
+        "`container:NAME` a [sidecar](sidecars.md#compose); `none` is rejected"
     ),
     "networks": _converted(
         "`aliases` and `allow_from`: a service accepts traffic from those that share a network "
@@ -131,7 +133,7 @@ SERVICE: Mapping[str, KeySupport] = {
     ),
     "oom_kill_disable": _rejected("use oom_score_adj: -1000 instead"),
     "oom_score_adj": _direct("oom_score_adj"),
-    "pid": _rejected("tasks cannot share a PID namespace: remove this key"),
+    "pid": _converted("`host` becomes `host_pid`; other values are rejected"),
     "pids_limit": _converted("`resources.limits.pids`"),
     "platform": _converted("`architectures`"),
     "ports": _converted(
@@ -150,8 +152,8 @@ SERVICE: Mapping[str, KeySupport] = {
         "`restart.condition`; the default is `on_failure`, but `none` if other services wait for "
         "completion, and `any` if `deploy` has keys other than `resources`"
     ),
-    "runtime": _rejected(
-        "Warren has only one runtime: remove this key, and request GPUs with gpus",
+    "runtime": _converted(
+        "`nvidia` becomes `resources.reservations.gpus`; other runtimes are rejected",
         "runc",
         "io.containerd.runc.v2",
     ),
@@ -170,14 +172,12 @@ SERVICE: Mapping[str, KeySupport] = {
     "tty": _ignored(_NO_TERMINAL),
     "ulimits": _converted("`security.ulimits`"),
     "umask": _rejected("set it in the command: sh -c 'umask 027; exec …'", "0022", "022", 0o22),
-    "use_api_socket": _rejected(
-        "the nodes do not run Docker: the service must work without its socket"
-    ),
+    "use_api_socket": _converted("treated as a mount of [Docker's socket](#dockers-socket)"),
     "user": _direct("user"),
     "userns_mode": _ignored("tasks run in the node's user namespace"),
-    "uts": _rejected("each task has its own hostname: remove this key"),
+    "uts": _converted("`host` is accepted with `network_mode: host`, which implies it"),
     "volumes": _converted("`mounts`; a writable folder becomes a volume, and files become configs"),
-    "volumes_from": _rejected("list the other service's volumes here instead"),
+    "volumes_from": _converted("the `mounts` that the other service lists"),
     "working_dir": _direct("working_dir"),
 }
 """The keys of a service."""
@@ -202,7 +202,7 @@ DEPLOY: Mapping[str, KeySupport] = {
 FILE: Mapping[str, KeySupport] = {
     "configs": _converted("cluster configs, prefixed with the project name"),
     "include": _converted("resolved when the file is loaded"),
-    "jobs": _rejected("define a Warren job instead (docs/jobs.md)"),
+    "jobs": _converted("[jobs](#jobs), with their schedules"),
     "models": _rejected("run the model as a service instead"),
     "name": _converted("the name of the stack, and the owner of all its objects"),
     "networks": _converted("each service's `allow_from`, which controls who can connect to it"),

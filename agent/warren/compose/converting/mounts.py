@@ -1,23 +1,29 @@
 """Converts mounts: volumes, tmpfs, node paths, and local files next to the Compose file.
 
 Compose mounts paths from its single host, but Warren's tasks can run on any node. So a writable
-folder becomes a volume, single files and small read-only folders become configs, and any other path
-must exist on the nodes.
+folder becomes a volume, read-only content becomes configs or, if it is large, a snapshot, and any
+other path must exist on the nodes.
 """
 
 import posixpath
 from collections.abc import Mapping
 from typing import Any
 
-from warren.compose.converting import names, quantities, templates
+from warren.compose.converting import (
+    containers,
+    docker_socket,
+    names,
+    quantities,
+    snapshots,
+    templates,
+)
 from warren.compose.converting.files import LocalFile, PathContents, is_private
 from warren.compose.converting.folders import Folder
 from warren.compose.converting.references import content_of
 from warren.compose.converting.scopes import ComposeService, Manifest, Rule, merged
 from warren.model.secrets import SECRETS_ROOT
 
-_SOCKETS = ("docker.sock", "podman.sock", "containerd.sock")
-_DOCKER_PATHS = ("/var/lib/docker", "/var/run", "/run", "/etc/docker")
+_NOT_DEVICES = ("/dev/log", "/dev/mqueue", "/dev/hugepages", "/dev/pts", "/dev/disk", "/dev/shm")
 _TIME_ZONE_FILES = ("/etc/localtime", "/etc/timezone")
 _KERNEL = ("/proc", "/sys", "/dev")
 _UNMOUNTABLE = ("/home", "/root", "/tmp", "/run/user")
@@ -176,9 +182,7 @@ def _tmpfs_lines(value: Any, path: str, service: ComposeService) -> Manifest:
 
 def _bind(mount: Mapping[str, Any], path: str, service: ComposeService) -> Manifest:
     source, target = posixpath.normpath(str(mount.get("source") or "")), mount["target"]
-    if source.endswith(_SOCKETS) or target.endswith(_SOCKETS) or source in _DOCKER_PATHS:
-        text = f"{source}: the nodes do not run Docker. Remove the service, or configure it to work"
-        service.diagnostics.rejected(path, f"{text} without Docker")
+    if docker_socket.is_docker_path(source, target):  # That module has reported it.
         return {}
     if source in _TIME_ZONE_FILES:
         service.diagnostics.ignored(
@@ -186,7 +190,7 @@ def _bind(mount: Mapping[str, Any], path: str, service: ComposeService) -> Manif
         )
         return {}
     if _is_within(target, _KERNEL):
-        return _kernel_path(source, target, path, service)
+        return _kernel_path(source, mount, path, service)
     return _host_path(source, mount, path, service)
 
 
@@ -205,9 +209,11 @@ def _host_path(
     if not (is_local or is_hidden or scope.is_near(source)):
         return _node_path(source, mount, path, service)
     found = scope.read_path(source)
+    if folder.file:
+        return _as_file_volume(source, folder.file, mount, path, service)
     if (is_local or is_hidden or found is not None) and _is_volume(source, found, mount, service):
         return _as_volume(source, found, mount, path, service)
-    is_usable = found is not None and not found.error
+    is_usable = found is not None and (not found.error or (is_local and found.digest is not None))
     if folder.written.startswith(("./", "~")) or (scope.is_near(source) and is_usable):
         return _local_path(source, found, mount, path, service)
     if is_hidden and (found is None or found == PathContents(is_directory=True)):
@@ -236,14 +242,35 @@ def _is_within(path: str, roots: tuple[str, ...]) -> bool:
     return any(f"{path}/".startswith(f"{root}/") for root in roots)
 
 
-def _kernel_path(source: str, target: str, path: str, service: ComposeService) -> Manifest:
+def _kernel_path(
+    source: str, mount: Mapping[str, Any], path: str, service: ComposeService
+) -> Manifest:
+    target = mount["target"]
+    is_device = all(each.startswith("/dev/") for each in (source, target))
     if target == _SHARED_MEMORY:
         service.diagnostics.ignored(path, "each task has its own /dev/shm: set shm_size")
+    elif source == target == "/dev" and service.compose.get("privileged"):
+        text = "a privileged task has all devices that exist on its node when it starts"
+        service.diagnostics.ignored(path, text)
+    elif is_device and not _is_within(source, _NOT_DEVICES):
+        return _device(source, mount, path, service)
     elif _is_within(target, ("/dev",)):
         service.diagnostics.rejected(path, f"{source} is a device: list it under devices")
     else:
         service.diagnostics.ignored(path, f"each task has its own {target}")
     return {}
+
+
+def _device(source: str, mount: Mapping[str, Any], path: str, service: ComposeService) -> Manifest:
+    target = mount["target"]
+    listed = service.compose.get("devices") or ()
+    if any((each.get("target") or each.get("source")) == target for each in listed):
+        return {}
+    containers.note_node_policy(service, path, f"warren_allow_devices: [{source}]")
+    device = {"path": source, **({"target": target} if target != source else {})}
+    return {
+        "security": {"devices": [device | ({"read_only": True} if mount.get("read_only") else {})]}
+    }
 
 
 def _node_path(
@@ -255,6 +282,9 @@ def _node_path(
         return {}
     text = f"tasks run only on nodes whose inventory has warren_bind_paths: [{source}]"
     service.diagnostics.converted(path, text)
+    if str((mount.get("bind") or {}).get("propagation")).endswith(("shared", "slave")):
+        text = "mount propagation is off: what is mounted below it after the start is not shared"
+        service.diagnostics.converted(path, text)
     return _mounted({"type": "bind", "source": source, "target": mount["target"]}, mount)
 
 
@@ -269,6 +299,11 @@ def _local_path(
     service: ComposeService,
 ) -> Manifest:
     shown = service.scope.display_path(source)
+    is_of_secrets = _is_within(mount["target"], (SECRETS_ROOT,))
+    if found is not None and found.digest is not None and not is_of_secrets:
+        if service.scope.folders[source].is_writable and not found.is_directory:
+            return _as_file_volume(source, posixpath.basename(source), mount, path, service)
+        return snapshots.convert(source, found, mount, path, service)
     if found is not None and found.error:
         text = "put it into the image, or use a named volume and copy the files there"
         service.diagnostics.rejected(path, f"{shown} {found.error}: {text} with warren cp")
@@ -287,7 +322,26 @@ def _is_file(path: str) -> bool:
     Docker would create a directory for a missing path.
     """
     name = posixpath.basename(path)
-    return bool(posixpath.splitext(name)[1]) or name.endswith("file")
+    extension = posixpath.splitext(name)[1].removeprefix(".")
+    return (extension not in ("", "d") and not extension.isdecimal()) or name.endswith("file")
+
+
+def _as_file_volume(
+    source: str, name: str, mount: Mapping[str, Any], path: str, service: ComposeService
+) -> Manifest:
+    """Converts a large file that tasks may write to, such as a database, to a volume of its own."""
+    scope, folder = service.scope, service.scope.folders[source]
+    if refusal := _volume_error(folder, service, has_files=True):
+        service.diagnostics.rejected(path, refusal)
+        return {}
+    scope.volumes.setdefault(folder.volume, {"name": folder.volume})
+    scope.fills[folder.volume] = source
+    text = (
+        f"{folder.written} is copied into the volume {folder.volume} only once. Copy later changes "
+        "with warren cp, or mount it with :ro from the start to deploy every change"
+    )
+    service.diagnostics.converted(path, text)
+    return _mounted({"source": folder.volume, "target": mount["target"], "file": name}, mount)
 
 
 def _as_volume(

@@ -6,7 +6,7 @@ from typing import Any
 from warren.compose.converting import containers, names, port_ranges
 from warren.compose.converting.diagnostics import Diagnostics
 from warren.compose.converting.scopes import ComposeService, Manifest, Rule
-from warren.compose.project import Project
+from warren.compose.project import Project, network_owner
 from warren.model import port_spans
 from warren.model.constraints import HOST_NAME, Alias
 
@@ -221,7 +221,9 @@ def _is_reachable_from_outside(port: Manifest) -> bool:
 
 
 def _networks_of(project: Project, key: str) -> set[str]:
-    return set(project.services[key].get("networks") or ("default",))
+    service = project.services[key]
+    service = project.services.get(network_owner(service), service)
+    return set(service.get("networks") or ("default",))
 
 
 def _is_shared_network(project: Project, key: str) -> bool:

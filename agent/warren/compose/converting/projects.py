@@ -10,15 +10,20 @@ from datetime import timedelta
 
 from warren.compose.converting import (
     affinity,
+    docker_socket,
     files,
     folders,
     healthchecks,
+    inherited_volumes,
+    jobs,
     modes,
     names,
+    namespaces,
     networks,
     references,
     services,
     sidecars,
+    snapshots,
     start_order,
     volumes,
 )
@@ -55,6 +60,8 @@ class ConvertedProject:
     """The dependencies of each service that has any, using cluster names."""
     fills: Mapping[str, str] = field(default_factory=dict)
     """The local folders from which new volumes are populated, keyed by volume name."""
+    superseded: tuple[str, ...] = ()
+    """The snapshots of local folders that neither this revision nor the previous one mounts."""
     wait_timeout: timedelta = healthchecks.WAIT_TIMEOUT
     """A timeout that is long enough for the service with the slowest health check."""
 
@@ -105,6 +112,7 @@ def convert(
     *,
     from_swarm: bool = False,
     ingress: Ingress | None = None,
+    without_docker_socket: bool = False,
 ) -> ConvertedProject:
     """Converts a project, collecting all errors instead of stopping at the first.
 
@@ -112,8 +120,13 @@ def convert(
     """
     diagnostics = Diagnostics(project.locations)
     ingress = ingress or Ingress()
+    deployed = deployed or folders.DeployedState()
+    project = namespaces.with_direct_owners(jobs.convert(project, diagnostics))
+    project = inherited_volumes.expand(project, diagnostics)
     proxied = proxies.convert(project, read_path, ingress, diagnostics)
-    project = proxied.project
+    project = docker_socket.convert(
+        proxied.project, diagnostics, has_consent=without_docker_socket, from_swarm=from_swarm
+    )
     depends = {key: _conditions(project, key) for key in project.services}
     awaited = {
         name
@@ -125,7 +138,7 @@ def convert(
         project=project,
         read_path=read_path,
         diagnostics=diagnostics,
-        folders=folders.resolve(project, deployed or folders.DeployedState()),
+        folders=folders.resolve(project, deployed),
         awaited=frozenset(awaited),
         from_swarm=from_swarm,
     )
@@ -140,11 +153,11 @@ def convert(
     sources = [each for each in sources if each.key in converted]
     result = networks.with_allow_from(project, converted.items())
     result = [
-        edge_ports.convert(one, each, ingress, is_proxied=each.key in proxied.routed)
+        edge_ports.convert(one, each, ingress, is_proxied=each.network_owner in proxied.routed)
         for each, one in zip(sources, result, strict=True)
     ]
-    jobs = {each.key for each, one in zip(sources, result, strict=True) if modes.is_job(one)}
-    _report_dependencies(project, depends, jobs, diagnostics)
+    job_keys = {each.key for each, one in zip(sources, result, strict=True) if modes.is_job(one)}
+    _report_dependencies(project, depends, job_keys, diagnostics)
     cluster_names = {each.key: each.name for each in sources}
     dependencies = {
         cluster_names[key]: {
@@ -158,6 +171,9 @@ def convert(
     )
     if not from_swarm:  # Swarm ignores depends_on.
         result = start_order.with_depends_on(result, dependencies)
+    superseded = snapshots.superseded(stored, deployed)
+    for name in superseded:
+        diagnostics.converted("volumes", f"{name} is an outdated copy, and is removed")
     return ConvertedProject(
         name=names.stack(project),
         sections={
@@ -169,6 +185,7 @@ def convert(
         notes=(*project.notes, *diagnostics),
         dependencies=dependencies,
         fills=scope.fills,
+        superseded=superseded,
         wait_timeout=max((healthchecks.WAIT_TIMEOUT, *scope.wait_timeouts)),
     )
 
@@ -222,7 +239,7 @@ def _with_volume_affinity(
 def _report_dependencies(
     project: Project,
     depends: Mapping[str, Conditions],
-    jobs: Container[str],
+    job_keys: Container[str],
     diagnostics: Diagnostics,
 ) -> None:
     """Adds a diagnostic for each condition that is met sooner than in Docker."""
@@ -230,7 +247,10 @@ def _report_dependencies(
         for name, condition in conditions.items():
             path = f"services.{key}.depends_on.{name}"
             check = project.services[name].get("healthcheck") or {}
-            if name in jobs and condition is not DependencyCondition.SERVICE_COMPLETED_SUCCESSFULLY:
+            if (
+                name in job_keys
+                and condition is not DependencyCondition.SERVICE_COMPLETED_SUCCESSFULLY
+            ):
                 completed = DependencyCondition.SERVICE_COMPLETED_SUCCESSFULLY.value
                 text = f"{name} is a job, which `up` runs only for {completed}"
                 diagnostics.converted(path, text)

@@ -9,7 +9,7 @@ from typing import Any
 from warren.compose.converting.diagnostics import Diagnostics
 from warren.compose.converting.files import PathReader
 from warren.compose.converting.folders import Folder, is_near
-from warren.compose.project import Project
+from warren.compose.project import Project, network_owner
 
 Manifest = dict[str, Any]
 """A service, config, secret or volume manifest, as `warren apply` accepts it."""
@@ -68,6 +68,11 @@ class ComposeService:
     """The service's name in the cluster."""
     compose: Mapping[str, Any]
     scope: ProjectScope
+
+    @property
+    def network_owner(self) -> str:
+        """Returns the key of the service whose network this one uses, which may be its own."""
+        return network_owner(self.compose) or self.key
 
     @property
     def diagnostics(self) -> Diagnostics:

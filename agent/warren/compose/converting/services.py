@@ -12,6 +12,7 @@ from warren.compose.converting import (
     modes,
     mounts,
     names,
+    namespaces,
     networks,
     references,
     volumes,
@@ -27,7 +28,9 @@ RULES: Mapping[str, Rule] = {
     **healthchecks.RULES,
     **containers.RULES,
     **deployments.RULES,
+    **devices.RULES,
     **mounts.RULES,
+    **namespaces.RULES,
     **networks.RULES,
     **references.RULES,
 }
@@ -39,6 +42,8 @@ HANDLED_ELSEWHERE = (
     "gpus",
     "label_file",
     "profiles",
+    "use_api_socket",
+    "volumes_from",
 )
 """The converted keys that have no rule here, because the loader or another step handles them."""
 _SOURCES = {
@@ -79,6 +84,8 @@ def convert_service(service: ComposeService, aliases: Sequence[str]) -> Manifest
     found |= {"security": security, "open_ports": True} | networks.hostname_aliases(service)
     if networks.uses_host_network(compose):
         del found["open_ports"]
+    if found.get("host_ipc") and found.pop("shm_size", None):
+        service.diagnostics.ignored(f"{path}.shm_size", "ipc: host uses the /dev/shm of the node")
     if aliases:
         found["aliases"] = list(aliases)
     found = volumes.with_slot_owners(found)

@@ -8,7 +8,7 @@ root, and is world-writable otherwise.
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
-from warren.compose.converting import modes, names, references
+from warren.compose.converting import modes, names, references, snapshots
 from warren.compose.converting.scopes import Manifest, ProjectScope, all_mounts
 
 _NFS = ("nfs", "nfs4")
@@ -26,7 +26,7 @@ def declared(scope: ProjectScope, services: Sequence[Manifest]) -> Iterator[Mani
             result[name] = {**references.named(name, definition), **_driver(key, definition, scope)}
     for name, volume in result.items():
         writers = [each for each in services if name in _written(each)]
-        if "driver" not in volume:
+        if "driver" not in volume and not snapshots.is_snapshot(volume):
             volume |= _owner(writers)
         if len(writers) > 1 or any(_tasks(each) > 1 for each in writers):
             volume["shared"] = True

@@ -36,8 +36,6 @@ def project(
         key: _finalize_service(each, data) for key, each in data["services"].items()
     }
     sections = finalizer.named(_used(data), name)
-    if data.get("jobs"):
-        finalizer.note("jobs", "are ignored: define them as Warren jobs")
     return Project(
         name=name,
         directory=str(load_context.directory),

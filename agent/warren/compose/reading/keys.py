@@ -5,6 +5,7 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from warren.compose import quantities
+from warren.compose.project import TRIGGERS
 from warren.compose.reading.commands import split_command
 from warren.compose.reading.merge import pairs
 from warren.compose.reading.scalars import as_text, is_true, parse_scalar
@@ -471,6 +472,7 @@ SERVICE = Schema(
         "deploy": _DEPLOY,
         "develop": _OPAQUE,
         "x-warren": _OPAQUE,  # Compose drops this key, but the converter needs it.
+        TRIGGERS: _OPAQUE,
         "expose": Schema(items=_ANY_TEXT),
         "extends": _or_text(_keys(("service",), service=_TEXT, file=_TEXT)),
         "external_links": _LIST,
@@ -500,6 +502,19 @@ SERVICE = Schema(
         "tty": _FLAG,
     },
 )
+_SCHEDULE = _keys(("cron",), cron=_TEXT, timezone=_TEXT, concurrency=_TEXT, missed_fires=_TEXT)
+_JOB = _keys(
+    ("triggers",),
+    **CONTAINER,
+    **{
+        key: (SERVICE.keys or {})[key]
+        for key in ("build", "depends_on", "expose", "healthcheck", "ports", "profiles")
+    },
+    **{"x-warren": _OPAQUE},
+    stdin_open=_FLAG,
+    tty=_FLAG,
+    triggers=_keys(manual=_EXPLICIT_FLAG, schedule=Schema(items=_or_text(_SCHEDULE))),
+)
 _EXTERNAL = Schema(kinds=("true or false", "a string"), keys={"name": _TEXT}, normalizer=is_true)
 _FILE: Mapping[str, Schema] = {
     "name": _TEXT,
@@ -515,7 +530,7 @@ PROJECT = Schema(
         "x-warren": _OPAQUE,
         "configs": _named(_keys(**_FILE, content=_TEXT)),
         "include": Schema(items=INCLUDED),
-        "jobs": _OPAQUE,
+        "jobs": _named(_JOB),
         "models": _OPAQUE,
         "name": _TEXT,
         "networks": _named(

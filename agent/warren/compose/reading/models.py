@@ -5,6 +5,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
+from warren.compose.project import TRIGGERS
 from warren.compose.reading import discovery, inheritance, long_form, merge
 from warren.compose.reading.documents import Document
 from warren.compose.reading.keys import INCLUDED, PROJECT
@@ -46,7 +47,8 @@ class _ModelBuilder:
         for file in files:
             for document in documents_in(file, load_context):
                 check(document.data, PROJECT, "", SourceMap(document.locations), is_partial=True)
-                model = self._merge_document(model, document, load_context, (*trail, file))
+                merged = _with_jobs_as_services(document, model)
+                model = self._merge_document(model, merged, load_context, (*trail, file))
         data = dict(model.data)
         data["services"] = {
             name: _resolve_service(each, load_context)
@@ -118,6 +120,38 @@ class _ModelBuilder:
             inner = replace(load_context, directory=directory, variables=variables)
             self._included[key] = self.model(files, inner, trail)
         return self._included[key]
+
+
+def _with_jobs_as_services(document: Document, earlier: Model) -> Document:
+    """Moves the jobs to the services, because they are merged and resolved in the same way."""
+    jobs = document.data.get("jobs")
+    if not jobs:
+        return document
+    services = dict(document.data.get("services") or {})
+    known = earlier.data.get("services", {})
+    for name, job in jobs.items():
+        if name in services or (name in known and TRIGGERS not in known[name]):
+            message = "has the same name as a service: rename one of them"
+            raise SourceMap(document.locations).error(f"jobs.{name}", message)
+        keys = dict(job or {})
+        if "triggers" not in keys and name not in known:
+            message = "has no `triggers`: set `manual: true` or a `schedule` there"
+            raise SourceMap(document.locations).error(f"jobs.{name}", message)
+        triggers = keys.pop("triggers", None) or {}
+        services[name] = {**keys, TRIGGERS: {**triggers, "job": True}}  # It must not be empty.
+    data = {key: each for key, each in document.data.items() if key != "jobs"}
+    moved = {
+        f"services{path.removeprefix('jobs')}": location
+        for path, location in document.locations.items()
+        if path.startswith("jobs.")
+    }
+    return Document(
+        data={**data, "services": services},
+        locations={**document.locations, **moved},
+        removed=tuple(
+            ("services", *p[1:]) if p[0] == "jobs" and p[1:] else p for p in document.removed
+        ),
+    )
 
 
 def _resolve_service(service: Mapping[str, Any], load_context: LoadContext) -> dict[str, Any]:

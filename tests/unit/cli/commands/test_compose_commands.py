@@ -158,9 +158,10 @@ def test_all_errors_are_reported_and_nothing_is_deployed(
     assert ran == CliResult(
         1,
         "",
-        "warren: compose.yaml:3: services.a.uts: each task has its own hostname: remove this key\n"
-        f"compose.yaml:6: services.b.volumes[0]: {socket}: the nodes do not run Docker. Remove "
-        "the service, or configure it to work without Docker\n",
+        f"warren: compose.yaml:6: services.b.volumes[0]: {socket}: the nodes do not run Docker, "
+        "and b only watches it: leave it out with --without-docker-socket (in Ansible, "
+        "without_docker_socket: true)\n"
+        "compose.yaml:3: services.a.uts: each task has its own hostname: remove this key\n",
     )
     assert manager.calls == ["ListServices", "ListVolumes"]
 

@@ -1,9 +1,11 @@
 """Tests deploying jobs and global services from a Compose file with the real manager."""
 
+from datetime import timedelta
 from pathlib import Path
 
 import pytest
-from warren.model.jobs import JobPolicy, RunState
+import yaml
+from warren.model.jobs import Concurrency, JobPolicy, RunState
 from warren.model.services import ServiceMode
 
 from tests.in_memory.manager import InMemoryManager
@@ -96,3 +98,71 @@ def test_a_global_service_is_declared(warren: Run, manager: InMemoryManager, key
 
     assert ran.code == 0, ran.err
     assert manager.state.services["shop-agent"].spec.mode is ServiceMode.GLOBAL
+
+
+def write_jobs(*jobs: str) -> None:
+    lines = "".join(f"  {each}\n" for each in jobs)
+    Path("compose.yaml").write_text(f"name: shop\nservices: {{web: {{image: w}}}}\njobs:\n{lines}")
+
+
+@pytest.mark.parametrize(
+    ("triggers", "policy"),
+    [
+        ("manual: true", JobPolicy(backoff_limit=0)),
+        (
+            "schedule: [{cron: '0 3 * * *', timezone: Europe/Paris, missed_fires: skip}]",
+            JobPolicy(
+                backoff_limit=0,
+                schedule="0 3 * * *",
+                time_zone="Europe/Paris",
+                concurrency=Concurrency.FORBID,
+                starting_deadline=timedelta(minutes=1),
+            ),
+        ),
+    ],
+)
+def test_a_top_level_job_becomes_a_job(
+    warren: Run, manager: InMemoryManager, triggers: str, policy: JobPolicy
+) -> None:
+    write_jobs(f"clean: {{image: 'c:1', command: rm -r old, triggers: {{{triggers}}}}}")
+
+    ran = warren("compose", "up")
+
+    assert ran.code == 0, ran.err
+    job = manager.state.services["shop-clean"]
+    assert (job.spec.job, job.spec.args, job.runs) == (policy, ("rm", "-r", "old"), ())
+    printed = yaml.safe_load(warren("compose", "config").out)
+    assert (list(printed["services"]), list(printed["jobs"])) == (["web"], ["clean"])
+
+
+@pytest.mark.parametrize(
+    ("job", "reason"),
+    [
+        ("web: {image: c, triggers: {manual: true}}", "has the same name as a service"),
+        ("clean: {image: c}", "has no `triggers`"),
+        ("clean: {image: c, triggers: {schedule: ['@daily', '@hourly']}}", "has one schedule"),
+        ("clean: {image: c, triggers: {schedule: [{timezone: UTC}]}}", "has no `cron`"),
+        (
+            "clean: {image: c, triggers: {schedule: [{cron: '@daily', concurrency: queue}]}}",
+            "queue",
+        ),
+    ],
+)
+def test_a_job_that_would_behave_differently_is_rejected(
+    warren: Run, job: str, reason: str
+) -> None:
+    write_jobs(job)
+
+    ran = warren("compose", "up")
+
+    assert ran.code == 1
+    assert "warren: compose.yaml:4: " in ran.err
+    assert reason in ran.err
+
+
+def test_a_swarm_job_that_has_succeeded_is_not_restarted(
+    warren: Run, manager: InMemoryManager
+) -> None:
+    up(warren, "seed: {image: s, deploy: {mode: replicated-job, restart_policy: {condition: any}}}")
+
+    assert manager.state.services["shop-seed"].spec.restart.condition.value == "on_failure"

@@ -200,14 +200,14 @@ def test_a_swarm_service_is_restarted_after_any_exit() -> None:
 def test_all_errors_are_reported_together_with_line_and_key() -> None:
     converted = convert_services(
         {
-            "web": {"build": {"context": "/x"}, "pid": "host", "logging": {"driver": "syslog"}},
+            "web": {"build": {"context": "/x"}, "uts": "host", "logging": {"driver": "syslog"}},
             "api": {"image": "api:1", "network_mode": "container:web", "stop_signal": "SIGTREM"},
             "old": {"image": "old:1", "ulimits": {"nofiles": 9}, "container": "x"},
         }
     )
 
     assert [str(each) for each in converted.refusals] == [
-        "compose.yaml:4: services.web.pid: tasks cannot share a PID namespace: remove this key",
+        "compose.yaml:4: services.web.uts: each task has its own hostname: remove this key",
         "compose.yaml:7: services.api.network_mode: container:web: each task has its own network "
         "namespace: remove this key, and connect to it by name instead of localhost",
         "compose.yaml:8: services.api.stop_signal: 'SIGTREM' is not a signal (did you mean "
@@ -220,8 +220,8 @@ def test_all_errors_are_reported_together_with_line_and_key() -> None:
 
 
 def test_a_key_shared_by_many_services_is_reported_once() -> None:
-    services = {name: {"image": "a:1", "tty": True, "pid": "host"} for name in "abc"}
-    paths = [f"services.{name}.{key}" for name in services for key in ("tty", "pid")]
+    services = {name: {"image": "a:1", "tty": True, "uts": "host"} for name in "abc"}
+    paths = [f"services.{name}.{key}" for name in services for key in ("tty", "uts")]
     locations = dict.fromkeys(paths, SourceLocation(file="x.yaml", line=1))
 
     converted = convert(Project(name="x", directory="/x", services=services, locations=locations))
@@ -233,7 +233,7 @@ def test_a_key_shared_by_many_services_is_reported_once() -> None:
     with pytest.raises(InvalidInput) as error:
         converted.raise_for_errors()
     assert str(error.value) == (
-        "x.yaml:1: services.a.pid (and 2 more): tasks cannot share a PID namespace: remove this key"
+        "x.yaml:1: services.a.uts (and 2 more): each task has its own hostname: remove this key"
     )
 
 

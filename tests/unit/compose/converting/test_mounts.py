@@ -196,8 +196,8 @@ def test_a_directory_that_is_created_at_run_time_becomes_a_volume(
         (
             bind("/var/run/docker.sock", "/var/run/docker.sock"),
             None,
-            "/var/run/docker.sock: the nodes do not run Docker. Remove the service, or configure "
-            "it to work without Docker",
+            "/var/run/docker.sock: the nodes do not run Docker: if web works without it, use "
+            "--without-docker-socket (in Ansible, without_docker_socket: true)",
         ),
         (
             bind("/home/me/media", "/media", read_only=True),
@@ -206,9 +206,9 @@ def test_a_directory_that_is_created_at_run_time_becomes_a_volume(
             "named volume, or a directory such as /srv/NAME",
         ),
         (
-            bind("/dev/ttyUSB0", "/dev/ttyUSB0"),
+            bind("/dev", "/dev"),
             None,
-            "/dev/ttyUSB0 is a device: list it under devices",
+            "/dev is a device: list it under devices",
         ),
         (
             {"type": "volume", "source": "data", "target": "/dev/data"},
@@ -397,3 +397,16 @@ def test_a_global_service_cannot_mount_a_local_volume() -> None:
         "compose.yaml:5: services.web.volumes[0]: a volume is on one node, but a global service "
         "has a task on every node: use a node path, such as /srv/NAME"
     ]
+
+
+def test_a_mounted_device_becomes_a_device() -> None:
+    manifest, _ = convert_web(volumes=[bind("/dev/dri", "/dev/dri")])
+
+    assert manifest["security"]["devices"] == [{"path": "/dev/dri"}]
+
+
+@pytest.mark.parametrize("target", ["/docker-entrypoint-initdb.d", "/var/lib/postgresql/9.6"])
+def test_a_missing_folder_with_a_dot_in_its_name_is_not_taken_for_a_file(target: str) -> None:
+    manifest, _ = convert_web(volumes=[bind(f"{DIRECTORY}/init", target)])
+
+    assert manifest == {"mounts": [{"source": "shop-init", "target": target}]}

@@ -38,12 +38,12 @@ def test_a_dependency_cycle_is_reported_with_the_other_errors() -> None:
     converted = convert_services(
         {
             "a": {"image": "a:1", "depends_on": {"b": depends}, "tty": True},
-            "b": {"image": "b:1", "depends_on": {"a": depends}, "pid": "host"},
+            "b": {"image": "b:1", "depends_on": {"a": depends}, "uts": "host"},
         }
     )
 
     assert [str(each) for each in converted.refusals] == [
-        "compose.yaml:8: services.b.pid: tasks cannot share a PID namespace: remove this key",
+        "compose.yaml:8: services.b.uts: each task has its own hostname: remove this key",
         "services: depends_on has a cycle: shop-a waits for shop-b waits for shop-a",
     ]
 
