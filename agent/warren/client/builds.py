@@ -186,8 +186,8 @@ def _is_built(
     if options.is_forced or ownership is None:
         return True
     try:
-        if pushed := client.find_pushed_image(build.image):
-            return bool(pushed.image.source_hashes)
+        if client.find_pushed_image(build.image):
+            return True
         deployed = containers.all_images(client.get_service(build.service).service.spec)
     except Unsupported:  # The managers cannot store images yet.
         return False
@@ -394,6 +394,7 @@ def _push(
 ) -> BuildResult:
     # If a file was edited during the build, nobody knows which version the image contains.
     source_hash = image.source_hash if image.current_hash() == image.source_hash else ""
+    warning = f"image {image.name}: sources changed during the build; the next run builds again"
     action = f"pushing {image.name}"
     options.on_bytes(action, 0)
     pushed = client.push_image(
@@ -407,5 +408,5 @@ def _push(
         digest=pushed.digest,
         changed=pushed.changed,
         sent_bytes=pushed.sent_bytes,
-        warnings=pushed.warnings,
+        warnings=(*pushed.warnings, *(() if source_hash else (warning,))),
     )

@@ -98,6 +98,21 @@ def test_a_change_is_planned_built_and_reverted_without_a_build(
     assert images(manager) == before
 
 
+def test_sources_that_change_during_a_build_are_built_again(
+    warren: Run, project: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    editing = f'[ "$1" = build ] && echo 2 > web/index.html\nexec {shutil.which("buildah")} "$@"'
+    write_files(project, {"bin/buildah": f"#!/bin/sh\n{editing}"})
+    (project / "bin/buildah").chmod(0o755)
+    monkeypatch.setenv("PATH", str(project / "bin"), prepend=":")
+
+    output = up(warren).err
+    write_files(project, SOURCES)
+
+    assert "sources changed during the build" in output
+    assert "would be built" in up(warren, "--dry-run").err
+
+
 def test_a_failed_build_changes_nothing(warren: Run, manager: InMemoryManager) -> None:
     broken = {"context": "web", "dockerfile_inline": "FROM scratch\nCOPY absent /"}
     define(a={"build": "web"}, b={"build": broken}, db={"image": "db:1"})
