@@ -189,7 +189,10 @@ def error_line(output: str) -> str:
     # An inventory plugin reports the cause as a warning, before an error without it.
     causes = (line for line in lines if "with 'yaml' plugin" in line or "ERROR" in line)
     line = next(causes, lines[-1] if lines else "Ansible ended without a message")
-    return line.removeprefix("[ERROR]: ").removeprefix("[WARNING]: ")
+    following = lines[lines.index(line) :] if lines else []
+    origins = (each.removeprefix("Origin: ") for each in following if each.startswith("Origin: /"))
+    message = line.removeprefix("[ERROR]: ").removeprefix("[WARNING]: ")
+    return next((f"{origin}: {message}" for origin in origins), message)
 
 
 @dataclass(slots=True)

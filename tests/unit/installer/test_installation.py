@@ -89,6 +89,15 @@ def test_an_unreachable_host_is_one_line(config: Path, host: Path, capsys: Captu
     assert not config.exists()
 
 
+def test_a_broken_inventory_is_reported_with_its_line(config: Path, capsys: Capture) -> None:
+    path = config / "inventories/warren/hosts.yml"
+    contexts.write_private(path, "warren_managers:\n  hosts: ]\n")
+
+    assert main(["init", "box"]) == 1
+
+    assert f": {path}:2:10: " in capsys.readouterr().err
+
+
 def test_a_cluster_with_another_inventory_is_left_alone(capsys: Capture) -> None:
     contexts.write_private(contexts.path_of("warren"), "")
 
