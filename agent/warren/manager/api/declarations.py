@@ -22,7 +22,7 @@ from warren.manager.api.services import ServicesApi
 from warren.manager.api.volumes import VolumesApi
 from warren.manager.api.writes import Decide, WriteIntent, WriteOptions, execute_write
 from warren.manager.authorization import ApiCaller
-from warren.manager.context import ManagerContext, ensure_secret_keys
+from warren.manager.context import ManagerContext, cluster_of, ensure_secret_keys
 from warren.manager.time_slices import TimeSlicer, detached, map_sliced
 from warren.model.declarations import Ownership, PrunedObject
 from warren.model.errors import FailedPrecondition, InvalidInput
@@ -30,6 +30,7 @@ from warren.model.provenance import ManifestKeys, ObjectKey, ObjectKind, Provena
 from warren.state import provenances, versions
 from warren.state.cluster import ClusterState
 from warren.state.commands import Transaction
+from warren.store import encryption
 
 SECTION_ITEMS_MAX = 10_000
 """The maximum number of objects of one kind. A declaration is one log entry, which more would not
@@ -99,6 +100,10 @@ class DeclarationsApi:
         async def decide(
             state: ClusterState, options: WriteOptions
         ) -> WriteIntent[_DeclarationResult]:
+            if request.secrets and state.secret_keys is None:
+                # In a dry run of the first secret, routes must still be able to read its value.
+                keys = encryption.new_keys(cluster_of(state).id, self._context.now())
+                state = replace(state, secret_keys=keys)
             return await self._combined_intent(detached(state), options, parts, ownership, declared)
 
         exclusive = len(parts) >= LARGE_DECLARATION_PARTS
