@@ -6,6 +6,7 @@ ansible-runner is imported only for a run, because only the `warren-ansible` pac
 import contextlib
 import importlib.util
 import os
+import re
 import shlex
 import shutil
 import signal
@@ -185,14 +186,13 @@ def run(
 
 def error_line(output: str) -> str:
     """Returns the line of Ansible's output that best explains why it failed."""
+    if found := re.search(r"^(YAML parsing failed: .*)\nOrigin: (/.*)", output, re.MULTILINE):
+        return f"{found[2]}: {found[1]}"
     lines = [line.strip() for line in output.splitlines() if line.strip()]
     # An inventory plugin reports the cause as a warning, before an error without it.
     causes = (line for line in lines if "with 'yaml' plugin" in line or "ERROR" in line)
     line = next(causes, lines[-1] if lines else "Ansible ended without a message")
-    following = lines[lines.index(line) :] if lines else []
-    origins = (each.removeprefix("Origin: ") for each in following if each.startswith("Origin: /"))
-    message = line.removeprefix("[ERROR]: ").removeprefix("[WARNING]: ")
-    return next((f"{origin}: {message}" for origin in origins), message)
+    return line.removeprefix("[ERROR]: ").removeprefix("[WARNING]: ")
 
 
 @dataclass(slots=True)
