@@ -10,6 +10,7 @@ from warren.swarm import (
     placements,
     plan_text,
     plans,
+    proxies,
     secrets_template,
     stacks,
     volume_text,
@@ -41,26 +42,33 @@ class ImportResult:
         )
 
 
-def convert_swarm(swarm: Swarm, directory: str, selected: Sequence[str] = ()) -> ImportResult:
+def convert_swarm(
+    swarm: Swarm, directory: str, selected: Sequence[str] = (), *, keep_proxy: bool = False
+) -> ImportResult:
     """Converts a Swarm to manifests and a migration plan.
 
     If `selected` is given, only those stacks get a directory, but the plan still covers all stacks.
     Raises NotFound for an unknown stack.
     """
     requirements = placements.from_swarm(swarm)
-    found = tuple(checks.with_notes(swarm, stacks.from_swarm(swarm, directory), requirements))
+    routed = proxies.with_routes(stacks.from_swarm(swarm, directory), keep_proxy=keep_proxy)
+    found = tuple(checks.with_notes(swarm, routed, requirements))
     known = {name for stack in found for name in (stack.name, stack.old) if name}
     for name in selected:
         if name not in known:
             there = ", ".join(stack.old or stack.name for stack in found)
             raise NotFound(f"stack {name} not found in the Swarm; available stacks: {there}")
-    # The others contain only plugins.
+    # The others contain only plugins or the proxy.
     running = [stack for stack in found if stack.project.services]
     steps = plans.steps(swarm, running, requirements)
     if not steps:
         raise FailedPrecondition("the Swarm has no node that is ready")
     places = plans.targets(steps)
-    made = {stack.name: manifests.generate(swarm, stack, requirements, places) for stack in found}
+    has_edges = proxies.needs_edges(found)
+    made = {
+        stack.name: manifests.generate(swarm, stack, requirements, places, has_edges=has_edges)
+        for stack in found
+    }
     chosen = tuple(
         each for each in running if not selected or {each.name, each.old} & set(selected)
     )

@@ -12,7 +12,12 @@ _MANAGERS = 3
 
 
 def addition(
-    swarm: Swarm, joined: Sequence[SwarmNode], paths: Sequence[str], *, host_network: bool = False
+    swarm: Swarm,
+    joined: Sequence[SwarmNode],
+    paths: Sequence[str],
+    *,
+    host_network: bool = False,
+    is_edge: bool = False,
 ) -> Iterator[str]:
     """Yields the inventory lines for the last joined host, and for any new managers.
 
@@ -25,6 +30,8 @@ def addition(
     yield "warren_workers:"
     yield "  hosts:"
     yield f"    {joined[-1].name}: {_flow(_variables(swarm, joined[-1]))}"
+    if is_edge:
+        yield from ("warren_edges:", "  hosts:", f"    {joined[-1].name}:")
     if len(joined) == 1 and (paths or host_network):
         yield "all:"
         yield "  vars:"

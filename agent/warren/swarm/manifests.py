@@ -13,6 +13,7 @@ import yaml
 from warren.compose.converting import ConvertedProject, Diagnostic, convert
 from warren.compose.converting.files import LocalFile, PathContents, PathReader
 from warren.compose.converting.names import project_scoped, resource_name
+from warren.compose.converting.proxies.ingress import Ingress
 from warren.compose.project import Note
 from warren.swarm import jobs, placements
 from warren.swarm.clusters import Swarm
@@ -23,6 +24,8 @@ SERVICES = "services.yml"
 VOLUMES = "volumes.yml"
 """The file for volumes. It is separate because data is copied before the services start."""
 UNDECIDED = "undecided/other-services.yml"
+_USERS = "users"
+"""The directory for the password hashes that the labels of a proxy contained."""
 _WIDTH = 100
 
 
@@ -48,10 +51,16 @@ ManifestsByStack = Mapping[str, Manifests]
 
 
 def generate(
-    swarm: Swarm, stack: SwarmStack, requirements: Placements, places: Mapping[str, str]
+    swarm: Swarm,
+    stack: SwarmStack,
+    requirements: Placements,
+    places: Mapping[str, str],
+    *,
+    has_edges: bool = False,
 ) -> Manifests:
     """Generates a stack's manifests. `places` maps Warren volume names to their target nodes."""
-    converted = convert(stack.project, _config_lookup(stack), from_swarm=True)
+    ingress = Ingress(has_edges=has_edges)
+    converted = convert(stack.project, config_lookup([stack]), from_swarm=True, ingress=ingress)
     undecided_services, undecided_volumes = _undecided_names(stack, converted)
     shared = {volume.new for volume in stack.volumes if _has_foreign_users(stack, volume)}
     volumes = [
@@ -69,12 +78,15 @@ def generate(
         {"name": each["name"], "src": f"{CONFIGS}/{each['name']}"}
         for each in converted.sections["configs"]
     ]
+    users = {each["name"]: each["value"] for each in converted.sections["secrets"]}
+    secrets = [{"name": name, "src": f"{_USERS}/{name}"} for name in users]
     found = {
-        SERVICES: {"services": ready, "configs": configs},
+        SERVICES: {"services": ready, "configs": configs, "secrets": secrets},
         VOLUMES: {"volumes": known},
         UNDECIDED: {"services": waiting, "volumes": unknown},
     }
     files = {name: _text(stack, name, sections) for name, sections in found.items()}
+    files |= {f"{_USERS}/{name}": text for name, text in users.items()}
     return Manifests(
         files={name: text.encode() for name, text in files.items() if text} | dict(stack.files),
         undecided=tuple(each["name"] for each in waiting),
@@ -121,13 +133,17 @@ def _is_about_mode(note: Note) -> bool:
     return isinstance(note, Diagnostic) and note.path.endswith(".deploy.mode")
 
 
-def _config_lookup(stack: SwarmStack) -> PathReader:
-    """Returns a file lookup that finds only the stack's configs.
+def config_lookup(stacks: Iterable[SwarmStack]) -> PathReader:
+    """Returns a file lookup that finds only the stacks' configs.
 
     The paths that services mount are on the nodes, so files at those paths on this host are
     irrelevant.
     """
-    contents = {f"{stack.project.directory}/{name}": data for name, data in stack.files.items()}
+    contents = {
+        f"{stack.project.directory}/{name}": data
+        for stack in stacks
+        for name, data in stack.files.items()
+    }
 
     def look(path: str) -> PathContents | None:
         return (

@@ -71,6 +71,7 @@ def render(
         *_unreachable_hosts(swarm),
         _prerequisites(swarm, stacks, stack_manifests),
         *_ports(steps),
+        *_host_names(steps),
         *_shared_networks(stacks),
         *(
             step_text.render(swarm, steps, number, stack_manifests)
@@ -183,6 +184,24 @@ def _ports(steps: Sequence[Step]) -> Iterator[str]:
             "it.\n"
         )
         yield markdown.table(("port", "stack", "step"), rows)
+
+
+def _host_names(steps: Sequence[Step]) -> Iterator[str]:
+    rows = [
+        (f"`{host}`", stack.name, f"[{number}](#step-{number})")
+        for number, step in enumerate(steps, 1)
+        for move in step.moves
+        for stack in move.stacks
+        for host in stack.hosts
+    ]
+    if rows:
+        yield "## Host names\n"
+        yield "The proxy does not move, and keeps ports 80 and 443 on the Swarm's hosts. Each host"
+        yield "that joins Warren becomes an edge node, which serves routes on these ports. A name"
+        yield "must point at the Swarm's hosts until its step, and at Warren's hosts after it, so"
+        yield "move stacks that share a name one right after the other. For HTTPS, set"
+        yield "`warren_acme_email` before the first step (docs/https.md).\n"
+        yield markdown.table(("host name", "stack", "step"), rows)
 
 
 def _shared_networks(stacks: Sequence[SwarmStack]) -> Iterator[str]:

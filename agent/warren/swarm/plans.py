@@ -6,7 +6,8 @@ move last.
 
 A stack that is tied to a host is stopped before that host leaves. A stack starts in Warren only
 when the hosts there can run all of its tasks, and the hosts that a stopped stack is waiting for
-move next. Stacks that share a volume or config move together.
+move next. Stacks that share a volume or config move together. A stack behind a reverse proxy is
+also tied to the hosts that the proxy needs.
 """
 
 import math
@@ -15,7 +16,15 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from warren.swarm import placements
-from warren.swarm.clusters import Swarm, SwarmNode, nested
+from warren.swarm.clusters import (
+    ApiObject,
+    Swarm,
+    SwarmNode,
+    container_of,
+    items,
+    nested,
+    replicas_of,
+)
 from warren.swarm.placements import Placements
 from warren.swarm.stacks import MountedVolume, SwarmStack, grouped, volume_groups
 
@@ -144,6 +153,12 @@ def _shared_resources(stack: SwarmStack) -> set[tuple[str, str]]:
     return {(kind, each["name"]) for kind, section in sections for each in section.values()}
 
 
+def _has_volume(service: ApiObject) -> bool:
+    """Returns True if a replicated service mounts a volume."""
+    mounts = items(container_of(service), "Mounts")
+    return bool(replicas_of(service)) and any(m.get("Type", "volume") == "volume" for m in mounts)
+
+
 def _apply_order(stack: SwarmStack) -> tuple[int, str]:
     """Counts the configs that a stack uses from other stacks, which must be applied first."""
     return sum(bool(each.get("external")) for each in stack.project.configs.values()), stack.name
@@ -225,7 +240,11 @@ class _Planner:
             needed = {
                 key for each in unit.volumes if each.is_local for key in self._data_hosts(each)
             }
-            for placement in (self._requirements[key] for key in unit.services):
+            proxies = {key for stack in unit.stacks for key in stack.proxies}
+            for key in proxies:
+                if _has_volume(self._swarm.services[key]):  # It holds the certificates.
+                    needed |= placements.data_hosts([self._requirements[key]])
+            for placement in (self._requirements[key] for key in (*unit.services, *proxies)):
                 left = placement.eligible & state.swarm.keys()
                 needed |= placement.pinned
                 needed |= left if len(left) == 1 and placement.host_count else set()

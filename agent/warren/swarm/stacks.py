@@ -82,6 +82,10 @@ class SwarmStack:
     project: Project
     files: Mapping[str, bytes] = field(default_factory=dict)
     """The contents of the stack's configs, by path in its directory."""
+    hosts: tuple[str, ...] = ()
+    """The host names that the stack's routes serve, including the routes that were refused."""
+    proxies: tuple[str, ...] = ()
+    """The IDs of the services that serve those host names in the Swarm, and are not imported."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -3,7 +3,7 @@
 import shlex
 from collections.abc import Iterable, Iterator, Sequence
 
-from warren.swarm import inventories, manifests, markdown, secrets_template, volume_text
+from warren.swarm import inventories, manifests, markdown, proxies, secrets_template, volume_text
 from warren.swarm.clusters import Swarm, SwarmNode, container_of, replicas_of
 from warren.swarm.manifests import Manifests, ManifestsByStack
 from warren.swarm.plans import StackMove, Step
@@ -29,7 +29,8 @@ def render(
     paths = sorted({path for each in stack_manifests.values() for path in each.bind_paths})
     lines += [f"Save this as `$inventory/step-{number}.yml`, then join the host to Warren:", ""]
     is_on_host = any(each.uses_host_network for each in stack_manifests.values())
-    inventory = inventories.addition(swarm, joined, paths, host_network=is_on_host)
+    is_edge = proxies.needs_edges(_started(steps))
+    inventory = inventories.addition(swarm, joined, paths, host_network=is_on_host, is_edge=is_edge)
     lines += [markdown.block(inventory, "yaml")]
     stored = number == 1 and has_secrets(swarm, _started(steps))
     joins = [_playbook("site.yml"), "warren node ls"]
@@ -78,8 +79,9 @@ def _clients(steps: Sequence[Step], number: int) -> Iterator[str]:
     ports.
     """
     stopped = {stack.name for step in steps[:number] for stack in step.stopped}
-    running = (stack for stack in _started(steps[number - 1 :]) if stack.name not in stopped)
-    if ports := set(published_ports(running)):
+    running = [stack for stack in _started(steps[number - 1 :]) if stack.name not in stopped]
+    proxied = ("80/tcp", "443/tcp") if proxies.needs_edges(running) else ()
+    if ports := {*published_ports(running), *proxied}:
         hosts = ", ".join(step.node.address for step in steps[number:])
         yield (
             f"Redirect clients that reach {', '.join(sorted(ports))} through this host to another "
@@ -136,6 +138,11 @@ def _move(
         )
     if ports := published_ports(move.stacks, "host"):
         yield f"Point clients of {', '.join(ports)} at the hosts on which the tasks now run.\n"
+    if routed := [f"`{host}`" for stack in move.stacks for host in stack.hosts]:
+        hosts = ", ".join(node.address for node in joined)
+        yield f"Point the DNS records of {', '.join(routed)} at the Warren hosts: {hosts}."
+        yield "A certificate can be issued only after that. Check `warren route ls`, and run"
+        yield "`warren certificate renew HOST` to retry a failed order at once.\n"
     if stops and not has_data:
         yield "Once it works in Warren, stop it in the Swarm:\n"
         yield markdown.block(stops)

@@ -39,6 +39,8 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
         action="store_true",
         help="show which files would be written without writing them",
     )
+    help_text = "import a reverse proxy as a service instead of converting its labels to routes"
+    parser.add_argument("--keep-proxy", action="store_true", help=help_text)
     help_text = "overwrite files that you have edited"
     parser.add_argument("--force", action="store_true", help=help_text)
 
@@ -50,7 +52,9 @@ def import_swarm(options: Options) -> int:
     directory = Path(options.directory)
     merged = snapshots.merge(clusters.validate(_sections(options)), snapshots.read(directory))
     swarm = clusters.parse(merged.sections, merged.left)
-    found = importer.convert_swarm(swarm, str(directory.absolute()), options.stack)
+    found = importer.convert_swarm(
+        swarm, str(directory.absolute()), options.stack, keep_proxy=options.keep_proxy
+    )
     actions = outputs.plan_actions(directory, found.files, force=options.force)
     if not options.dry_run:
         outputs.write(directory, found.files, actions)

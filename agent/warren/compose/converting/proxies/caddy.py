@@ -20,7 +20,7 @@ def is_proxy(container: Container) -> bool:
     return container.image == "caddy-docker-proxy" or container.words[-1:] == ["docker-proxy"]
 
 
-def routers(containers: Sequence[Container]) -> Iterator[Router]:
+def routers(proxy: Container | None, containers: Sequence[Container]) -> Iterator[Router]:
     """Yields a router for each address of each site."""
     for container in containers:
         for name, site in container.labels.sections().items():
@@ -33,6 +33,7 @@ def routers(containers: Sequence[Container]) -> Iterator[Router]:
                 )
                 try:
                     _fill(router, address, site, container)
+                    _read_proxy(router, proxy)
                 except Unconvertible as error:
                     router.refusal, router.is_guard = str(error), True
                 yield router
@@ -62,6 +63,14 @@ def _fill(router: Router, address: str, site: Settings, container: Container) ->
             raise Unconvertible(f"its directive {name} may restrict access")
         elif name != "reverse_proxy" or len(options) > 1:
             router.notes.append(f"loses the options of its directive {name}")
+
+
+def _read_proxy(router: Router, proxy: Container | None) -> None:
+    if proxy is None:
+        return
+    proxy.restrict_to_own_addresses(router)
+    if "caddyfile" in " ".join((*proxy.environment, *proxy.words)).lower():
+        raise Unconvertible(f"the Caddyfile of {proxy.key} is not converted")
 
 
 def _users(container: Container, options: Settings) -> Iterator[str]:

@@ -8,9 +8,10 @@ from typing import Any
 
 from warren.compose.converting.files import PathReader
 from warren.compose.converting.proxies import settings
-from warren.compose.converting.proxies.routers import Router
+from warren.compose.converting.proxies.routers import LOOPBACK, LOOPBACK_NOTE, Router, Unconvertible
 from warren.compose.converting.proxies.settings import Settings
 from warren.compose.project import Project
+from warren.model import port_spans
 from warren.model.secrets import SECRETS_ROOT
 
 _IMAGE_PORTS = {
@@ -110,6 +111,11 @@ class Container:
         paths = (str(each.get(key)) for each in mounts for key in ("source", "target"))
         return any(re.search(r"(docker|podman)\.sock$|docker_engine$", path) for path in paths)
 
+    @property
+    def is_socket_proxy(self) -> bool:
+        """True if the service offers a filtered view of Docker's API."""
+        return bool(re.search("socket-?proxy|^docker-?proxy", self.image)) and self.mounts_socket
+
     def guess_port(self, router: Router, key: str) -> None:
         """Sets the port of a router for which the file names none, and adds a note."""
         check = " ".join(map(str, (self.compose.get("healthcheck") or {}).get("test") or ()))
@@ -119,6 +125,22 @@ class Container:
         router.notes.append(
             f"names no port, so port {router.port} is assumed: set {key} if the image uses another"
         )
+
+    def restrict_to_own_addresses(self, router: Router) -> None:
+        """Keeps the restriction of a proxy that is not published on all addresses."""
+        addresses = {str(each.get("host_ip") or "") for each in self.compose.get("ports") or ()}
+        if self.compose.get("network_mode") == "host" or addresses & {"", "0.0.0.0", "::"}:
+            return
+        if not addresses or not all(map(port_spans.is_loopback, addresses)):
+            raise Unconvertible("the proxy is not published on all addresses, as edge nodes are")
+        router.allow(LOOPBACK)
+        router.notes.append(LOOPBACK_NOTE)
+
+    def mentions(self, other: "Container") -> bool:
+        """Returns True if a variable or an argument has the address of the other service."""
+        text = " ".join((*self.environment.values(), *self.words)).lower()
+        found = re.findall(r"://([\w.-]+)|([\w.-]+):[0-9]", text)
+        return bool(other.host_names & {name for pair in found for name in pair})
 
     def mounts(self, path: str) -> bool:
         """Returns True if the file, or a directory above it, is mounted into the container."""

@@ -7,9 +7,8 @@ import yaml
 
 from warren.compose.converting import names
 from warren.compose.converting.proxies.containers import Container
-from warren.compose.converting.proxies.routers import LOOPBACK, Match, Router, Unconvertible
+from warren.compose.converting.proxies.routers import Match, Router, Unconvertible
 from warren.compose.converting.proxies.traefik_rules import wildcard_host
-from warren.model import port_spans
 from warren.model.web_addresses import clean_host
 
 _INTERNAL = ("127.0.0.0/8", "10.0.0.0/8", "192.168.0.0/16", "172.16.0.0/12", "fc00::/7")
@@ -130,11 +129,7 @@ def _set_tls(
 def _read_proxy(router: Router, host: str, proxy: Container) -> None:
     """Applies what the proxy's own ports and files say about a host."""
     router.is_guard = True
-    addresses = {str(each.get("host_ip") or "") for each in proxy.compose.get("ports") or ()}
-    if proxy.compose.get("network_mode") != "host" and not addresses & {"", "0.0.0.0", "::"}:
-        if not addresses or not all(map(port_spans.is_loopback, addresses)):
-            raise Unconvertible("the proxy is not published on all addresses, as edge nodes are")
-        router.allow(LOOPBACK)
+    proxy.restrict_to_own_addresses(router)
     users = proxy.files(f"{_ROOT}/htpasswd")
     if users is None or any(name.startswith(f"{_ROOT}/htpasswd/{host}_") for name in users):
         raise Unconvertible(f"it may have basic auth users in {_ROOT}/htpasswd of {proxy.key}")

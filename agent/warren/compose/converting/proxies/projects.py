@@ -46,12 +46,14 @@ class Proxied:
     """The keys of the proxies and their companions."""
     routed: frozenset[str] = frozenset()
     """The keys of the services that got routes."""
+    hosts: tuple[str, ...] = ()
+    """The hosts of all routers, including those that were refused."""
 
 
 def needs_ingress(project: Project) -> bool:
     """Returns True if the conversion may depend on the cluster's ingress."""
     return any(
-        each.image == "traefik"
+        traefik_proxy.is_traefik(each)
         or any(name.startswith(("traefik.", "caddy")) for name in each.labels)
         or any(name.startswith("VIRTUAL_HOST") for name in each.environment)
         or any(map(edge_ports.is_edge_port, each.compose.get("ports") or ()))
@@ -78,7 +80,7 @@ def convert(
     neighbors = [
         one for each in ingress.neighbors for one in containers.of_project(each, read_path)
     ]
-    proxies = [each for each in members if _is_proxy(each, members)]
+    proxies = _proxies(members)
     gone = [*proxies, *removal.companions(proxies, members)] if proxies else []
     left_out = tuple(each.key for each in gone)
     routers = [
@@ -87,8 +89,9 @@ def convert(
         if _is_wanted(each, project, left_out)
     ]
     found = routes.convert(routers, ingress)
-    _report(routers, found, diagnostics, is_strict=bool(proxies))
+    _report(routers, found, diagnostics, is_strict=bool(proxies or _proxies(neighbors)))
     _report_proxies(proxies, gone, members, diagnostics)
+    _report_unrouted([each for each in members if each not in gone], routers, diagnostics)
     if found and ingress.has_edges is False:
         text = "the routes are not served until the cluster has an edge node (docs/ingress.md)"
         diagnostics.converted(found[0][0].source, text)
@@ -99,14 +102,17 @@ def convert(
     return Proxied(
         project=project,
         left_out=left_out,
+        hosts=tuple(sorted({m.host for r in routers if not r.is_redirect for m in r.matches})),
         routed=frozenset(_network_owner(project, router.service) for router, _ in found),
     )
 
 
-def _is_proxy(container: Container, members: Sequence[Container]) -> bool:
-    if traefik_proxy.find(container) is not None:
-        return True
-    return nginx_proxy.is_proxy(container, members) or caddy.is_proxy(container)
+def _proxies(members: Sequence[Container]) -> list[Container]:
+    return [
+        each
+        for each in members
+        if traefik_proxy.find(each) or nginx_proxy.is_proxy(each, members) or caddy.is_proxy(each)
+    ]
 
 
 def _routers(
@@ -116,20 +122,20 @@ def _routers(
     everyone = [*members, *neighbors]
     traefiks = [found for each in everyone if (found := traefik_proxy.find(each))]
     nginxes = [each for each in everyone if nginx_proxy.is_proxy(each, everyone)]
-    has_caddy = any(map(caddy.is_proxy, everyone))
-    is_elsewhere = not (traefiks or nginxes or has_caddy)
-    if is_elsewhere and not any(each.image == "traefik" for each in everyone):
+    caddies = [each for each in everyone if caddy.is_proxy(each)]
+    is_elsewhere = not (traefiks or nginxes or caddies)
+    if is_elsewhere and not any(traefik_proxy.is_traefik(each) for each in everyone):
         traefiks = [traefik_proxy.Traefik()]
     for proxy in traefiks:
         yield from traefik.routers(proxy, members, neighbors)
         for path in proxy.unread if proxy.container in members else ():
             assert proxy.container is not None
-            text = f"{path} cannot be read here, so its settings and routers are not converted"
+            text = f"{path} cannot be read here, so its access rules and routers are not converted"
             diagnostics.converted(f"services.{proxy.container.key}.volumes", text)
     for nginx in [None] if is_elsewhere else nginxes:
         yield from nginx_proxy.routers(nginx, members)
-    if is_elsewhere or has_caddy:
-        yield from caddy.routers(members)
+    for container in [None] if is_elsewhere else caddies:
+        yield from caddy.routers(container, members)
 
 
 def _is_wanted(router: Router, project: Project, left_out: Sequence[str]) -> bool:
@@ -196,10 +202,24 @@ def _report_proxies(
             else f"only {proxies[0].key} needs it"
         )
         diagnostics.converted(f"services.{each.key}", f"is left out: {text}")
-    for each in members if proxies else ():
-        is_enabled = each.labels.flag("traefik.enable") and each not in gone
-        if is_enabled and not any(re.search("routers|frontend", key) for key in each.labels):
-            text = "has no router: add a rule, unless the proxy's defaultRule applies"
+        for other in members:
+            if other not in gone and other.mentions(each):
+                text = f"refers to {each.key}, which is left out: use a public host name instead"
+                diagnostics.converted(f"services.{other.key}", text)
+
+
+def _report_unrouted(
+    members: Sequence[Container], routers: Sequence[Router], diagnostics: Diagnostics
+) -> None:
+    sources = {router.source for router in routers}
+    for each in members:
+        has_labels = any(re.search("routers|frontend", key) for key in each.labels)
+        if (
+            each.labels.flag("traefik.enable")
+            and not has_labels
+            and each.labels_path not in sources
+        ):
+            text = "define no router, so the service gets no route: add a rule for its host"
             diagnostics.converted(each.labels_path, text)
 
 

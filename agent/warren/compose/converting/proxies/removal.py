@@ -9,7 +9,6 @@ from warren.compose.converting.proxies.containers import Container
 from warren.compose.project import Project
 
 _COMPANION = re.compile(r"acme-companion|.*nginx-proxy-companion|docker-gen")
-_SOCKET_PROXY = re.compile(r".*(socket-?proxy|docker-?proxy)")
 
 
 def companions(proxies: Sequence[Container], containers: Sequence[Container]) -> list[Container]:
@@ -21,7 +20,7 @@ def companions(proxies: Sequence[Container], containers: Sequence[Container]) ->
     return found + [
         each
         for each in others
-        if _SOCKET_PROXY.fullmatch(each.image)
+        if each.is_socket_proxy
         and not each.compose.get("ports")
         and not any(_refers_to(other, each) for other in others if other is not each)
     ]

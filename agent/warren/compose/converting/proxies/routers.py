@@ -11,6 +11,7 @@ from warren.model.web_addresses import ANY_HOST
 RESTRICTIONS = ("allow", "users_secret", "forward_auth")
 """The route keys that restrict access."""
 LOOPBACK = ("127.0.0.0/8", "::1/128")
+LOOPBACK_NOTE = "admits only clients on an edge node itself, as the proxy is on loopback"
 
 
 class Unconvertible(Exception):

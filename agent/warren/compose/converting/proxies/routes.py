@@ -6,7 +6,7 @@ restrictions is refused, together with the routes that would receive its request
 
 import re
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from warren.compose.converting.proxies.ingress import Ingress
@@ -127,6 +127,10 @@ def _check_wider(candidate: Candidate, candidates: Sequence[Candidate]) -> None:
             raise Unconvertible(f"its rule excludes {path}, which a route cannot do")
     if match.is_exact and match.path != clean_path(match.path):
         raise Unconvertible(f"the exact path of a route cannot end with a slash, like {match.path}")
+    bare = Candidate(router=router, match=replace(match, path=clean_path(match.path)))
+    above = (each for each in siblings if each.covers(bare) and not _is_twin(each, candidate))
+    if bare.match != match and any(_is_stricter(each, candidate) for each in above):
+        router.notes.append(f"also gets the path {bare.match.path}, without the final slash")
     for each in siblings if router.is_diverted else ():
         is_same = each.router.service == router.service and not _is_twin(each, candidate)
         if is_same and _is_stricter(each, candidate):
@@ -206,14 +210,22 @@ def _check_free(candidate: Candidate, route: dict[str, Any], ingress: Ingress) -
 
 
 def _refuse_bypasses(candidates: Sequence[Candidate]) -> None:
-    """Refuses the routers that would get the requests of a refused guard, for the same service."""
+    """Refuses the routers that would get the requests of a refused guard."""
     guards = [each for each in candidates if each.router.refusal and each.router.is_guard]
     for guard in guards:
         for each in candidates:
-            hosts = (guard.match.host, each.match.host)
-            overlaps = hosts[0] in patterns_for(hosts[1]) or hosts[1] in patterns_for(hosts[0])
-            is_same = each.router.service == guard.router.service
-            # Requests for a refused HTTP router are redirected to HTTPS, which had its own rules.
-            is_exposed = guard.router.is_secure or not each.router.is_secure
-            if overlaps and is_same and is_exposed and not each.router.refusal:
+            if not each.router.refusal and _inherits(each, guard):
                 each.router.refusal = f"it would get the requests of {guard.router.title}"
+
+
+def _inherits(candidate: Candidate, guard: Candidate) -> bool:
+    mine, theirs = candidate.match, guard.match
+    if theirs.host == ANY_HOST and candidate.router.service != guard.router.service:
+        return False
+    if candidate.router.is_secure != guard.router.is_secure:
+        if candidate.router.is_secure:
+            return False  # The requests are redirected to HTTPS, which had its own rules.
+    elif candidate.router.priority > guard.router.priority > 0:
+        return False
+    is_host = mine.host in patterns_for(theirs.host) or theirs.host in patterns_for(mine.host)
+    return is_host and (mine.path.startswith(theirs.path) or theirs.path.startswith(mine.path))

@@ -9,6 +9,7 @@ from warren.compose.converting.proxies import traefik_rules, traefik_v1
 from warren.compose.converting.proxies.containers import Container
 from warren.compose.converting.proxies.routers import (
     LOOPBACK,
+    LOOPBACK_NOTE,
     RESTRICTIONS,
     Match,
     Router,
@@ -101,7 +102,7 @@ class _Reader:
         self._sources = sources
         self._middlewares = {
             kind: Middlewares(
-                defined={n: s for n, (_, s) in self._defined(f"{kind}.middlewares").items()},
+                defined=self._unambiguous(f"{kind}.middlewares"),
                 containers=containers,
                 proxy=proxy.container,
             )
@@ -115,6 +116,14 @@ class _Reader:
             for source in self._sources
             for name, each in source.settings.sections(section).items()
         }
+
+    def _unambiguous(self, section: str) -> Mapping[str, Settings | None]:
+        found: dict[str, Settings | None] = {}
+        for source in self._sources:
+            for name, each in source.settings.sections(section).items():
+                if found.setdefault(f"{name}@{source.provider}", each) != each:
+                    found[f"{name}@{source.provider}"] = None
+        return found
 
     def read(self, source: _Source) -> Iterator[Router]:
         """Yields the source's routers, except those for the proxy's dashboard and API."""
@@ -143,7 +152,7 @@ class _Reader:
     def _fill(self, router: Router, kind: str, options: Settings, source: _Source) -> None:
         rule = options.get("rule") or (self._default_rule(source) if kind == "http" else "")
         alternatives = traefik_rules.parse(rule if kind != "udp" else "HostSNI(`*`)")
-        router.matches = traefik_rules.hosts(alternatives)
+        router.matches = traefik_rules.outline(alternatives)
         router.priority = options.number("priority") or len(rule)
         entry_points = self._proxy.entry_points(options.listed("entrypoints"))
         reachable = [each for each in entry_points if each.published is not None]
@@ -210,7 +219,9 @@ class _Reader:
             raise Unconvertible("it does not say which of its container's services it uses")
         name = qualified(reference or next(iter(own), ""), source.provider)
         container, balancer = source.container, Settings()
-        if name in self._services[kind]:
+        if name.endswith(f"@{source.provider}") and name.partition("@")[0] in own:
+            balancer = own[name.partition("@")[0]].under("loadbalancer")
+        elif name in self._services[kind]:
             defining, service = self._services[kind][name]
             container, balancer = defining.container, service.under("loadbalancer")
         elif reference:  # Traefik names the service of a container without such labels itself.
@@ -309,7 +320,7 @@ def _restrict_to_address(router: Router, web: Sequence[EntryPoint]) -> None:
             "all addresses"
         )
     router.allow(LOOPBACK)
-    router.notes.append("admits only clients on an edge node itself, as the proxy is on loopback")
+    router.notes.append(LOOPBACK_NOTE)
 
 
 def _publish(router: Router, options: Settings, entry_points: Sequence[EntryPoint]) -> None:

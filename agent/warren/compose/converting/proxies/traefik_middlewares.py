@@ -41,8 +41,8 @@ _OTHER_HEADER_KEYS = re.compile(r"custom(request|response)headers|sts|forcests|s
 class Middlewares:
     """The middlewares that routers can refer to."""
 
-    defined: Mapping[str, Settings]
-    """The definitions by name and provider, such as `auth@docker`."""
+    defined: Mapping[str, Settings | None]
+    """The definitions by name and provider, such as `auth@docker`. None if they differ."""
     containers: Sequence[Container]
     proxy: Container | None
 
@@ -59,7 +59,9 @@ class Middlewares:
                     f"middleware {reference.removesuffix('@docker')} may restrict access, and is "
                     "not defined in this project: define it in the labels"
                 )
-            for kind, options in self.defined[reference].sections().items():
+            if (definition := self.defined[reference]) is None:
+                raise Unconvertible(f"middleware {name} has several different definitions")
+            for kind, options in definition.sections().items():
                 if kind == "chain":
                     waiting[:0] = (qualified(n, origin) for n in options.listed("middlewares"))
                 else:

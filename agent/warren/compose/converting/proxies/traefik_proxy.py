@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from warren.compose.converting.proxies import settings, traefik_v1
+from warren.compose.converting.proxies import containers, settings, traefik_v1
 from warren.compose.converting.proxies.containers import Container
 from warren.compose.converting.proxies.routers import Unconvertible
 from warren.compose.converting.proxies.settings import Settings
@@ -81,7 +81,13 @@ class Traefik:
         if usual is None:
             return EntryPoint(name=name, port=0)
         options = Settings({"http.tls": "true"} if usual["tls"] else {})
-        return EntryPoint(name=name, port=443 if options else 80, published={}, options=options)
+        port = 443 if options else 80
+        compose: Mapping[str, Any] = (
+            self.container.compose if self.container else {"network_mode": "host"}
+        )
+        ports = [{}] if compose.get("network_mode") == "host" else compose.get("ports") or ()
+        same = (p for p in ports if not p or str(port) in (str(p["target"]), p.get("published")))
+        return EntryPoint(name=name, port=port, published=next(same, None), options=options)
 
     def _entry_point(self, name: str, options: Settings) -> EntryPoint:
         assert self.container is not None
@@ -102,10 +108,15 @@ class Traefik:
         )
 
 
+def is_traefik(container: Container) -> bool:
+    """Returns True if the service has Traefik's image, or builds one under that name."""
+    return (container.image or container.key).endswith("traefik")
+
+
 def find(container: Container) -> Traefik | None:
     """Returns the service's configuration if it is a Traefik that reads Docker's labels."""
     flags = Settings(_flags(container.words))
-    if container.image != "traefik" and not flags.keys() & {"providers.docker", "providers.swarm"}:
+    if not is_traefik(container) and not flags.keys() & {"providers.docker", "providers.swarm"}:
         return None
     static, unread = _static(container, flags)
     tag = re.search(r":v?1\.[0-9][^/]*$", str(container.compose.get("image")))
@@ -113,7 +124,9 @@ def find(container: Container) -> Traefik | None:
     if is_v1 and static:
         static = traefik_v1.static(static)
     reads_labels = static.is_enabled("providers.docker") or static.is_enabled("providers.swarm")
-    if not (reads_labels if static else container.mounts_socket):
+    others = containers.of_project(container.project, container.read_path)
+    has_api = container.mounts_socket or any(each.is_socket_proxy for each in others)
+    if not (reads_labels if static else has_api):
         return None
     dynamic = static.under("v1")
     for key in ("filename", "directory"):

@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 
 from warren.compose.converting.proxies.routers import Match, Unconvertible, intersection
@@ -48,12 +49,17 @@ def matches(alternatives: Alternatives) -> list[Match]:
     return list(dict.fromkeys(found))
 
 
-def hosts(alternatives: Alternatives) -> list[Match]:
-    """Returns matches that include every request of a rule that cannot be converted."""
+def outline(alternatives: Alternatives) -> list[Match]:
+    """Returns matches that include every request of a rule, even if it cannot be converted."""
     found: list[Match] = []
     for conditions in alternatives:
-        named = [each for each in conditions if each.name == "host" and not each.is_negated]
-        found += [Match(host=clean_host(v)) for v in named[0].values] if named else [Match()]
+        partial = [Match()]
+        for condition in conditions:
+            with suppress(Unconvertible):
+                narrowed = [each for match in partial for each in _narrowed(match, condition)]
+                _check_size(len(narrowed))
+                partial = narrowed
+        found += partial
     return found
 
 

@@ -1,0 +1,78 @@
+"""Tests `warren compose up` with a proxy's labels, and with the ports of the edge nodes."""
+
+from pathlib import Path
+
+import pytest
+
+from tests.documented import blocks_in
+from tests.in_memory.manager import InMemoryManager
+from tests.password_hashes import BCRYPT
+from tests.unit.cli.command import CliResult, Run
+
+SHOP, SWITCH, SITE = blocks_in("compose-proxies.md")
+
+
+@pytest.fixture(autouse=True)
+def directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+
+
+def add_edge(warren: Run, manager: InMemoryManager) -> None:
+    name = min(node.spec.name for node in manager.state.nodes.values())
+    assert warren("node", "update", name, "--edge").code == 0
+
+
+def compose(warren: Run, text: str, *arguments: str) -> CliResult:
+    Path("compose.yaml").write_text(text)
+    return warren("compose", *(arguments or ("up", "-d")))
+
+
+def addresses(manager: InMemoryManager, name: str) -> list[str]:
+    return [route.address for route in manager.state.services[name].spec.routes]
+
+
+def test_labels_become_routes_once(warren: Run, manager: InMemoryManager) -> None:
+    first, second = compose(warren, SHOP), compose(warren, SHOP, "up", "--dry-run")
+    printed = compose(warren, SHOP, "convert")
+
+    assert addresses(manager, "shop-web") == ["shop.example/", "shop.example/admin"]
+    assert "shop-web: no changes" in second.out
+    assert BCRYPT not in f"{first} {second} {printed}"
+    assert "docker.sock" in compose(warren, SHOP + SWITCH).err
+
+
+def test_ports_stay_published_without_edge_nodes(warren: Run, manager: InMemoryManager) -> None:
+    assert compose(warren, SITE).code == 0
+
+    assert [port.published for port in manager.state.services["site-web"].spec.ports] == [80, 443]
+
+
+def test_one_project_gets_the_catch_all_routes(warren: Run, manager: InMemoryManager) -> None:
+    add_edge(warren, manager)
+    other = SITE.replace("name: site", "name: blog")
+
+    first, second = compose(warren, SITE), compose(warren, SITE, "up", "--dry-run")
+    refused = compose(warren, other, "up", "--dry-run")
+    named = compose(warren, f"{other}    x-warren: {{routes: [{{host: blog.example}}]}}\n")
+
+    assert "80 becomes a route" in first.err
+    assert addresses(manager, "site-web") == ["*/", "*:443"]
+    assert "site-web: no changes" in second.out
+    assert "is already used by service site-web, which gets port 80" in refused.err
+    assert (named.code, addresses(manager, "blog-web")) == (0, ["blog.example/"])
+
+
+def test_a_port_on_one_address_is_not_opened_to_all(warren: Run, manager: InMemoryManager) -> None:
+    add_edge(warren, manager)
+
+    refused = compose(warren, SITE.replace('"80:', '"192.0.2.7:80:'))
+    compose(warren, SITE.replace('"80:', '"127.0.0.1:80:'))
+
+    assert (refused.code, "192.0.2.7:80 is used by the edge nodes" in refused.err) == (1, True)
+    assert manager.state.services["site-web"].spec.routes[0].allow == ("127.0.0.0/8", "::1/128")
+
+
+def test_a_port_on_loopback_gets_the_offer_of_a_route(warren: Run) -> None:
+    text = SITE.replace('"80:8080", "443:8443"', '"127.0.0.1:3000:8080"')
+
+    assert "{routes: [{host: app.example, port: 8080}]}" in compose(warren, text, "convert").err
