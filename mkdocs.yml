@@ -45,6 +45,7 @@ nav:
       - Stacks: stacks.md
       - Declarations: declarations.md
       - Compose files: compose.md
+      - Reverse proxies in Compose files: compose-proxies.md
       - Secrets and configs: secrets.md
       - Private registries: registries.md
       - Volumes: volumes.md
