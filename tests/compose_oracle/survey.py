@@ -11,14 +11,15 @@ import json
 import subprocess
 from collections import Counter
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 
 from warren.client import Client, declaration_files
 from warren.client.connection import Connection
-from warren.compose import reading
-from warren.compose.converting import ConvertedProject, convert, names
+from warren.compose import deploy, reading
+from warren.compose.converting import ConvertedProject, names
 from warren.compose.project import Project
 from warren.model import builds, declarations
 from warren.model.errors import WarrenError
@@ -33,11 +34,14 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("directory", type=Path)
     parser.add_argument("--compare", metavar="PROGRAM", help="path of docker-compose")
+    parser.add_argument("--edges", action="store_true", help="use a cluster with edge nodes")
     options = parser.parse_args()
     projects = sorted(each for each in options.directory.iterdir() if each.is_dir())
     counts: Counter[str] = Counter()
     with isolated(), TemporaryDirectory() as scratch, background_loop() as loop:
         manager = InMemoryManager(loop, Path(scratch))
+        if options.edges:
+            _make_edges(manager)
         endpoint = manager.listen_unix(Path(scratch, "warren.sock"))
         with Client(
             Connection(endpoints=(endpoint,), credentials=None, source="survey"), timeout=120
@@ -52,6 +56,14 @@ def main() -> None:
         print(f"{outcome}: {counts[outcome]} of {len(projects)} ({share:.0%})")
 
 
+def _make_edges(manager: InMemoryManager) -> None:
+    state = manager.state
+    nodes = {
+        key: replace(node, spec=replace(node.spec, edge=True)) for key, node in state.nodes.items()
+    }
+    manager.state = replace(state, nodes=nodes)
+
+
 def _survey(client: Client, directory: Path, program: str | None) -> tuple[str, list[str]]:
     """Returns the project's outcome, with its errors or its differences from Docker Compose."""
     environment = {"HOME": "/home/alice", "PWD": str(directory)}
@@ -59,7 +71,9 @@ def _survey(client: Client, directory: Path, program: str | None) -> tuple[str, 
     for outcome in (UNTOUCHED, WITH_FLAG):
         try:
             project = reading.load(directory=directory, environment=environment)
-            converted = convert(project, without_docker_socket=outcome == WITH_FLAG)
+            converted = deploy.convert_for(
+                client, project, without_docker_socket=outcome == WITH_FLAG
+            )
             converted.raise_for_errors()
             _dry_run(client, converted, project)
         except WarrenError as error:

@@ -147,3 +147,16 @@ def test_a_folder_is_copied_into_its_volume_but_not_in_check_mode(
         [True, True, False],
     )
     assert (manager.volume_directory("shop-data") / "table").read_text() == "a"
+
+
+@pytest.mark.parametrize(("name", "key"), [("warren_compose", "src"), ("warren_apply", "compose")])
+def test_a_service_that_watches_docker_is_left_out_on_request(
+    call: Call, manager: InMemoryManager, file: Path, name: str, key: str
+) -> None:
+    watcher = "{image: containrrr/watchtower, volumes: ['/run/docker.sock:/run/docker.sock']}"
+    file.write_text(f"name: shop\nservices: {{web: {{image: 'web:1'}}, updates: {watcher}}}")
+
+    result = call(task(name, {key: [str(file)], "without_docker_socket": True})).result
+
+    assert list(manager.state.services) == ["shop-web"]
+    assert "services.updates: is left out" in result["notes"][0]

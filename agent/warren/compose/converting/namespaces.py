@@ -46,7 +46,7 @@ def _root(project: Project, key: str) -> str:
 
 def _pid(value: Any, path: str, service: ComposeService) -> Manifest:
     if value != "host":
-        text = "a container can share the processes of its node, but not of another container"
+        text = "only host is supported: a container cannot see the processes of another one"
         service.diagnostics.rejected(path, f"{value}: {text}")
         return {}
     containers.note_node_policy(service, path, "warren_allow_privileged: true")
@@ -66,7 +66,7 @@ def _ipc(value: Any, path: str, service: ComposeService) -> Manifest:
     if other and _root(project, other) == _root(project, service.key):
         return {"host_ipc": True} if project.services[other].get("ipc") == "host" else {}
     text = "only the containers of one task share an IPC namespace"
-    advice = f"add network_mode: service:{other}" if other else "remove this key"
+    advice = f"add network_mode: service:{other}" if other else "use host, or remove this key"
     service.diagnostics.rejected(path, f"{value}: {text}: {advice}")
     return {}
 

@@ -41,6 +41,7 @@ _CONTROLS = {
     "Runtipi": r"runtipi",
     "Easypanel": r"easypanel",
     "1Panel": r"1panel",
+    "DiscoPanel": r"discopanel",
     "Sablier": r"sablier",
     "GitLab Runner": r"gitlab-runner",
     "the Actions runner": r"act[_-]runner|(forgejo|gitea)/runner|(github|actions)-runner",
@@ -59,22 +60,23 @@ _CONTROLS = {
     "Home Assistant Supervisor": r".*hassio-supervisor",
 }
 _ROUTES = r"traefik|nginx-proxy|docker-gen|caddy-docker-proxy|caddy-gen|docker-flow-proxy|tsdproxy"
+_SOCKET_PROXY = r"(.*[-_])?socket[-_]?proxy"
 _WATCHES = {
     "Warren replaces tasks when you deploy a new image": (
-        r"watchtower|ouroboros|diun|whats-up-docker|wud|shepherd|gantry|dockcheck|cup"
+        r"watchtower|ouroboros|diun|whats-up-docker|wud|shepherd|gantry|dockcheck|cup|tugtainer"
     ),
     "Warren restarts unhealthy tasks itself": r"(docker-)?autoheal|deunhealth",
     "use warren logs, or ship the logs as in docs/log-shipping.md": (
         r"dozzle|logspout.*|promtail|filebeat(-oss)?|(timberio|vectordotdev)/vector|loggifly"
     ),
     "use warren top, or Warren's metrics": (
-        r"cadvisor.*|ctop|docker[-_]?(stats|state)?[-_]exporter|(dockersamples/)visualizer"
+        r"cadvisor.*|ctop|docker[-_]?(stats|state)?[-_]exporter|dockersamples/visualizer"
     ),
     "its commands no longer run: define them as jobs (docs/jobs.md)": (
         r"ofelia|chadburn|deck-chores|swarm-cronjob|docker-crontab"
     ),
     "Warren removes unused images itself": r"docker-gc(-cron)?|docuum|docker-(image-)?cleanup",
-    "there is no socket to forward": r".*socket[-_]?proxy",
+    "there is no socket to forward": _SOCKET_PROXY,
 }
 _OPTIONAL = (
     r"homepage|homarr|glance|flame|dashy|dashdot|uptime-kuma|gatus|checkmate.*|netdata|glances"
@@ -107,7 +109,7 @@ def classify(image: str) -> tuple[SocketUse | None, str]:
 
 def is_socket_proxy(image: str) -> bool:
     """Returns True for an image that serves Docker's API to other containers."""
-    return _matches(r".*socket[-_]?proxy", _repository(image))
+    return _matches(_SOCKET_PROXY, _repository(image))
 
 
 def _repository(image: str) -> str:
