@@ -16,7 +16,8 @@ from warren.swarm.stacks import CONFIGS, SwarmStack
 
 def with_routes(stacks: Sequence[SwarmStack], *, keep_proxy: bool) -> list[SwarmStack]:
     """Returns the stacks without their proxies. The Compose converter will leave them alone."""
-    found = list(stacks) if keep_proxy else [_converted(each, stacks) for each in stacks]
+    is_wanted = not keep_proxy and any(projects.needs_ingress(each.project) for each in stacks)
+    found = [_converted(each, stacks) if is_wanted else each for each in stacks]
     ids = tuple(key for each in found for key in each.proxies)
     return [
         replace(

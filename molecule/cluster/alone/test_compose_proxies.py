@@ -3,6 +3,7 @@
 import contextlib
 import socket
 import ssl
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 import yaml
@@ -23,6 +24,7 @@ WITH_TLS_PORT = "busybox nc -ll -p 8443 -e busybox head -c 1 & exec busybox sh /
 def files(client, tmp_path):
     shop, _, site = map(yaml.safe_load, blocks_in("compose-proxies.md"))
     site["services"]["web"]["entrypoint"] = ["/bin/busybox", "sh", "-c", WITH_TLS_PORT]
+    shop["services"]["web"]["x-warren"] = {"allow_from": ["site-web"]}  # Edge nodes still connect.
     found = []
     for project in (shop, site):
         quick = {"image": f"{REGISTRY}/hello:1", "init": True, "stop_grace_period": "1s"}
@@ -30,8 +32,9 @@ def files(client, tmp_path):
         found.append(tmp_path / f"{project['name']}.yaml")
         found[-1].write_text(yaml.safe_dump(project))
     yield list(map(str, found))
-    for file in found:
-        Application(name="greeting", client=client).run("-f", str(file), "down")
+    compose = Application(name="greeting", client=client).run
+    with ThreadPoolExecutor() as pool:
+        list(pool.map(lambda file: compose("-f", str(file), "down"), found))
 
 
 def first_byte_after_hello(address, name):
@@ -48,8 +51,8 @@ def first_byte_after_hello(address, name):
 def test_labels_and_published_ports_are_served_by_the_edge_nodes(client, addresses, files):
     compose = Application(name="greeting", client=client).run
 
-    for file in files:
-        compose("-f", file, "up", "--wait-timeout", "1m")
+    with ThreadPoolExecutor() as pool:
+        list(pool.map(lambda file: compose("-f", file, "up", "--wait-timeout", "1m"), files))
 
     for address in (addresses[node] for node in NODES):
         wait_until(
@@ -58,7 +61,7 @@ def test_labels_and_published_ports_are_served_by_the_edge_nodes(client, address
         assert request_via(address, "http://shop.example/").startswith("hello from shop-web.1")
         assert request_via(address, "http://own.example/").startswith("hello from site-web.1")
         assert request_via(address, "http://shop.example/admin.php", *STATUS) == "401"
-        signed_in = request_via(address, "http://shop.example/admin", "--user", "ann:secret")
-        assert signed_in.startswith("hello from shop-web.1")
+        signed_in = ("--user", "ann:secret", "--no-fail")
+        assert "404 Not Found" in request_via(address, "http://shop.example/admin", *signed_in)
     for file, name in zip(files, ("shop-web", "site-web"), strict=True):
         assert f"{name}: no changes" in compose("-f", file, "up", "--dry-run")

@@ -48,10 +48,8 @@ def project(
 
 
 def _extension(model: Model) -> Mapping[str, Any]:
-    found = model.data.get("x-warren") or {}
-    if not isinstance(found, Mapping):
-        raise model.locations.error("x-warren", "must be a mapping")
-    return found
+    found = model.data.get("x-warren")
+    return found if isinstance(found, Mapping) else {}  # It may only hold a YAML anchor.
 
 
 def _unset(load_context: LoadContext) -> Iterator[Note]:

@@ -367,6 +367,15 @@ def test_https_depends_on_the_cluster_and_the_name(
     assert "until the cluster has an edge node" in notes_of(project)
 
 
+def test_notes_name_what_is_lost_with_the_proxy() -> None:
+    tunnel = {"image": "tunnel:1", "environment": {"ORIGIN": "http://proxy"}}
+
+    notes = notes_of(converted({"proxy": traefik(ports=ports("8000:80")), "tunnel": tunnel}))
+
+    assert "nothing listens on 8000" in notes
+    assert "refers to proxy, which is left out" in notes
+
+
 def test_a_missing_port_is_assumed_with_a_note() -> None:
     project = converted({"web": web(f"routers.a.rule={HOST}", expose=[])})
 

@@ -88,9 +88,11 @@ def convert(
         for each in _routers(members, neighbors, diagnostics)
         if _is_wanted(each, project, left_out)
     ]
+    for router in routers:
+        _check_own_ports(router, project)
     found = routes.convert(routers, ingress)
     _report(routers, found, diagnostics, is_strict=bool(proxies or _proxies(neighbors)))
-    _report_proxies(proxies, gone, members, diagnostics)
+    _report_proxies(proxies, gone, routers, diagnostics)
     _report_unrouted([each for each in members if each not in gone], routers, diagnostics)
     if found and ingress.has_edges is False:
         text = "the routes are not served until the cluster has an edge node (docs/ingress.md)"
@@ -153,6 +155,13 @@ def _is_wanted(router: Router, project: Project, left_out: Sequence[str]) -> boo
     )
 
 
+def _check_own_ports(router: Router, project: Project) -> None:
+    """Refuses the router if `x-warren.ports` would replace the port that its route needs."""
+    ports = (project.services[router.service].get(_EXTENSION) or {}).get("ports")
+    if ports is not None and not re.search(rf"\b{router.port}\b", str(ports)):
+        router.refusal = router.refusal or f"{_EXTENSION}.ports lacks its port {router.port}"
+
+
 def _network_owner(project: Project, key: str) -> str:
     """Returns the service that has the ports of a service with `network_mode: service:NAME`."""
     owner = str(project.services[key].get("network_mode")).partition("service:")[2]
@@ -192,9 +201,10 @@ def _url(route: Mapping[str, Any]) -> str:
 def _report_proxies(
     proxies: Sequence[Container],
     gone: Sequence[Container],
-    members: Sequence[Container],
+    routers: Sequence[Router],
     diagnostics: Diagnostics,
 ) -> None:
+    taken = {str(port.get("published")) for router in routers for port in router.published}
     for each in gone:
         text = (
             "Warren's edge nodes serve the routes and order the certificates"
@@ -202,7 +212,11 @@ def _report_proxies(
             else f"only {proxies[0].key} needs it"
         )
         diagnostics.converted(f"services.{each.key}", f"is left out: {text}")
-        for other in members:
+        published = {str(port.get("published")) for port in each.compose.get("ports") or ()}
+        if lost := sorted(published - {"80", "443", "None", *taken}):
+            text = f"routes use ports 80 and 443, so nothing listens on {' and '.join(lost)}"
+            diagnostics.converted(f"services.{each.key}.ports", text)
+        for other in containers.of_project(each.project, each.read_path):
             if other not in gone and other.mentions(each):
                 text = f"refers to {each.key}, which is left out: use a public host name instead"
                 diagnostics.converted(f"services.{other.key}", text)

@@ -84,6 +84,10 @@ def convert(routers: Sequence[Router], ingress: Ingress) -> list[tuple[Router, d
 def _wins(candidate: Candidate, usable: Sequence[Candidate]) -> bool:
     """Returns False if another router gets the candidate's address or all of its requests."""
     same = (each for each in usable if each.address == candidate.address)
+    for each in usable:  # A passthrough route must be the only one of its host.
+        is_rival = each.match.host == candidate.match.host and each.address != candidate.address
+        if is_rival and each.router.options.get("tls") == "passthrough":
+            raise Unconvertible(f"{each.router.title} passes TLS through for the same host")
     winner = max(same, key=lambda each: each.rank)
     if winner is candidate:
         winner = next((each for each in usable if _shadows(each, candidate)), candidate)
@@ -149,6 +153,8 @@ def _route(
     candidate: Candidate, candidates: Sequence[Candidate], ingress: Ingress
 ) -> dict[str, Any]:
     router, match = candidate.router, candidate.match
+    if not 0 < router.port < 2**16:
+        raise Unconvertible(f"{router.port} is not a port number")
     path = clean_path(match.path)
     route: dict[str, Any] = {"host": match.host, **({"path": path} if path != "/" else {})}
     stripped = [each for each in map(clean_path, router.stripped) if each != "/"]

@@ -99,7 +99,8 @@ class Middlewares:
             router.set_header("request_headers", "Authorization", None)
 
     def _forward_auth(self, router: Router, name: str, options: Settings) -> None:
-        found = service_at(options.get("address", ""), self.containers)
+        others = (each for each in self.containers if each != self.proxy)
+        found = service_at(options.get("address", ""), others)
         if found is None or not options["address"].startswith("http://"):
             raise Unconvertible(f"{name} does not ask a service of this project over plain HTTP")
         if options.get("authresponseheadersregex") or "forward_auth" in router.options:
