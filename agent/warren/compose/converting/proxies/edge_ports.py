@@ -79,6 +79,9 @@ def _unpublished(found: Manifest, service: ComposeService, *, has_own_routes: bo
             service.diagnostics.converted(path, text + clients)
     if ports == list(found.get("ports") or ()):
         return found
+    if any(route.get("host") == ANY_HOST for route in routes) and not has_own_routes:
+        text = "all clients appear with an edge node's private address: check any IP allowlist"
+        service.diagnostics.converted(path, text)
     unique = list({tuple(port.items()): port for port in ports}.values())
     return {**found, "ports": unique, **({"routes": routes} if routes else {})}
 
