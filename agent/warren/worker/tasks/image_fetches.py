@@ -40,12 +40,12 @@ class _Holders:
                 problem = "sent corrupt data"
             except (ImageUnavailable, Unavailable) as error:
                 problem, is_busy = str(error), is_busy or error.transient
-            problems.append(f"{self._names[address]} {problem}")
+            problems.append(f"holder {self._names[address]} {problem}")
             self._order.remove(address)
             self._order.append(address)
         if not problems:
             raise ImageUnavailable("this node has no complete copy, and no other node holds one")
-        message = f"no node that holds a copy can send it: {', '.join(sorted(problems))}"
+        message = ", ".join(sorted(problems))
         raise Unavailable(message) if is_busy else ImageUnavailable(message)
 
 

@@ -11,6 +11,7 @@ from warren.model.image_names import full_name
 from warren.model.nodes import ImagePruning
 from warren.model.services import PullPolicy
 from warren.model.tasks import Task, TaskState
+from warren.testing.fake_content import FakeContent
 from warren.testing.fake_images import MIB, FakeImages
 from warren.testing.fake_runtime import FakeRuntime
 from warren.testing.fake_task_files import FakeTaskFiles
@@ -20,6 +21,7 @@ from warren.worker.tasks.images import ImagePuller
 from warren.worker.tasks.pruner import DiskThresholds, Pruner
 from warren.worker.tasks.task_files import TaskFileStore
 
+from tests.contract.support.image_blobs import Blobs
 from tests.unit.worker.executor_kit import settle
 from tests.unit.worker.virtual_time import START, in_virtual_time, now
 from tests.unit.worker.worker_kit import a_task
@@ -52,6 +54,7 @@ class Node:
         self.runtime = runtime or FakeRuntime(now=now)
         self.store = FakeImages(self.runtime)
         self.store.disk_size = 1000 * MIB
+        self.content = FakeContent(self.runtime)
         self.managers = Managers()
         self.tasks: list[Task] | None = []
         self.directory = directory
@@ -69,6 +72,7 @@ class Node:
             thresholds=self.thresholds,
             tasks=lambda: self.tasks,
             now=now,
+            held=self.content.held,
         )
 
     async def pull(self, *names: str) -> None:
@@ -373,3 +377,20 @@ async def test_an_image_that_is_being_pulled_is_not_pruned(tmp_path: Path) -> No
     await node.pruner.prune(dry_run=False)
 
     assert await ensuring == "sha256:1"
+
+
+@in_virtual_time
+async def test_a_pushed_image_is_pruned_but_the_copy_for_the_cluster_stays(tmp_path: Path) -> None:
+    node, blobs = Node(tmp_path), Blobs()
+    tree = blobs.manifest({"app": b"1"})
+    await blobs.stage(node.content, tree)
+    await node.content.hold(tree)
+    await node.content.install(f"shop:1@{tree.blob.digest}", tree)
+    await node.pruner.check()
+    await asyncio.sleep(120)
+
+    pruned = await node.pruner.prune(dry_run=False)
+
+    listed = [(each.id, each.kept_for) for each in (await node.pruner.list()).images]
+    assert (len(pruned.images), node.left) == (1, set())
+    assert listed == [(tree.blob.digest, "the cluster's copy of a pushed image")]

@@ -198,8 +198,8 @@ async def test_the_error_says_why_each_holder_failed() -> None:
         await w3.start(OWN, "w1", "w2")
 
     assert str(raised.value) == (
-        "cannot get pushed image shop:1: no node that holds a copy can send it: "
-        "w1 does not have it, w2 refused the connection"
+        "cannot get pushed image shop:1: "
+        "holder w1 does not have it, holder w2 refused the connection"
     )
     assert w3.content.runtime.pulls == []
 
