@@ -56,7 +56,7 @@ def page_from(user: Newcomer, hosts: Cluster, name: str) -> str:
     roots = f"https://{hosts.fleet.gateway}:{newcomer.MANAGEMENT}/roots/0"
     user.run(f"{curl} --cacert ~/pebble/certificate.pem --output ~/root.pem {roots}")
     return user.run(
-        f"{curl} --retry 60 --retry-delay 1 --retry-all-errors --cacert ~/root.pem "
+        f"{curl} --retry 20 --retry-delay 1 --retry-all-errors --cacert ~/root.pem "
         f"--resolve app.example.com:443:{hosts.address(name)} https://app.example.com/"
     ).splitlines()[-1]
 
@@ -66,8 +66,9 @@ def test_three_commands_serve_an_application_over_https(user: Newcomer, hosts: C
 
     user.run(install)
     user.run(init, TRUST)
-    user.run(deploy)
+    deployed = user.run(deploy)
 
+    assert "the CA rejected" not in deployed
     assert page_from(user, hosts, "m1") == "Hello from the shop"
 
 

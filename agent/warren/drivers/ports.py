@@ -722,7 +722,8 @@ class IngressReport:
     """
     lags: bool = False
     """True if a reload that predates the latest changes is in progress. A task that was removed
-    since may receive requests until `apply` reports False.
+    since may receive requests until `apply` reports False. It is also True until the reload that
+    lets the proxy answer challenges for a new ACME account.
     """
     pending: tuple[str, ...] = ()
     """The IDs of the routes whose latest change is waiting for a reload."""

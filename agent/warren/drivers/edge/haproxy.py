@@ -154,11 +154,20 @@ class HAProxy:
             refused_certificates=self._rejections.certificates,
             down=down,
             again_after=again_after,
-            lags=self._reload_task is not None and bool(self._sent_during_reload),
+            lags=self._lags(),
             pending=pending,
             delay=self._delay,
             failure=self._failure,
         )
+
+    def _lags(self) -> bool:
+        """Returns True if the managers must not rely on the desired config yet."""
+        if self._reload_task is not None and self._sent_during_reload:
+            return True
+        # The leader asks the CA to validate as soon as the ingress nodes have a new account.
+        running = self._running
+        is_new_account = running is not None and running.thumbprint != self._desired.thumbprint
+        return is_new_account and not self._failure and not self._delay
 
     async def _converge(self, process: int) -> timedelta | None:
         """Moves the process toward the desired config. Returns the retry delay, or None if done."""

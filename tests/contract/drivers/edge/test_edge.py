@@ -182,6 +182,19 @@ async def test_tasks_change_during_a_reload(edge: Edge, process: Process) -> Non
     assert FIRST not in (process.directory / "current" / "haproxy.cfg").read_text()
 
 
+async def test_the_edge_lags_until_it_answers_challenges_for_a_new_account(
+    edge: Edge, process: Process
+) -> None:
+    await edge.serve(a_route(), a_service(FIRST))
+
+    report = await edge.ingress.apply(replace(edge.served, thumbprint="new"))
+    await edge.serve(replace(a_table(a_route()), thumbprint="new"), a_service(FIRST))
+
+    assert report.lags, "the leader would have the CA validate before the reload"
+    assert not (await edge.ingress.apply(edge.served)).lags
+    assert (await ask(path="/.well-known/acme-challenge/token")).body == "token.new"
+
+
 async def test_a_removed_task_gets_no_requests_and_the_virtual_ip_is_the_fallback(
     edge: Edge,
 ) -> None:
