@@ -41,9 +41,16 @@ def viewer(client: Client, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> I
 @pytest.fixture
 def service(client: Client) -> Iterator[None]:
     (example,) = documented.services_in("security-check.md")
-    client.apply_service(
-        *manifest.parse_service({**example, "name": NAME, "image": f"{REGISTRY}/hello:1"})
-    )
+    # The image's own command writes to the root file system.
+    command = ["busybox", "httpd", "-f", "-p", "8080", "-h", "/tmp"]
+    own = {
+        "name": NAME,
+        "image": f"{REGISTRY}/hello:1",
+        "command": command,
+        "stop_grace_period": "1s",
+    }
+    health = {**example["health"], "interval": "1s", "timeout": "1s"}
+    client.apply_service(*manifest.parse_service({**example, **own, "health": health}))
     yield
     client.delete_service(NAME)
     wait_service_gone(client, NAME, timeout=MINUTE)
