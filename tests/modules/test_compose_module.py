@@ -88,14 +88,14 @@ def test_the_same_options_select_the_application_to_remove(
 def test_all_errors_are_reported_before_anything_runs(
     call: Call, manager: InMemoryManager, file: Path
 ) -> None:
-    file.write_text("services: {a: {image: a, uts: host}, b: {image: b, pid: host}}")
+    file.write_text("services: {a: {image: a, uts: host}, b: {image: b, pid: other}}")
 
     refused = call(task("warren_compose", {"src": [str(file)]})).result
 
     assert refused["msg"] == (
         f"{file}:1: services.a.uts: each task has its own hostname: remove this key\n"
-        f"{file}:1: services.b.pid: tasks cannot share a PID "
-        "namespace: remove this key"
+        f"{file}:1: services.b.pid: other: only host is supported: a container cannot see the "
+        "processes of another one"
     )
     assert manager.calls == []
 
