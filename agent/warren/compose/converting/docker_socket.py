@@ -73,6 +73,8 @@ def _uses(project: Project, key: str, *, with_logs: bool) -> Iterator[tuple[str,
             yield f"{path}.volumes[{index}]", source
     if service.get("use_api_socket"):
         yield f"{path}.use_api_socket", "Docker's socket"
+    if socket_images.reaches_docker_by_ssh(image := str(service.get("image") or "")):
+        yield f"{path}.image", image
     for name, other in project.services.items():
         if name != key and _is_socket_proxy(project, other) and _calls(service, name, other):
             yield path, f"the socket proxy {name}"

@@ -112,6 +112,11 @@ def is_socket_proxy(image: str) -> bool:
     return _matches(_SOCKET_PROXY, _repository(image))
 
 
+def reaches_docker_by_ssh(image: str) -> bool:
+    """Returns True for an image that controls the Docker of its own host without a mount."""
+    return _matches("coolify", _repository(image))
+
+
 def _repository(image: str) -> str:
     return re.sub(r":[^/]*$", "", image.partition("@")[0]).lower()
 

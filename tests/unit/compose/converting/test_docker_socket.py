@@ -120,3 +120,9 @@ def test_the_swarm_import_says_what_replaces_a_watcher() -> None:
     (refusal,) = converted(with_web("willfarrell/autoheal"), from_swarm=True).refusals
 
     assert refusal.text.endswith("so leave it out: Warren restarts unhealthy tasks itself")
+
+
+def test_coolify_is_rejected_although_it_mounts_no_socket() -> None:
+    (refusal,) = converted(with_web("ghcr.io/coollabsio/coolify:4", volumes=[])).refusals
+
+    assert "Coolify controls Docker" in refusal.text
