@@ -49,8 +49,8 @@ deploy: ## Roll out the image; the cluster rolls back a version that fails its h
 verify: ## Check the version and the security headers from outside, at URL
 	./verify.sh $(URL) $(VERSION)
 
-rollback: ## Return to the previous good revision
-	warren rollout rollback hello $(if $(REASON),--reason '$(REASON)')
+rollback: ## Return to the previous good revision, or to the revision in TO
+	warren rollout rollback hello $(if $(TO),--to $(TO)) $(if $(REASON),--reason '$(REASON)')
 
 # If the deployment has replaced no revision, a rollback would remove a version that did nothing wrong.
 release: push plan ## Push, plan, deploy and verify, and roll back if the verification fails
@@ -58,6 +58,6 @@ release: push plan ## Push, plan, deploy and verify, and roll back if the verifi
 	$(MAKE) deploy; \
 	$(MAKE) verify && exit; \
 	if [[ $$before && $$before != "$$($(REVISION))" ]]; then \
-	  $(MAKE) rollback REASON="version $(VERSION) failed the verification"; \
+	  $(MAKE) rollback TO=$$before REASON="version $(VERSION) failed the verification"; \
 	fi; \
 	exit 1

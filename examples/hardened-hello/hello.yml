@@ -7,6 +7,8 @@ service:
   user: "1000:1000"
   # The port is not published, because a published port would be open on the public host too.
   ports: [{name: http, target: 8080}]
+  # Other services cannot connect, but the ingress can. For tunnel.yml, add cloudflared.
+  allow_from: [hello]
   routes:
     - host: hello.example
       tls_secret: hello-tls

@@ -70,9 +70,8 @@ class Client:
         return rate * (total - failed) / total if total else 0
 
     def served(self) -> int:
-        ca = [cluster.STATE / "site-ca.crt"] if self.url.startswith("https:") else []
         program = (sys.executable, "-m", "tests.example.connections")
-        return int(cluster.run(*self.prefix, *program, self.url, str(CONNECTIONS), *ca))
+        return int(cluster.run(*self.prefix, *program, self.url, str(CONNECTIONS)))
 
 
 def measure(seconds: int, work: Path) -> Iterator[Result]:

@@ -29,6 +29,7 @@ SETTINGS = {
     "BUILD_OPTIONS": "--isolation chroot --pull-never",
     "CURL": " ".join(CURL),
     "OUT": str(STATE),
+    "URL": f"https://{SITE}",
 }
 
 HOSTS = f"""\
@@ -67,6 +68,7 @@ def run(*argv: str | Path, text_in: str | None = None) -> str:
 def attempt(*argv: str | Path, text_in: str | None = None) -> subprocess.CompletedProcess[str]:
     # The variables of an outer make, such as VERSION, must not reach the example's Makefile.
     environment = {**os.environ, **SETTINGS, "MAKEFLAGS": ""}
+    environment.pop("WARREN_ENDPOINTS", None)  # It would select another cluster.
     return subprocess.run(
         argv, input=text_in or "", capture_output=True, text=True, env=environment, cwd=ROOT
     )

@@ -9,6 +9,7 @@ import pytest
 
 from tests.example import cluster, network
 from tests.example.network import EDGE, HOME, PARTNERS_SITE, ROUTER, ROUTER_PUBLIC, SITE, VISITOR
+from tests.fleet import ssh
 
 pytestmark = pytest.mark.fleet
 
@@ -42,7 +43,7 @@ def scan_home() -> tuple[set[str], int]:
 
     An open UDP port need not answer, so only the count can show that none is reachable.
     """
-    nft = (*network.on_network_of(HOME), "nft")
+    nft = ssh.argv(network.PRIVATE, HOME, "nft")
     cluster.run(*nft, "-f", "-", text_in=COUNTER)
     try:
         ports = scan(ROUTER_PUBLIC, HOME.address, options=("-sS", "-sU", "--max-retries=0"))
@@ -112,3 +113,13 @@ def test_only_a_partner_reaches_the_partners_site() -> None:
 
 def test_the_operator_reaches_the_tasks_behind_nat_through_the_manager() -> None:
     assert "is listening on port 8080" in cluster.run("warren", "service", "logs", "hello")
+
+
+def test_the_site_returns_after_the_router_has_lost_its_mappings() -> None:
+    # Linux forgets the mappings of an interface that goes down, and then picks other ports.
+    for state in "down", "up":
+        cluster.run("ip", "-n", ROUTER, "link", "set", "wan", state)
+
+    retry = ("--fail", "--retry", "60", "--retry-delay", "1", "--retry-max-time", "120")
+    assert cluster.run(*cluster.CURL, *retry, f"https://{SITE}/") == "Hello, world!\n"
+    cluster.run(*cluster.make("release"))

@@ -1,5 +1,6 @@
 """Tests the example's image for both architectures, and the confinement of its running tasks."""
 
+import json
 import signal
 import subprocess
 from pathlib import Path
@@ -43,3 +44,10 @@ def test_the_kernel_confines_the_tasks() -> None:
         assert status["CapBnd:"] == status["CapEff:"] == ["0" * 16]
         assert (status["NoNewPrivs:"], status["Seccomp:"]) == (["1"], ["2"])
         assert "ro" in root_options.split(",")
+
+
+def test_the_security_check_has_no_finding_for_the_service_or_its_routes() -> None:
+    report = json.loads(cluster.run("warren", "security", "check", "-o", "json"))
+
+    # The example has one manager, without autolock.
+    assert {finding["check"] for finding in report["findings"]} == {"MGR-01", "MGR-03"}
