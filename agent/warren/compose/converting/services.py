@@ -69,7 +69,7 @@ _SOURCES = {
 
 def convert_service(service: ComposeService, aliases: Sequence[str]) -> Manifest:
     """Returns the service's manifest, with only the fields that the file sets."""
-    path, compose = f"services.{service.key}", service.compose
+    path, compose = f"services.{service.key}", _with_route_ports(service.compose)
     found: Manifest = {"name": service.name, "stack": names.stack(service.scope.project)}
     if compose.get("image"):
         found["image"] = compose["image"]
@@ -103,6 +103,16 @@ def convert_service(service: ComposeService, aliases: Sequence[str]) -> Manifest
     elif not compose.get("provider"):
         service.diagnostics.rejected(path, "has no image: specify one")
     return found
+
+
+def _with_route_ports(compose: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Exposes the ports that the routes name by number, because Compose files often list none."""
+    overrides = compose.get(EXTENSION_KEY)
+    routes = overrides.get("routes") if isinstance(overrides, Mapping) else None
+    if not isinstance(routes, list):
+        return compose
+    ports = (str(each.get("port")) for each in routes if isinstance(each, Mapping))
+    return {**compose, "expose": [*(compose.get("expose") or ()), *filter(str.isdecimal, ports)]}
 
 
 def _field(key: str, value: Any, path: str, service: ComposeService) -> Manifest:

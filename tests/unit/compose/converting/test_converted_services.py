@@ -260,6 +260,16 @@ def test_x_warren_fields_override_the_converted_ones() -> None:
     )
 
 
+def test_the_port_of_a_route_needs_no_expose() -> None:
+    routes = [{"host": "a.example", "port": 8080}, {"host": "b.example", "port": "3000"}]
+
+    found, notes = convert_web(
+        ports=[{"target": 3000, "published": "81"}], **{"x-warren": {"routes": routes}}
+    )
+
+    assert (found["ports"], notes) == ([{"target": 3000, "published": 81}, {"target": 8080}], [])
+
+
 def test_errors_in_x_warren_are_reported_at_that_key() -> None:
     _, notes = convert_web(**{"x-warren": {"replcas": 2, "affinity": "x"}})
     _, alone = convert_web(**{"x-warren": "hub"})
