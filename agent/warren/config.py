@@ -107,7 +107,7 @@ class Config:
     """
     metrics_address: str = "unix"
     """The address of a manager's /metrics: `unix` (the root-only metrics.sock), `mesh:PORT` (its
-    mesh address, which only nodes can reach) or `off`.
+    mesh address, which nodes and the node's own tasks can reach) or `off`.
     """
     worker_metrics_address: str = "mesh:7446"
     """The address of the worker's /metrics, in the same form. `unix` is worker-metrics.sock."""
