@@ -13,7 +13,7 @@ from tests.fleet import mounts
 from tests.fleet.errors import FleetError
 
 NEXT = f"""
-To continue, load the settings for this cluster:  . inventory/example/.state/env
+To continue, load the settings for this cluster:  . inventory/hardened-hello/.state/env
   Release a new version:   make -C examples/hardened-hello build release VERSION=1.0.1
   Return to this one:      make -C examples/hardened-hello rollback
   Request the site:        $CURL -i https://{SITE}/

@@ -12,7 +12,7 @@ from tests.fleet.errors import FleetError
 
 ROOT = Path(__file__).parents[2]
 SOURCE = ROOT / "examples/hardened-hello"
-INVENTORY = ROOT / "inventory/example"
+INVENTORY = ROOT / "inventory/hardened-hello"
 # Ansible skips hidden entries of an inventory directory.
 STATE = INVENTORY / ".state"
 ARCHIVE = STATE / "hello.tar"

@@ -8,6 +8,8 @@ import pytest
 import yaml
 from warren.model import manifest
 
+from tests.example import cluster
+
 EXAMPLE = Path(__file__).parents[2] / "examples/hardened-hello"
 
 
@@ -35,3 +37,9 @@ def test_all_crates_come_from_crates_io() -> None:
     sources = {package["source"] for package in packages if package["name"] != "hello"}
 
     assert sources == {"registry+https://github.com/rust-lang/crates.io-index"}
+
+
+def test_make_example_writes_and_removes_no_tracked_inventory() -> None:
+    tracked = cluster.attempt("git", "ls-files", cluster.INVENTORY).stdout
+
+    assert tracked == ""
