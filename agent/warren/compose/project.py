@@ -1,6 +1,7 @@
 """The model of a Compose project, after its files have been loaded, interpolated and merged."""
 
-from collections.abc import Iterator, Mapping
+import posixpath
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -24,6 +25,18 @@ def path_and_ancestors(path: str) -> Iterator[str]:
     while path:
         yield path
         path = path[: max(path.rfind("."), path.rfind("["), 0)]
+
+
+def clean_path(path: str) -> str:
+    """Normalizes a path as Docker does. `posixpath.normpath` keeps two leading slashes."""
+    found = posixpath.normpath(path)
+    return found[1:] if found.startswith("//") else found
+
+
+def job_path(path: str, is_job: Callable[[str], bool]) -> str:
+    """Returns the path of a key as the file has it, for a job that was moved to the services."""
+    own = path.removeprefix("services.")
+    return f"jobs.{own}" if own != path and any(map(is_job, path_and_ancestors(own))) else path
 
 
 def network_owner(service: Mapping[str, Any]) -> str:

@@ -28,7 +28,7 @@ from warren.model.security import Security
 from warren.model.volumes import MountSpec
 
 ARCHITECTURE = Pattern(r"[a-z0-9_]+", "an image architecture, such as amd64")
-SIDECARS_MAX = 8
+SIDECARS_MAX = 32
 RESERVED_NAMES = ("proxy",)
 """The names of the sidecars that Warren may add to a task."""
 

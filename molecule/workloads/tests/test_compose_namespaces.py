@@ -8,6 +8,7 @@ import yaml
 from conftest import REGISTRY, get, on_host, run_in_task, wait_until
 from support.compose_projects import Compose
 from warren.client.client import Client
+from warren.model.sidecars import SIDECARS_MAX
 
 from tests import documented
 
@@ -92,3 +93,15 @@ def test_the_documented_services_start_after_their_vpn(
     assert get(addresses["m1"], 18085).startswith("hello from")
     assert run_in_task(client, "media-web", "busybox wget -qO- http://vpn:8081/healthz") == "ok"
     assert run_in_task(client, "media-downloads", "busybox tail -n 1 /etc/resolv.conf") == "# vpn"
+
+
+def test_the_largest_number_of_services_share_one_network(client: Client, compose: Compose) -> None:
+    ports = range(9000, 9000 + SIDECARS_MAX)
+    joined = QUICK | {"network_mode": "service:vpn"}
+    apps = {f"app{port}": joined | {"environment": {"PORT": str(port)}} for port in ports}
+    compose.write({"services": {"vpn": QUICK, **apps}})
+
+    compose.run("up")
+
+    script = "; ".join(f"busybox wget -qO- http://127.0.0.1:{port}/healthz" for port in ports)
+    assert run_in_task(client, "media-vpn", script) == "ok" * SIDECARS_MAX

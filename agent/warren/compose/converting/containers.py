@@ -5,6 +5,7 @@ from typing import Any
 
 from warren.compose.converting import builds, devices, names, templates
 from warren.compose.converting.scopes import ComposeService, Manifest, Rule
+from warren.compose.project import clean_path
 from warren.model import capabilities, sysctls
 
 _PULL_POLICIES = {
@@ -38,6 +39,16 @@ def _text(value: Any) -> str:
 
 def labels(value: Any, _path: str, _subject: ComposeService) -> Manifest:
     return {"labels": {name: _text(text or "") for name, text in value.items()}}
+
+
+def _user(value: Any, path: str, service: ComposeService) -> Manifest:
+    """Converts `user`. `${UID}:${GID}` often has empty parts, as shells do not export these."""
+    user, _, group = str(value).partition(":")
+    if value and not user:
+        text = f"'{value}' names no user, so tasks run as root, as in Docker"
+        service.diagnostics.converted(path, text)
+        return {"user": f"0:{group}" if group else "0"}
+    return {"user": value} if value else {}
 
 
 def _platform(value: Any, _path: str, _subject: ComposeService) -> Manifest:
@@ -134,9 +145,9 @@ def _devices(value: Any, path: str, service: ComposeService) -> Manifest:
             text = f"{source} is not a device file: list the device files instead, such as /dev/dri"
             service.diagnostics.rejected(f"{path}[{index}]", text)
             continue
-        result: Manifest = {"path": source}
-        if device.get("target") not in (None, "", source):
-            result["target"] = device["target"]
+        result: Manifest = {"path": clean_path(source)}
+        if (target := clean_path(device.get("target") or source)) != result["path"]:
+            result["target"] = target
         if "w" not in (device.get("permissions") or "rwm"):
             result["read_only"] = True
         found.append(result)
@@ -192,4 +203,5 @@ RULES: Mapping[str, Rule] = {
     "security_opt": _security_options,
     "sysctls": _sysctls,
     "ulimits": _ulimits,
+    "user": _user,
 }

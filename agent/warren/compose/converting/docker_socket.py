@@ -9,7 +9,6 @@ An unknown image counts as a watcher only if nothing suggests another purpose. R
 service is harmless and visible, whereas leaving out a backup or the application itself is not.
 """
 
-import posixpath
 import re
 from collections.abc import Collection, Iterator, Mapping
 from typing import Any
@@ -18,7 +17,7 @@ from warren.compose.converting import socket_images
 from warren.compose.converting.diagnostics import Diagnostics
 from warren.compose.converting.proxies import removal
 from warren.compose.converting.socket_images import SocketUse
-from warren.compose.project import Project, network_owner
+from warren.compose.project import Project, clean_path, network_owner
 
 FLAG = "--without-docker-socket (in Ansible, without_docker_socket: true)"
 _SOCKETS = ("docker.sock", "podman.sock", "containerd.sock")
@@ -93,7 +92,7 @@ def _binds(project: Project, service: Mapping[str, Any]) -> Iterator[tuple[int, 
             is_bind = "bind" in str(options.get("o") or "").split(",")
             source = str(options.get("device") or "") if is_bind else ""
         if source:
-            yield index, (posixpath.normpath(source), posixpath.normpath(mount.get("target") or ""))
+            yield index, (clean_path(source), clean_path(mount.get("target") or ""))
 
 
 def _is_socket_proxy(project: Project, service: Mapping[str, Any]) -> bool:

@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from warren.compose.converting import names
-from warren.compose.project import Project
+from warren.compose.project import Project, clean_path
 from warren.model.volumes import MountKind, MountSpec
 
 _COMMON_MIN = 2
@@ -67,13 +67,13 @@ def resolve(project: Project, deployed: DeployedState) -> Mapping[str, Folder]:
     """Returns the project's host folders, keyed by normalized absolute path."""
     uses: defaultdict[str, list[_Use]] = defaultdict(list)
     for key, source, mount in binds(project):
-        target = posixpath.normpath(str(mount.get("target") or ""))
+        target = clean_path(str(mount.get("target") or ""))
         use = _Use(
             written=_written(project, source),
             is_writable=not mount.get("read_only"),
             deployed=deployed.mounts.get((names.project_scoped(project, key), target)),
         )
-        uses[posixpath.normpath(source)].append(use)
+        uses[clean_path(source)].append(use)
     written = {source: min((u.written for u in uses[source]), key=_rank) for source in uses}
     own = _names(project, written)
     declared = {names.resource_name(project, key, each) for key, each in project.volumes.items()}
@@ -110,11 +110,11 @@ def _written(project: Project, source: str) -> str:
     """
     written = project.written.get(source, source)
     if written.startswith("~"):
-        return posixpath.normpath(f"~/{written[1:]}")
+        return clean_path(f"~/{written[1:]}")
     if source in project.written or f"{source}/".startswith(f"{project.directory.rstrip('/')}/"):
         relative = posixpath.relpath(source, project.directory)
         return relative if f"{relative}/".startswith("../") else f"./{relative}"
-    return posixpath.normpath(source)
+    return clean_path(source)
 
 
 def _rank(written: str) -> tuple[bool, str]:

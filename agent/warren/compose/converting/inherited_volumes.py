@@ -1,13 +1,12 @@
 """Rewrites `volumes_from` as the mounts that it stands for."""
 
-import posixpath
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
 from warren.compose.converting import names, namespaces
 from warren.compose.converting.diagnostics import Diagnostics
-from warren.compose.project import Project
+from warren.compose.project import Project, clean_path
 
 _Mounts = list[Mapping[str, Any]]
 
@@ -53,7 +52,7 @@ def _named(
     """Returns the mount. An anonymous volume is declared under its name from `mounts.py`."""
     if mount.get("type") != "volume" or mount.get("source"):
         return dict(mount)
-    name = names.project_scoped(project, f"{key}-{posixpath.normpath(mount['target'])}")
+    name = names.project_scoped(project, f"{key}-{clean_path(mount['target'])}")
     volumes.setdefault(name, {"name": name})
     return {**mount, "source": name}
 

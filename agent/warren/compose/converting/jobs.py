@@ -1,13 +1,13 @@
 """Rewrites the entries of the top-level `jobs` as services with a job under `x-warren`."""
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from typing import Any
 
 from warren.compose.converting.diagnostics import Diagnostics
 from warren.compose.converting.scopes import Manifest
 from warren.compose.converting.services import EXTENSION_KEY, overlay
-from warren.compose.project import TRIGGERS, Project
+from warren.compose.project import TRIGGERS, Note, Project, job_path
 
 _ON_TIME = "1m"
 """The delay after which a scheduled run counts as missed."""
@@ -22,6 +22,12 @@ def convert(project: Project, diagnostics: Diagnostics) -> Project:
             job = _policy(service[TRIGGERS], f"services.{key}.triggers", diagnostics)
             services[key] = {**service, EXTENSION_KEY: overlay({"mode": "job", "job": job}, own)}
     return replace(project, services=services)
+
+
+def with_written_paths(project: Project, notes: Iterable[Note]) -> tuple[Note, ...]:
+    """Returns the notes with `jobs.NAME` in place of `services.NAME` for each top-level job."""
+    keys = {key for key, service in project.services.items() if TRIGGERS in service}
+    return tuple(replace(note, path=job_path(note.path, keys.__contains__)) for note in notes)
 
 
 def _policy(triggers: Mapping[str, Any], path: str, diagnostics: Diagnostics) -> Manifest:

@@ -173,7 +173,7 @@ SERVICE: Mapping[str, KeySupport] = {
     "ulimits": _converted("`security.ulimits`"),
     "umask": _rejected("set it in the command: sh -c 'umask 027; exec …'", "0022", "022", 0o22),
     "use_api_socket": _converted("treated as a mount of [Docker's socket](#dockers-socket)"),
-    "user": _direct("user"),
+    "user": _converted("`user`; an empty name, as in `:1000`, means root"),
     "userns_mode": _ignored("tasks run in the node's user namespace"),
     "uts": _converted("`host` is accepted with `network_mode: host`, which implies it"),
     "volumes": _converted("`mounts`; a writable folder becomes a volume, and files become configs"),

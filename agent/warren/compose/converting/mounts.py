@@ -6,6 +6,7 @@ other path must exist on the nodes.
 """
 
 import posixpath
+import re
 from collections.abc import Mapping
 from typing import Any
 
@@ -21,10 +22,15 @@ from warren.compose.converting.files import LocalFile, PathContents, is_private
 from warren.compose.converting.folders import Folder
 from warren.compose.converting.references import content_of
 from warren.compose.converting.scopes import ComposeService, Manifest, Rule, merged
+from warren.compose.project import clean_path
 from warren.model.secrets import SECRETS_ROOT
 
 _NOT_DEVICES = ("/dev/log", "/dev/mqueue", "/dev/hugepages", "/dev/pts", "/dev/disk", "/dev/shm")
 _TIME_ZONE_FILES = ("/etc/localtime", "/etc/timezone")
+_FILE_NAME = re.compile(
+    r"[A-Z]\w*file|.+\.(conf|cnf|cfg|config|ini|toml|ya?ml|h?json5?|xml|properties|env|txt|html?"
+    r"|pem|key|ce?rt|cer|p12|jks|sql|sqlite3?|db|log|sh|py|php|js|ts|rb|lua|hcl|alloy|template|sock)"
+)
 _KERNEL = ("/proc", "/sys", "/dev")
 _UNMOUNTABLE = ("/home", "/root", "/tmp", "/run/user")
 """The directories that a node's agent cannot bind-mount."""
@@ -41,7 +47,7 @@ def _volumes(value: Any, path: str, service: ComposeService) -> Manifest:
 
 
 def _normalized_target(mount: Mapping[str, Any]) -> str:
-    return posixpath.normpath(str(mount.get("target") or ""))
+    return clean_path(str(mount.get("target") or ""))
 
 
 def _mount(mount: Mapping[str, Any], path: str, service: ComposeService) -> Manifest:
@@ -68,11 +74,12 @@ def _check_targets(result: Manifest, path: str, service: ComposeService) -> Mani
         target = mount["target"]
         closed = [root for root in (*_KERNEL, SECRETS_ROOT) if _is_within(target, (root,))]
         if not target.startswith("/"):
-            text = (
-                f"{target} is not an absolute path: Compose treats a single letter as a Windows "
-                "drive"
+            advice = (
+                "Compose treats a single letter as a Windows drive. Give the volume a longer name"
+                if target[1:2] == ":"
+                else "begin the path in the container with /"
             )
-            service.diagnostics.rejected(path, f"{text}. Give the volume a longer name")
+            service.diagnostics.rejected(path, f"{target} is not an absolute path: {advice}")
             return {}
         if closed and (mount.get("type"), target) != ("tmpfs", _SHARED_MEMORY):
             text = f"cannot mount inside {closed[0]}: use a path other than {target}"
@@ -172,7 +179,7 @@ def _tmpfs_lines(value: Any, path: str, service: ComposeService) -> Manifest:
                 "world-writable"
             )
             service.diagnostics.converted(f"{path}[{index}]", text)
-        result = _tmpfs(posixpath.normpath(target), options.get("size"), options.get("mode"))
+        result = _tmpfs(clean_path(target), options.get("size"), options.get("mode"))
         found = merged(found, _check_targets(result, f"{path}[{index}]", service))
     return found
 
@@ -181,17 +188,30 @@ def _tmpfs_lines(value: Any, path: str, service: ComposeService) -> Manifest:
 
 
 def _bind(mount: Mapping[str, Any], path: str, service: ComposeService) -> Manifest:
-    source, target = posixpath.normpath(str(mount.get("source") or "")), mount["target"]
+    source, target = clean_path(str(mount.get("source") or "")), mount["target"]
     if docker_socket.is_docker_path(source, target):  # That module has reported it.
         return {}
     if source in _TIME_ZONE_FILES:
-        service.diagnostics.ignored(
-            path, "set the time zone in environment instead, as in TZ: Europe/Berlin"
-        )
-        return {}
+        return _time_zone(source, target, path, service)
     if _is_within(target, _KERNEL):
         return _kernel_path(source, mount, path, service)
     return _host_path(source, mount, path, service)
+
+
+def _time_zone(source: str, target: str, path: str, service: ComposeService) -> Manifest:
+    """Converts a time zone file of the host to a config with the file of this machine."""
+    if (service.compose.get("environment") or {}).get("TZ") and target in _TIME_ZONE_FILES:
+        service.diagnostics.ignored(path, "TZ in environment sets the time zone")
+        return {}
+    found = None if service.scope.from_swarm else service.scope.read_path(source)
+    advice = "set the time zone in environment instead, as in TZ: Europe/Berlin"
+    if found is None or "" not in found.files:
+        service.diagnostics.ignored(path, advice)
+        return {}
+    name = _config(source, found.files[""], service)
+    text = f"{source} becomes the config {name}, with the time zone of this machine"
+    service.diagnostics.converted(path, f"{text}. If you deploy from several machines, {advice}")
+    return {"configs": [{"name": name, "target": target}]}
 
 
 def _host_path(
@@ -233,7 +253,7 @@ def _is_volume(
         return False
     if folder.is_mounted or (found is None and folder.exists):
         return True
-    if found is None and (_is_file(source) or _is_file(mount["target"])):
+    if found is None and _is_file(source, mount["target"]):
         return False
     return folder.is_writable and folder.written not in _UNMOUNTABLE
 
@@ -308,7 +328,7 @@ def _local_path(
         text = "put it into the image, or use a named volume and copy the files there"
         service.diagnostics.rejected(path, f"{shown} {found.error}: {text} with warren cp")
         return {}
-    if found is None and (_is_file(source) or _is_file(mount["target"])):
+    if found is None and _is_file(source, mount["target"]):
         service.diagnostics.rejected(path, f"file {shown} does not exist")
         return {}
     if found is None or not found.files:
@@ -316,14 +336,16 @@ def _local_path(
     return _as_files(source, found, mount, path, service)
 
 
-def _is_file(path: str) -> bool:
-    """Guesses from a name like `nginx.conf` or `Caddyfile` that a path is meant to be a file.
+def _is_file(source: str, target: str) -> bool:
+    """Guesses from a name like `nginx.conf` or `Caddyfile` that a missing path is a file.
 
-    Docker would create a directory for a missing path.
+    Docker would create a directory. An unknown extension counts only if both paths have it, because
+    directories have names such as `data.ms` or `example.com`.
     """
-    name = posixpath.basename(path)
-    extension = posixpath.splitext(name)[1].removeprefix(".")
-    return (extension not in ("", "d") and not extension.isdecimal()) or name.endswith("file")
+    both = [posixpath.basename(path) for path in (source, target)]
+    extension, other = (posixpath.splitext(name)[1].removeprefix(".") for name in both)
+    is_shared = extension == other and extension not in ("", "d") and not extension.isdecimal()
+    return is_shared or any(map(_FILE_NAME.fullmatch, both))
 
 
 def _as_file_volume(
@@ -415,10 +437,10 @@ def _as_files(
     is_of_secrets = _is_within(mount["target"], (SECRETS_ROOT,))
     result: Manifest = {"configs": [], "secrets": []}
     for name, file in found.files.items():
-        target = posixpath.normpath(f"{mount['target']}/{name}")
-        below = posixpath.normpath(f"{shown}/{name}")
+        target = clean_path(f"{mount['target']}/{name}")
+        below = clean_path(f"{shown}/{name}")
         if is_private(below, file) or is_of_secrets:
-            whole = posixpath.normpath(f"{source}/{name}")
+            whole = clean_path(f"{source}/{name}")
             result["secrets"].append({**_secret(whole, file, service), "target": target})
         else:
             config = _config(below, file, service)

@@ -1,5 +1,6 @@
 """Converts the keys that control how a service is reached: ports, aliases and networks."""
 
+import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
@@ -14,6 +15,7 @@ _WILDCARD_ADDRESSES = ("", "0.0.0.0", "::")
 _ANY_CLIENT = "0.0.0.0/0"
 _RANGE_MAX = 100
 _ADDRESSES = ("ipv4_address", "ipv6_address", "mac_address")
+_MAY_HAVE_ADDRESSES = ("environment", "command", "entrypoint", "healthcheck", "extra_hosts")
 
 
 # ------------------------------------------------------------------ ports
@@ -141,10 +143,24 @@ def hostname_aliases(service: ComposeService) -> Manifest:
 def _networks(value: Any, path: str, service: ComposeService) -> Manifest:
     for network, options in value.items():
         for name in _ADDRESSES:
-            if (options or {}).get(name):
-                text = f"Warren assigns task addresses: connect to {service.key} by name"
-                service.diagnostics.ignored(f"{path}.{network}.{name}", text)
+            if not (address := (options or {}).get(name)):
+                continue
+            where = f"{path}.{network}.{name}"
+            text = f"Warren assigns task addresses: connect to {service.key} by name"
+            if use := next(_uses_of(str(address), service.scope.project), None):
+                service.diagnostics.rejected(where, f"{use} relies on {address}, but {text}")
+            else:
+                service.diagnostics.ignored(where, text)
     return {}
+
+
+def _uses_of(address: str, project: Project) -> Iterator[str]:
+    """Yields the path of each key that contains the address."""
+    whole = re.compile(rf"(?<![\w.]){re.escape(address)}(?!\.?\w)")
+    for key, service in project.services.items():
+        for name in _MAY_HAVE_ADDRESSES:
+            if whole.search(str(service.get(name))):
+                yield f"services.{key}.{name}"
 
 
 def _network_mode(value: Any, path: str, service: ComposeService) -> Manifest:

@@ -182,7 +182,7 @@ def convert(
             "configs": list(scope.configs.values()),
             "secrets": list(scope.secrets.values()),
         },
-        notes=(*project.notes, *diagnostics),
+        notes=jobs.with_written_paths(project, (*project.notes, *diagnostics)),
         dependencies=dependencies,
         fills=scope.fills,
         superseded=superseded,

@@ -177,7 +177,8 @@ def _order_obstacles(group: _Group) -> Iterator[str]:
     owner, has_check = group.owner, "health" in _owner_as_sidecar(group)
     if group.is_vpn and group.waits_for_health and not has_check:
         text = f"it would start before {owner} has set up the network"
-        yield f"{text}: copy the image's health check into the healthcheck of {owner}"
+        shown = "docker image inspect shows it under Config.Healthcheck"
+        yield f"{text}: copy the image's health check into the healthcheck of {owner} ({shown})"
     if has_check and not (group.is_vpn or group.waits_for_health):
         # The check may call a container that would start only after it has passed.
         text = f"it would not start until {owner} is healthy"

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Any
 
-from warren.compose.project import SourceLocation, path_and_ancestors
+from warren.compose.project import SourceLocation, job_path, path_and_ancestors
 from warren.model.errors import InvalidInput
 
 _LENGTH_MAX = 300
@@ -45,7 +45,8 @@ class SourceMap:
 
     def error(self, path: str, message: str) -> InvalidInput:
         """Returns an error that names the file, line and key."""
-        whole = ": ".join(filter(None, (str(self.of(path) or ""), path)))
+        written = job_path(path, lambda name: f"jobs.{name}" in self._found)
+        whole = ": ".join(filter(None, (str(self.of(path) or ""), written)))
         return InvalidInput(one_line(message), path=whole)
 
     def for_sections(self, sections: Mapping[str, Any]) -> dict[str, SourceLocation]:

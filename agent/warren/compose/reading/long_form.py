@@ -4,10 +4,10 @@
 `with_defaults` and `with_absolute_paths` run once, at the end.
 """
 
-import posixpath
 from collections.abc import Callable, Mapping
 from typing import Any
 
+from warren.compose.project import clean_path
 from warren.compose.reading import discovery, merge, short_forms
 from warren.compose.reading.keys import CONTAINER
 from warren.compose.reading.locations import SourceMap
@@ -154,7 +154,7 @@ def _context(text: str, make_absolute: Callable[[str], str]) -> str:
 
 def _cleaned(volume: Mapping[str, Any]) -> dict[str, Any]:
     target = volume.get("target")
-    found = {**volume, "target": posixpath.normpath(target)} if target else dict(volume)
+    found = {**volume, "target": clean_path(target)} if target else dict(volume)
     if "bind" in found:
         found["bind"] = {"create_host_path": True, **(found["bind"] or {})}
     return found

@@ -3,10 +3,11 @@
 The functions raise ValueError for invalid input.
 """
 
-import posixpath
 import re
 from ipaddress import ip_address
 from typing import Any
+
+from warren.compose.project import clean_path
 
 _PROTOCOLS = ("tcp", "udp", "sctp")
 _PROPAGATIONS = ("rprivate", "private", "rshared", "shared", "rslave", "slave")
@@ -47,7 +48,7 @@ def volume(value: str) -> list[dict[str, Any]]:
     if not value:
         raise ValueError("is empty: use SOURCE:TARGET")
     if len(value) <= 2:
-        return [{"type": "volume", "target": posixpath.normpath(value)}]
+        return [{"type": "volume", "target": clean_path(value)}]
     parts = _volume_parts(value)
     if "" in parts:
         raise ValueError(f"`{value}` has an empty part between colons")
@@ -58,7 +59,7 @@ def volume(value: str) -> list[dict[str, Any]]:
     found: dict[str, Any] = {"type": "bind" if is_path else "volume"}
     if source:
         found["source"] = source
-    found["target"] = posixpath.normpath(target)
+    found["target"] = clean_path(target)
     details: dict[str, dict[str, Any]] = {found["type"]: {}}
     for option in parts[2].split(",") if len(parts) > 2 else ():
         if option in ("ro", "rw"):

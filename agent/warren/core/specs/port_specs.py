@@ -51,7 +51,8 @@ def check_reserved(spec: ServiceSpec, state: ClusterState) -> None:
         for (number, protocol), name in own.items():
             if span.covers(number, protocol):
                 message = f"{number}/{protocol.value} is reserved for the cluster's {name}"
-                raise InvalidInput(message, path=_path(spec, index))
+                advice = "change this port, and the port that the service's clients connect to"
+                raise InvalidInput(f"{message}: {advice}", path=_path(spec, index))
         for network in networks if spec.ports[index].address else ():
             if IPv4Address(span.address) in IPv4Network(network):
                 message = f"{span.address} is in the cluster's network {network}: use a node's"

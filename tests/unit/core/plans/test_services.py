@@ -260,7 +260,8 @@ def test_a_new_section_shows_only_the_specified_fields() -> None:
         (
             {"ports": (Port(target=1, published=7443),)},
             "web.ports[0].published",
-            "7443/tcp is reserved for the cluster's api_port",
+            "7443/tcp is reserved for the cluster's api_port: change this port, and the port that "
+            "the service's clients connect to",
         ),
         (
             {"ports": (Port(target=1, published=7442),)},
