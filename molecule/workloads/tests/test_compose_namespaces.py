@@ -97,11 +97,11 @@ def test_the_documented_services_start_after_their_vpn(
 
 def test_the_largest_number_of_services_share_one_network(client: Client, compose: Compose) -> None:
     ports = range(9000, 9000 + SIDECARS_MAX)
-    joined = QUICK | {"network_mode": "service:vpn"}
+    joined = QUICK | {"network_mode": "service:vpn", "restart": "always"}
     apps = {f"app{port}": joined | {"environment": {"PORT": str(port)}} for port in ports}
     compose.write({"services": {"vpn": QUICK, **apps}})
 
     compose.run("up")
 
     script = "; ".join(f"busybox wget -qO- http://127.0.0.1:{port}/healthz" for port in ports)
-    assert run_in_task(client, "media-vpn", script) == "ok" * SIDECARS_MAX
+    assert run_in_task(client, "media-vpn", script).split() == ["ok"] * SIDECARS_MAX

@@ -31,6 +31,8 @@ _FILE_NAME = re.compile(
     r"[A-Z]\w*file|.+\.(conf|cnf|cfg|config|ini|toml|ya?ml|h?json5?|xml|properties|env|txt|html?"
     r"|pem|key|ce?rt|cer|p12|jks|sql|sqlite3?|db|log|sh|py|php|js|ts|rb|lua|hcl|alloy|template|sock)"
 )
+_OF_DIRECTORIES = ("", "d", "ms", "git", "com", "org", "net")
+"""The extensions in names such as `conf.d`, `data.ms` and `example.com`."""
 _KERNEL = ("/proc", "/sys", "/dev")
 _UNMOUNTABLE = ("/home", "/root", "/tmp", "/run/user")
 """The directories that a node's agent cannot bind-mount."""
@@ -339,12 +341,13 @@ def _local_path(
 def _is_file(source: str, target: str) -> bool:
     """Guesses from a name like `nginx.conf` or `Caddyfile` that a missing path is a file.
 
-    Docker would create a directory. An unknown extension counts only if both paths have it, because
-    directories have names such as `data.ms` or `example.com`.
+    Docker would create a directory. An unknown extension counts only if both paths have it.
     """
     both = [posixpath.basename(path) for path in (source, target)]
     extension, other = (posixpath.splitext(name)[1].removeprefix(".") for name in both)
-    is_shared = extension == other and extension not in ("", "d") and not extension.isdecimal()
+    is_shared = (
+        extension == other and extension not in _OF_DIRECTORIES and not extension.isdecimal()
+    )
     return is_shared or any(map(_FILE_NAME.fullmatch, both))
 
 

@@ -39,6 +39,7 @@ def test_paths_are_normalized_as_in_docker(tmp_path: Path) -> None:
     [
         ("./seafile:/shared", False),
         ("./meili:/data.ms", False),
+        ("./data.ms:/data.ms", False),
         ("./example.com:/var/www", False),
         ("./Caddyfile:/etc/caddy/Caddyfile", True),
         ("./proxy:/etc/nginx/nginx.conf", True),
