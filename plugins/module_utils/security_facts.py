@@ -245,7 +245,7 @@ class Host:
             path = self._root / "proc/net" / table
             text = read(path) if table.endswith("6") else path.read_text()
             for columns in map(str.split, text.splitlines()[1:]):
-                address, _, port = columns[1].partition(":")
+                address, port = columns[1].split(":")
                 if columns[3] == _LISTENING[table[:3]] and not _is_loopback(address):
                     yield f"socket:[{columns[9]}]", (table[:3], int(port, 16))
 

@@ -9,6 +9,7 @@ import pytest
 from warren.api import convert
 from warren.model.audit import AuditLine
 from warren.model.errors import Conflict, DeadlineExceeded, NotFound, Unavailable
+from warren.model.pushed_images import PushedImage
 from warren.model.routes import NamedRoute
 from warren.state.cluster import ClusterState
 from warren.state.commands import (
@@ -156,6 +157,7 @@ async def test_a_snapshot_holds_the_whole_state() -> None:
         secret_keys=encryption.new_keys("c1", NOON),
         edge_problems={"shop on w1": "port 80 is taken"},
         audit=AuditLine(number=1, line="{}"),
+        images={"sha256:1": PushedImage(digest="sha256:1", holders=("w1",), pushed_at=NOON)},
     )
     assert [field.name for field in fields(state) if not getattr(state, field.name)] == []
     store = Store(FakeLog(snapshot=b"".join(snapshot_chunks(state))))
