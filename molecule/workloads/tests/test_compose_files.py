@@ -1,6 +1,5 @@
 """Tests large folders and files, jobs and Docker's watchers in a Compose file."""
 
-import hashlib
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -82,16 +81,15 @@ def test_jobs_run_and_a_watcher_is_left_out(client: Client, compose: Compose) ->
     assert "updates: is left out" in compose.run("up", "--without-docker-socket")
 
 
-def test_a_task_has_the_time_zone_of_this_machine_and_runs_as_in_docker(
+def test_a_user_without_a_name_and_a_double_slash_work_as_in_docker(
     client: Client, compose: Compose
 ) -> None:
-    mounts = ["/etc/localtime:/etc/localtime:ro", "./seafile://shared"]
+    mounts = ["./seafile://shared"]
     compose.write({"services": {"web": {**QUICK, "user": ":100", "volumes": mounts}}})
 
     compose.run("up")
 
-    script = "busybox sha256sum /etc/localtime; busybox id -u; busybox id -g; busybox ls -d /shared"
-    zone = hashlib.sha256(Path("/etc/localtime").read_bytes()).hexdigest()
+    script = "busybox id -u; busybox id -g; busybox ls -d /shared"
     found = run_in_task(client, "asis-web", script).split()
-    assert found == [zone, "/etc/localtime", "0", "100", "/shared"]
+    assert found == ["0", "100", "/shared"]
     assert "asis-web: unchanged" in compose.run("up")

@@ -194,26 +194,14 @@ def _bind(mount: Mapping[str, Any], path: str, service: ComposeService) -> Manif
     if docker_socket.is_docker_path(source, target):  # That module has reported it.
         return {}
     if source in _TIME_ZONE_FILES:
-        return _time_zone(source, target, path, service)
+        # The file of this machine would make the result depend on who deploys.
+        service.diagnostics.ignored(
+            path, "set the time zone in environment instead, as in TZ: Europe/Berlin"
+        )
+        return {}
     if _is_within(target, _KERNEL):
         return _kernel_path(source, mount, path, service)
     return _host_path(source, mount, path, service)
-
-
-def _time_zone(source: str, target: str, path: str, service: ComposeService) -> Manifest:
-    """Converts a time zone file of the host to a config with the file of this machine."""
-    if (service.compose.get("environment") or {}).get("TZ") and target in _TIME_ZONE_FILES:
-        service.diagnostics.ignored(path, "TZ in environment sets the time zone")
-        return {}
-    found = None if service.scope.from_swarm else service.scope.read_path(source)
-    advice = "set the time zone in environment instead, as in TZ: Europe/Berlin"
-    if found is None or "" not in found.files:
-        service.diagnostics.ignored(path, advice)
-        return {}
-    name = _config(source, found.files[""], service)
-    text = f"{source} becomes the config {name}, with the time zone of this machine"
-    service.diagnostics.converted(path, f"{text}. If you deploy from several machines, {advice}")
-    return {"configs": [{"name": name, "target": target}]}
 
 
 def _host_path(

@@ -68,18 +68,11 @@ def test_a_user_without_a_name_is_root(user: str, expected: str) -> None:
     assert "tasks run as root" in note
 
 
-def test_the_time_zone_of_this_machine_is_deployed() -> None:
-    found = convert_services({"web": {"image": "web:1", "volumes": [LOCALTIME]}}, ZONE)
+def test_the_time_zone_does_not_depend_on_the_machine_that_deploys() -> None:
+    manifest, (note,) = convert_web(ZONE, volumes=[LOCALTIME])
 
-    name = "shop-etc-localtime"
-    assert found.sections["configs"] == [{"name": name, "content_base64": "VFppZgA="}]
-    assert found.sections["services"][0]["configs"] == [{"name": name, "target": "/etc/localtime"}]
-
-
-def test_tz_makes_the_time_zone_independent_of_this_machine() -> None:
-    manifest, _ = convert_web(ZONE, volumes=[LOCALTIME], environment={"TZ": "Asia/Tokyo"})
-
-    assert manifest == {"env": {"TZ": "Asia/Tokyo"}}
+    assert manifest == {}
+    assert "TZ: Europe/Berlin" in note
 
 
 @pytest.mark.parametrize(
