@@ -14,7 +14,6 @@ bugfixes:
     A Compose service in one of Swarm's job modes is no longer restarted after it has succeeded if its restart policy is
     ``any``.
   - A missing directory that a Compose file mounts at a path such as ``/etc/nginx/conf.d`` is no longer taken for a file.
-  - A Compose service that mounts ``/etc/localtime`` gets the time zone of the machine that deploys it.
   - A Compose file that connects to a fixed ``ipv4_address`` is rejected, because no task has that address.
   - >-
     Compose files can have paths such as ``//data`` and ``/dev/dri/``, a ``user`` without a name, and missing
