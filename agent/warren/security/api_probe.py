@@ -45,7 +45,7 @@ def run(connection: Connection, cluster: ClusterView) -> Iterator[Result]:
 
 def _call(endpoint: str, credentials: grpc.ChannelCredentials) -> grpc.StatusCode:
     with channels.for_user(endpoint, credentials) as channel:
-        stub = warren_pb2_grpc.ControlStub(channel)  # type: ignore[no-untyped-call]
+        stub = warren_pb2_grpc.ControlStub(channel)
         try:
             stub.GetCluster(warren_pb2.GetClusterRequest(stale=True), timeout=_TIMEOUT)
         except grpc.RpcError as error:
