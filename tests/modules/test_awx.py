@@ -132,6 +132,11 @@ def test_the_credential_type_leads_to_the_cluster(jobs: Awx, manager: InMemoryMa
 SHOP = "{name: shop, image: 'shop:2'}"
 UNFIT = "the module is not running as root: set ansible_become: true"
 JOBS: dict[str, tuple[dict[str, Any], int, str]] = {
+    "audit": (
+        {"audit_report": "DIRECTORY/a.html, DIRECTORY/a.json", "audit_fail_on": "Never"},
+        0,
+        "a.html, /",
+    ),
     "backup": (
         {"warren_backup_dest": "DIRECTORY", "warren_backup_keep": "3"},
         0,
