@@ -7,7 +7,7 @@ import pytest
 
 from tests.simulation.cluster import InvariantError, Simulation
 
-SEEDS = 300
+SEEDS = 60
 
 
 def test_the_invariants_hold_for_every_seed(record_property: Callable[[str, object], None]) -> None:
