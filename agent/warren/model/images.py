@@ -2,6 +2,9 @@
 
 from dataclasses import dataclass
 
+NO_RESPONSE = "cannot inspect image"
+"""The start of a worker's error if the registry sent no usable response, not even a refusal."""
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class HostImage:

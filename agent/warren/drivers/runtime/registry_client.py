@@ -26,7 +26,7 @@ from warren.drivers.runtime.registry_hosts import RegistryHost
 from warren.model import registries
 from warren.model.errors import CredentialsRefused, ImageUnavailable
 from warren.model.image_names import full_name, registry_of, repository_of
-from warren.model.images import ImageFindings
+from warren.model.images import NO_RESPONSE, ImageFindings
 from warren.model.services import RegistryAuth
 
 _TIMEOUT = 5.0
@@ -75,7 +75,7 @@ class RegistryClient:
             except _FAILURES as error:
                 reason = getattr(error, "reason", None) or error
                 text = " ".join(str(reason).split()) or type(error).__name__
-                problem = ImageUnavailable(f"cannot inspect image {image} at {host.url}: {text}")
+                problem = ImageUnavailable(f"{NO_RESPONSE} {image} at {host.url}: {text}")
         raise problem
 
     def _inspect(self, session: "_RegistrySession", architecture: str) -> ImageFindings:

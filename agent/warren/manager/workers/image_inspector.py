@@ -3,8 +3,8 @@ certificates and the network access.
 
 Only a request that resolves a digest requires the result. Other requests use it if it arrives
 quickly, or reuse a recent one: a dry run is followed by its apply, and the services of a project
-share images. They also skip a registry that has just failed, so that an air-gapped cluster is not
-slowed down.
+share images. They also skip a registry that has just failed to respond, so that an air-gapped
+cluster is not slowed down. A missing or forbidden image says nothing about the registry's others.
 """
 
 import logging
@@ -14,8 +14,9 @@ from itertools import islice
 
 from warren.core.specs.image_metadata import ImageInspection
 from warren.manager.workers.sessions import Sessions
-from warren.model.errors import WarrenError
+from warren.model.errors import DeadlineExceeded, WarrenError
 from warren.model.image_names import registry_of
+from warren.model.images import NO_RESPONSE
 from warren.model.services import RegistryAuth
 
 logger = logging.getLogger(__name__)
@@ -26,7 +27,7 @@ OPTIONAL_TIMEOUT = timedelta(seconds=3)
 NODES_MAX = 20
 """The maximum number of nodes that are tried in turn to get a digest."""
 FAILURE_BACKOFF = timedelta(minutes=1)
-"""The time for which optional inspections skip a registry after a failure."""
+"""The time for which optional inspections skip a registry that did not respond."""
 CACHE_TTL = timedelta(seconds=10)
 _CacheEntry = tuple[datetime, RegistryAuth | None, ImageInspection]
 """A cached result, with its expiry time and the registry credentials that were used."""
@@ -71,7 +72,8 @@ class ImageInspector:
                 findings = await session.examine_image(image, auth, timeout)
             except WarrenError as error:
                 logger.info("%s could not inspect image %s: %s", session.node_name, image, error)
-                self._failing[registry_of(image)] = self._now() + FAILURE_BACKOFF
+                if isinstance(error, DeadlineExceeded) or NO_RESPONSE in str(error):
+                    self._failing[registry_of(image)] = self._now() + FAILURE_BACKOFF
                 return ImageInspection(image=image, problem=str(error))
             if findings.digest:
                 return ImageInspection(image=image, findings=findings)

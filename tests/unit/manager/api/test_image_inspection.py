@@ -33,6 +33,7 @@ class Node:
         self.session = Session(name, name)
         self.session.examines_images = True
         self.findings: dict[str, ImageFindings] = {}
+        self.error = "image {} does not exist in its registry"
         self.asked: list[tuple[str, RegistryAuth | None]] = []
 
     async def answer(self) -> None:
@@ -45,7 +46,7 @@ class Node:
             if question.image in self.findings:
                 answer.findings.CopyFrom(convert.to_message(self.findings[question.image]))
             else:
-                answer.error = f"image {question.image} does not exist in its registry"
+                answer.error = self.error.format(question.image)
             await self.session.deliver(question.request_id, answer)
 
 
@@ -156,6 +157,7 @@ async def test_resolving_fails_without_a_node_that_can_query_the_registry() -> N
 
 async def test_an_unreachable_registry_is_backed_off_and_the_image_is_deployed() -> None:
     async with a_cluster() as (kit, node, api):
+        node.error = "cannot inspect image {} at https://registry-1.docker.io/v2: no route to host"
         for name in ("web:1", "web:2"):
             await put(api, a_spec(image=name), "image")
         kit.clock.advance(timedelta(minutes=2))
@@ -164,6 +166,16 @@ async def test_an_unreachable_registry_is_backed_off_and_the_image_is_deployed()
         assert kit.state.services["web"].spec == a_spec(image="web:3")
 
     assert [image for image, _ in node.asked] == ["web:1", "web:3"]
+
+
+async def test_a_missing_image_does_not_stop_the_inspection_of_others() -> None:
+    async with a_cluster() as (_, node, api):
+        node.findings["db:1"] = ImageFindings(digest=ONE, architectures=("arm64",))
+
+        await put(api, a_spec(image="web:typo"), "image")
+        applied = await put(api, a_spec("db", image="db:1"), "image")
+
+    assert applied.after.architectures == ("arm64",)
 
 
 async def test_image_metadata_is_stored_and_reported() -> None:
