@@ -5,7 +5,7 @@ from datetime import timedelta
 from pathlib import Path
 from subprocess import CompletedProcess
 
-from conftest import get, on_host, wait_connected
+from conftest import get, on_host, wait_connected, wait_until
 from warren.client.client import Client
 from warren.model.nodes import NodeRole
 from warren.model.stores import StoreEngine
@@ -37,13 +37,15 @@ def test_the_cluster_moves_to_etcd_and_back_while_its_tasks_run(
 
     try:
         play("move-store.yml", "-e", "warren_store=etcd")
-        assert client.get_store().engine is StoreEngine.ETCD
+        # This is one manager's view, and a follower can switch after the leader has responded.
+        wait_until(lambda: client.get_store().engine is StoreEngine.ETCD, seconds=20)
         token = client.create_join_token(NodeRole.WORKER, timedelta(hours=1))
     finally:
         play("move-store.yml", "-e", "warren_store=raft")
         play("etcd.yml", "-e", f"etcd_remove={ETCD_HOST}")
 
-    assert (client.get_store().engine, etcd_files()) == (StoreEngine.RAFT, "")
+    wait_until(lambda: client.get_store().engine is StoreEngine.RAFT, seconds=20)
+    assert etcd_files() == ""
     assert client.delete_join_token(token.id)
     wait_connected(client, "hello")
     assert processes(client) == before
