@@ -191,3 +191,9 @@ def test_the_role_changes_nothing_if_the_rules_lack_a_catch_all(api, play, call)
     assert "warren_cloudflared_ingress: the last rule must match all requests" in done.output
     assert api.writes == []
     assert call(task("warren_service_info", {})).result["services"] == []
+
+
+def test_removing_the_service_alone_needs_no_credentials(api, play):
+    done = play(blocks=[role(api, "absent", credentials="", api_token="")])
+
+    assert done.code == 0, done.output

@@ -15,6 +15,7 @@ from typing import Any
 
 from warren.images.archives import CHUNK_BYTES, GZIP_MAGIC, ZSTD_MAGIC, Extent, damaged
 from warren.model.errors import InvalidInput
+from warren.model.image_trees import DIGEST
 
 OCI_INDEX = "application/vnd.oci.image.index.v1+json"
 OCI_MANIFEST = "application/vnd.oci.image.manifest.v1+json"
@@ -283,7 +284,7 @@ def _size(content: Extent | bytes) -> int:
 
 
 def _descriptor(entry: Any) -> Descriptor:
-    if not re.fullmatch("sha256:[0-9a-f]{64}", entry["digest"]):
+    if not DIGEST.fullmatch(entry["digest"]):
         raise ValueError(f"{entry['digest']!r} is not a SHA-256 digest")
     return Descriptor(
         media_type=str(entry["mediaType"]), digest=entry["digest"], size=int(entry["size"])

@@ -5,19 +5,18 @@
   vars:
     ansible_connection: warren.core.control_node
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
-    # The tunnel's ID is all that is needed, so the rules may be missing or invalid.
-    __cloudflared_api:
+  module_defaults:
+    warren.core.warren_cloudflare:
+      # The tunnel's ID is all that is needed, so the rules may be missing or invalid.
       tunnel: >-
         {{ ([{'service': 'http_status:404'}] | warren.core.cloudflared_tunnel(warren_cloudflared_credentials)).id }}
       zones: "{{ __cloudflared_answers.warren_cloudflared_zones }}"
+      api_token: "{{ warren_cloudflared_api_token }}"
+      api_url: "{{ warren_cloudflared_api_url }}"
   block:
     - name: Remove the DNS records
       warren.core.warren_cloudflare:
-        tunnel: "{{ __cloudflared_api.tunnel }}"
-        zones: "{{ __cloudflared_api.zones }}"
         hostnames: []
-        api_token: "{{ warren_cloudflared_api_token }}"
-        api_url: "{{ warren_cloudflared_api_url }}"
       when: __cloudflared_uses_api
 
     - name: Remove the service, its secret and its config
@@ -30,9 +29,5 @@
 
     - name: Remove the WAF rules
       warren.core.warren_cloudflare:
-        tunnel: "{{ __cloudflared_api.tunnel }}"
-        zones: "{{ __cloudflared_api.zones }}"
         waf_rules: []
-        api_token: "{{ warren_cloudflared_api_token }}"
-        api_url: "{{ warren_cloudflared_api_url }}"
       when: __cloudflared_uses_api

@@ -34,6 +34,8 @@ def build(
     only: tuple[str, ...] = (),
 ) -> "tuple[Declaration, tuple[BuildResult, ...]]":
     """Builds and pushes the declaration's images, and returns it with their digests."""
+    if not declaration.builds:  # Most runs build nothing, and need not load the builders.
+        return declaration, ()
     from warren.client import builds
 
     with ProgressLine() as progress:

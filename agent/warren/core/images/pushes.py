@@ -6,7 +6,7 @@ from datetime import datetime
 
 from warren.core.images import copies
 from warren.core.placement import architectures
-from warren.model import containers, image_names
+from warren.model import containers, image_names, image_trees
 from warren.model.errors import FailedPrecondition, InvalidInput
 from warren.model.nodes import Node, NodeRole
 from warren.model.pushed_images import (
@@ -24,7 +24,6 @@ from warren.state import images
 from warren.state.cluster import ClusterState
 from warren.state.commands import RemoveImage
 
-_DIGEST = re.compile(r"sha256:[0-9a-f]{64}")
 _NAME_LENGTH_MAX = 255
 _METADATA_BYTES_MAX = 8192
 """The limit on the text in a record, which every manager keeps in memory."""
@@ -42,7 +41,7 @@ def check_request(name: str, content: ImageContent, source_hash: str) -> None:
         raise InvalidInput(f"{name} has {len(content.blobs)} blobs, but the limit is {BLOBS_MAX}")
     digests = [blob.digest for blob in content.blobs]
     for digest in (content.digest, *digests):
-        if not _DIGEST.fullmatch(digest) or digest == UNBUILT_DIGEST:
+        if not image_trees.DIGEST.fullmatch(digest) or digest == UNBUILT_DIGEST:
             raise InvalidInput(f"{digest!r} is not a SHA-256 digest", path="content")
     if digests and (content.digest not in digests or min(b.size for b in content.blobs) < 0):
         raise InvalidInput("must list every blob of the image with its size", path="content.blobs")

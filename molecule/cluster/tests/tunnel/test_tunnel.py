@@ -1,6 +1,6 @@
 """Runs examples/hardened-hello/tunnel.yml on real hosts, with a mock of Cloudflare's API.
 
-A shell script stands in for cloudflared, which cannot become ready without Cloudflare's network.
+A shell script replaces cloudflared, which cannot become ready without Cloudflare's network.
 """
 
 import json
