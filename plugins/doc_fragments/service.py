@@ -364,6 +364,38 @@ options:
       - Defaults to V(false) when the service is created.
     type: bool
     version_added: 0.2.0
+  identity:
+    description:
+      - Give each task a short-lived X.509 certificate in /run/warren/identity;
+        true, or a mapping of settings.
+      - The whole value is replaced, not merged.
+    type: dict
+    version_added: 0.2.0
+    suboptions:
+      signal:
+        description:
+          - Signal that the process receives after each renewal, such as HUP.
+        type: str
+  proxy:
+    description:
+      - Give each task a sidecar proxy for mutual TLS and traffic policies; true,
+        or a mapping of settings.
+      - The whole value is replaced, not merged.
+    type: dict
+    version_added: 0.2.0
+    suboptions:
+      max_connections:
+        description:
+          - Maximum number of connections to each task's proxy.
+          - Must be between V(16) and V(100000).
+        type: int
+        default: 1000
+      threads:
+        description:
+          - Number of threads of each task's proxy.
+          - Must be between V(1) and V(64).
+        type: int
+        default: 1
   resolve:
     description:
       - Resolve the image's tag to a digest at each apply, and run that digest.
@@ -795,4 +827,59 @@ options:
           - How long the load must stay low before tasks are removed.
         type: str
         default: 5m
+  mtls:
+    description:
+      - Whether other services may also connect without mutual TLS (permissive),
+        or only with it (strict); requires proxy.
+      - Defaults to V(permissive) when the service is created.
+    type: str
+    choices:
+      - permissive
+      - strict
+    version_added: 0.2.0
+  traffic_policy:
+    description:
+      - Timeout, retries, circuit breaker and concurrency limit for calls to the
+        service; requires proxy.
+      - The whole value is replaced, not merged.
+    type: dict
+    version_added: 0.2.0
+    suboptions:
+      timeout:
+        description:
+          - Time for which a task may be silent before a request fails with 504;
+            by default 60s for http ports, and no limit for the others.
+        type: str
+      retries:
+        description:
+          - Number of times that a failed connection, GET or HEAD is retried on
+            other tasks.
+          - Must be between V(0) and V(10).
+        type: int
+        default: 2
+      retry_budget_percent:
+        description:
+          - Share of failing requests above which requests are no longer retried.
+          - Must be between V(1) and V(100).
+        type: int
+        default: 20
+      circuit_breaker:
+        description:
+          - Rule for ejecting a task that keeps failing.
+        type: dict
+        suboptions:
+          consecutive_failures:
+            description:
+              - Number of failures in a row after which a task is ejected; 0 means
+                never.
+              - Must be between V(0) and V(1000).
+            type: int
+            default: 5
+      max_concurrent_requests:
+        description:
+          - Number of requests or TCP connections that a task gets at once; 0 means
+            no limit.
+          - Must be between V(0) and V(100000).
+        type: int
+        default: 0
 """

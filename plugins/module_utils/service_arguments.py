@@ -41,6 +41,8 @@ SERVICE_ARGUMENTS: dict[str, dict[str, Any]] = {
     "placeholders": {"type": "bool"},
     "host_pid": {"type": "bool"},
     "host_ipc": {"type": "bool"},
+    "identity": {"type": "dict"},
+    "proxy": {"type": "dict"},
     "mode": {"type": "str", "choices": ["replicated", "global", "job"]},
     "replicas": {"type": "int"},
     "ports": {"type": "list", "elements": "dict"},
@@ -58,4 +60,6 @@ SERVICE_ARGUMENTS: dict[str, dict[str, Any]] = {
     "depends_on": {"type": "raw"},
     "slot_order": {"type": "str", "choices": ["parallel", "ordered"]},
     "autoscale": {"type": "dict"},
+    "mtls": {"type": "str", "choices": ["permissive", "strict"]},
+    "traffic_policy": {"type": "dict"},
 }

@@ -340,6 +340,44 @@ PATH_MATCH_PREFIX: PathMatch.ValueType  # 2
 PATH_MATCH_EXACT: PathMatch.ValueType  # 3
 Global___PathMatch: _TypeAlias = PathMatch  # noqa: Y015
 
+class _AppProtocol:
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
+
+class _AppProtocolEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_AppProtocol.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
+    APP_PROTOCOL_UNSPECIFIED: _AppProtocol.ValueType  # 0
+    APP_PROTOCOL_TCP: _AppProtocol.ValueType  # 1
+    APP_PROTOCOL_HTTP: _AppProtocol.ValueType  # 2
+    APP_PROTOCOL_HTTP2: _AppProtocol.ValueType  # 3
+    APP_PROTOCOL_GRPC: _AppProtocol.ValueType  # 4
+
+class AppProtocol(_AppProtocol, metaclass=_AppProtocolEnumTypeWrapper): ...
+
+APP_PROTOCOL_UNSPECIFIED: AppProtocol.ValueType  # 0
+APP_PROTOCOL_TCP: AppProtocol.ValueType  # 1
+APP_PROTOCOL_HTTP: AppProtocol.ValueType  # 2
+APP_PROTOCOL_HTTP2: AppProtocol.ValueType  # 3
+APP_PROTOCOL_GRPC: AppProtocol.ValueType  # 4
+Global___AppProtocol: _TypeAlias = AppProtocol  # noqa: Y015
+
+class _MtlsMode:
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
+
+class _MtlsModeEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_MtlsMode.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
+    MTLS_MODE_UNSPECIFIED: _MtlsMode.ValueType  # 0
+    MTLS_MODE_PERMISSIVE: _MtlsMode.ValueType  # 1
+    MTLS_MODE_STRICT: _MtlsMode.ValueType  # 2
+
+class MtlsMode(_MtlsMode, metaclass=_MtlsModeEnumTypeWrapper): ...
+
+MTLS_MODE_UNSPECIFIED: MtlsMode.ValueType  # 0
+MTLS_MODE_PERMISSIVE: MtlsMode.ValueType  # 1
+MTLS_MODE_STRICT: MtlsMode.ValueType  # 2
+Global___MtlsMode: _TypeAlias = MtlsMode  # noqa: Y015
+
 class _RunState:
     ValueType = _typing.NewType("ValueType", _builtins.int)
     V: _TypeAlias = ValueType  # noqa: Y015
@@ -1034,6 +1072,7 @@ class Port(_message.Message):
     NAME_FIELD_NUMBER: _builtins.int
     TARGET_END_FIELD_NUMBER: _builtins.int
     ADDRESS_FIELD_NUMBER: _builtins.int
+    APP_PROTOCOL_FIELD_NUMBER: _builtins.int
     target: _builtins.int
     published: _builtins.int
     protocol: Global___Protocol.ValueType
@@ -1041,6 +1080,7 @@ class Port(_message.Message):
     name: _builtins.str
     target_end: _builtins.int
     address: _builtins.str
+    app_protocol: Global___AppProtocol.ValueType
     def __init__(
         self,
         *,
@@ -1051,10 +1091,11 @@ class Port(_message.Message):
         name: _builtins.str = ...,
         target_end: _builtins.int = ...,
         address: _builtins.str = ...,
+        app_protocol: Global___AppProtocol.ValueType = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["address", b"address", "mode", b"mode", "name", b"name", "protocol", b"protocol", "published", b"published", "target", b"target", "target_end", b"target_end"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["address", b"address", "app_protocol", b"app_protocol", "mode", b"mode", "name", b"name", "protocol", b"protocol", "published", b"published", "target", b"target", "target_end", b"target_end"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -2069,6 +2110,101 @@ class AutoscalePolicy(_message.Message):
 Global___AutoscalePolicy: _TypeAlias = AutoscalePolicy  # noqa: Y015
 
 @_typing.final
+class IdentitySettings(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SIGNAL_FIELD_NUMBER: _builtins.int
+    signal: _builtins.str
+    def __init__(
+        self,
+        *,
+        signal: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["signal", b"signal"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___IdentitySettings: _TypeAlias = IdentitySettings  # noqa: Y015
+
+@_typing.final
+class ProxySettings(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    MAX_CONNECTIONS_FIELD_NUMBER: _builtins.int
+    THREADS_FIELD_NUMBER: _builtins.int
+    max_connections: _builtins.int
+    threads: _builtins.int
+    def __init__(
+        self,
+        *,
+        max_connections: _builtins.int = ...,
+        threads: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["max_connections", b"max_connections", "threads", b"threads"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ProxySettings: _TypeAlias = ProxySettings  # noqa: Y015
+
+@_typing.final
+class CircuitBreaker(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    CONSECUTIVE_FAILURES_FIELD_NUMBER: _builtins.int
+    consecutive_failures: _builtins.int
+    def __init__(
+        self,
+        *,
+        consecutive_failures: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["consecutive_failures", b"consecutive_failures"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___CircuitBreaker: _TypeAlias = CircuitBreaker  # noqa: Y015
+
+@_typing.final
+class TrafficPolicy(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    TIMEOUT_FIELD_NUMBER: _builtins.int
+    RETRIES_FIELD_NUMBER: _builtins.int
+    RETRY_BUDGET_PERCENT_FIELD_NUMBER: _builtins.int
+    CIRCUIT_BREAKER_FIELD_NUMBER: _builtins.int
+    MAX_CONCURRENT_REQUESTS_FIELD_NUMBER: _builtins.int
+    retries: _builtins.int
+    retry_budget_percent: _builtins.int
+    max_concurrent_requests: _builtins.int
+    @_builtins.property
+    def timeout(self) -> _duration_pb2.Duration: ...
+    @_builtins.property
+    def circuit_breaker(self) -> Global___CircuitBreaker: ...
+    def __init__(
+        self,
+        *,
+        timeout: _duration_pb2.Duration | None = ...,
+        retries: _builtins.int = ...,
+        retry_budget_percent: _builtins.int = ...,
+        circuit_breaker: Global___CircuitBreaker | None = ...,
+        max_concurrent_requests: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_timeout", b"_timeout", "circuit_breaker", b"circuit_breaker", "timeout", b"timeout"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_timeout", b"_timeout", "circuit_breaker", b"circuit_breaker", "max_concurrent_requests", b"max_concurrent_requests", "retries", b"retries", "retry_budget_percent", b"retry_budget_percent", "timeout", b"timeout"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__timeout: _TypeAlias = _typing.Literal["timeout"]  # noqa: Y015
+    _WhichOneofArgType__timeout: _TypeAlias = _typing.Literal["_timeout", b"_timeout"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__timeout) -> _WhichOneofReturnType__timeout | None: ...
+
+Global___TrafficPolicy: _TypeAlias = TrafficPolicy  # noqa: Y015
+
+@_typing.final
 class TaskTemplate(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -2129,6 +2265,8 @@ class TaskTemplate(_message.Message):
     HEALTH_FIELD_NUMBER: _builtins.int
     HOST_PID_FIELD_NUMBER: _builtins.int
     HOST_IPC_FIELD_NUMBER: _builtins.int
+    IDENTITY_FIELD_NUMBER: _builtins.int
+    PROXY_FIELD_NUMBER: _builtins.int
     STACK_FIELD_NUMBER: _builtins.int
     STATEFUL_FIELD_NUMBER: _builtins.int
     PLACEHOLDERS_FIELD_NUMBER: _builtins.int
@@ -2185,6 +2323,10 @@ class TaskTemplate(_message.Message):
     @_builtins.property
     def health(self) -> Global___HealthCheck: ...
     @_builtins.property
+    def identity(self) -> Global___IdentitySettings: ...
+    @_builtins.property
+    def proxy(self) -> Global___ProxySettings: ...
+    @_builtins.property
     def secrets(self) -> _containers.RepeatedCompositeFieldContainer[Global___SecretReference]: ...
     @_builtins.property
     def configs(self) -> _containers.RepeatedCompositeFieldContainer[Global___ConfigReference]: ...
@@ -2220,6 +2362,8 @@ class TaskTemplate(_message.Message):
         health: Global___HealthCheck | None = ...,
         host_pid: _builtins.bool = ...,
         host_ipc: _builtins.bool = ...,
+        identity: Global___IdentitySettings | None = ...,
+        proxy: Global___ProxySettings | None = ...,
         stack: _builtins.str = ...,
         stateful: _builtins.bool = ...,
         placeholders: _builtins.bool = ...,
@@ -2239,16 +2383,24 @@ class TaskTemplate(_message.Message):
         network_mode: Global___NetworkMode.ValueType = ...,
         pushed: _builtins.bool = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_health", b"_health", "_registry_auth", b"_registry_auth", "drain_delay", b"drain_delay", "health", b"health", "placement", b"placement", "registry_auth", b"registry_auth", "resources", b"resources", "restart", b"restart", "security", b"security", "stop_grace_period", b"stop_grace_period"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_health", b"_health", "_identity", b"_identity", "_proxy", b"_proxy", "_registry_auth", b"_registry_auth", "drain_delay", b"drain_delay", "health", b"health", "identity", b"identity", "placement", b"placement", "proxy", b"proxy", "registry_auth", b"registry_auth", "resources", b"resources", "restart", b"restart", "security", b"security", "stop_grace_period", b"stop_grace_period"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_health", b"_health", "_registry_auth", b"_registry_auth", "architectures", b"architectures", "args", b"args", "command", b"command", "configs", b"configs", "drain_delay", b"drain_delay", "env", b"env", "extra_hosts", b"extra_hosts", "health", b"health", "host_ipc", b"host_ipc", "host_pid", b"host_pid", "hostname", b"hostname", "hostname_aliases", b"hostname_aliases", "image", b"image", "init", b"init", "mounts", b"mounts", "network_mode", b"network_mode", "oom_score_adj", b"oom_score_adj", "placeholders", b"placeholders", "placement", b"placement", "pull", b"pull", "pushed", b"pushed", "registry_auth", b"registry_auth", "registry_secret", b"registry_secret", "resources", b"resources", "restart", b"restart", "secrets", b"secrets", "security", b"security", "shm_size", b"shm_size", "sidecars", b"sidecars", "stack", b"stack", "stateful", b"stateful", "stop_grace_period", b"stop_grace_period", "stop_signal", b"stop_signal", "user", b"user", "working_dir", b"working_dir"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_health", b"_health", "_identity", b"_identity", "_proxy", b"_proxy", "_registry_auth", b"_registry_auth", "architectures", b"architectures", "args", b"args", "command", b"command", "configs", b"configs", "drain_delay", b"drain_delay", "env", b"env", "extra_hosts", b"extra_hosts", "health", b"health", "host_ipc", b"host_ipc", "host_pid", b"host_pid", "hostname", b"hostname", "hostname_aliases", b"hostname_aliases", "identity", b"identity", "image", b"image", "init", b"init", "mounts", b"mounts", "network_mode", b"network_mode", "oom_score_adj", b"oom_score_adj", "placeholders", b"placeholders", "placement", b"placement", "proxy", b"proxy", "pull", b"pull", "pushed", b"pushed", "registry_auth", b"registry_auth", "registry_secret", b"registry_secret", "resources", b"resources", "restart", b"restart", "secrets", b"secrets", "security", b"security", "shm_size", b"shm_size", "sidecars", b"sidecars", "stack", b"stack", "stateful", b"stateful", "stop_grace_period", b"stop_grace_period", "stop_signal", b"stop_signal", "user", b"user", "working_dir", b"working_dir"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__health: _TypeAlias = _typing.Literal["health"]  # noqa: Y015
     _WhichOneofArgType__health: _TypeAlias = _typing.Literal["_health", b"_health"]  # noqa: Y015
+    _WhichOneofReturnType__identity: _TypeAlias = _typing.Literal["identity"]  # noqa: Y015
+    _WhichOneofArgType__identity: _TypeAlias = _typing.Literal["_identity", b"_identity"]  # noqa: Y015
+    _WhichOneofReturnType__proxy: _TypeAlias = _typing.Literal["proxy"]  # noqa: Y015
+    _WhichOneofArgType__proxy: _TypeAlias = _typing.Literal["_proxy", b"_proxy"]  # noqa: Y015
     _WhichOneofReturnType__registry_auth: _TypeAlias = _typing.Literal["registry_auth"]  # noqa: Y015
     _WhichOneofArgType__registry_auth: _TypeAlias = _typing.Literal["_registry_auth", b"_registry_auth"]  # noqa: Y015
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__health) -> _WhichOneofReturnType__health | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__identity) -> _WhichOneofReturnType__identity | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__proxy) -> _WhichOneofReturnType__proxy | None: ...
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__registry_auth) -> _WhichOneofReturnType__registry_auth | None: ...
 
@@ -2360,6 +2512,8 @@ class ServiceSpec(_message.Message):
     HEALTH_FIELD_NUMBER: _builtins.int
     HOST_PID_FIELD_NUMBER: _builtins.int
     HOST_IPC_FIELD_NUMBER: _builtins.int
+    IDENTITY_FIELD_NUMBER: _builtins.int
+    PROXY_FIELD_NUMBER: _builtins.int
     STACK_FIELD_NUMBER: _builtins.int
     STATEFUL_FIELD_NUMBER: _builtins.int
     PLACEHOLDERS_FIELD_NUMBER: _builtins.int
@@ -2396,6 +2550,8 @@ class ServiceSpec(_message.Message):
     DEPENDS_ON_FIELD_NUMBER: _builtins.int
     SLOT_ORDER_FIELD_NUMBER: _builtins.int
     AUTOSCALE_FIELD_NUMBER: _builtins.int
+    MTLS_FIELD_NUMBER: _builtins.int
+    TRAFFIC_POLICY_FIELD_NUMBER: _builtins.int
     image: _builtins.str
     user: _builtins.str
     working_dir: _builtins.str
@@ -2422,6 +2578,7 @@ class ServiceSpec(_message.Message):
     resolve: _builtins.bool
     open_ports: _builtins.bool
     slot_order: Global___SlotOrder.ValueType
+    mtls: Global___MtlsMode.ValueType
     @_builtins.property
     def command(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
@@ -2442,6 +2599,10 @@ class ServiceSpec(_message.Message):
     def drain_delay(self) -> _duration_pb2.Duration: ...
     @_builtins.property
     def health(self) -> Global___HealthCheck: ...
+    @_builtins.property
+    def identity(self) -> Global___IdentitySettings: ...
+    @_builtins.property
+    def proxy(self) -> Global___ProxySettings: ...
     @_builtins.property
     def secrets(self) -> _containers.RepeatedCompositeFieldContainer[Global___SecretReference]: ...
     @_builtins.property
@@ -2476,6 +2637,8 @@ class ServiceSpec(_message.Message):
     def depends_on(self) -> _containers.RepeatedCompositeFieldContainer[Global___Dependency]: ...
     @_builtins.property
     def autoscale(self) -> Global___AutoscalePolicy: ...
+    @_builtins.property
+    def traffic_policy(self) -> Global___TrafficPolicy: ...
     def __init__(
         self,
         *,
@@ -2496,6 +2659,8 @@ class ServiceSpec(_message.Message):
         health: Global___HealthCheck | None = ...,
         host_pid: _builtins.bool = ...,
         host_ipc: _builtins.bool = ...,
+        identity: Global___IdentitySettings | None = ...,
+        proxy: Global___ProxySettings | None = ...,
         stack: _builtins.str = ...,
         stateful: _builtins.bool = ...,
         placeholders: _builtins.bool = ...,
@@ -2532,19 +2697,27 @@ class ServiceSpec(_message.Message):
         depends_on: _abc.Iterable[Global___Dependency] | None = ...,
         slot_order: Global___SlotOrder.ValueType = ...,
         autoscale: Global___AutoscalePolicy | None = ...,
+        mtls: Global___MtlsMode.ValueType = ...,
+        traffic_policy: Global___TrafficPolicy | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_autoscale", b"_autoscale", "_health", b"_health", "_job", b"_job", "_registry_auth", b"_registry_auth", "_update", b"_update", "autoscale", b"autoscale", "drain_delay", b"drain_delay", "health", b"health", "job", b"job", "placement", b"placement", "registry_auth", b"registry_auth", "resources", b"resources", "restart", b"restart", "security", b"security", "stop_grace_period", b"stop_grace_period", "update", b"update"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_autoscale", b"_autoscale", "_health", b"_health", "_identity", b"_identity", "_job", b"_job", "_proxy", b"_proxy", "_registry_auth", b"_registry_auth", "_traffic_policy", b"_traffic_policy", "_update", b"_update", "autoscale", b"autoscale", "drain_delay", b"drain_delay", "health", b"health", "identity", b"identity", "job", b"job", "placement", b"placement", "proxy", b"proxy", "registry_auth", b"registry_auth", "resources", b"resources", "restart", b"restart", "security", b"security", "stop_grace_period", b"stop_grace_period", "traffic_policy", b"traffic_policy", "update", b"update"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_autoscale", b"_autoscale", "_health", b"_health", "_job", b"_job", "_registry_auth", b"_registry_auth", "_update", b"_update", "affinity", b"affinity", "aliases", b"aliases", "allow_from", b"allow_from", "architectures", b"architectures", "args", b"args", "autoscale", b"autoscale", "command", b"command", "configs", b"configs", "depends_on", b"depends_on", "drain_delay", b"drain_delay", "env", b"env", "extra_hosts", b"extra_hosts", "health", b"health", "host_ipc", b"host_ipc", "host_pid", b"host_pid", "hostname", b"hostname", "hostname_aliases", b"hostname_aliases", "image", b"image", "init", b"init", "job", b"job", "labels", b"labels", "mode", b"mode", "mounts", b"mounts", "name", b"name", "network_mode", b"network_mode", "oom_score_adj", b"oom_score_adj", "open_ports", b"open_ports", "placeholders", b"placeholders", "placement", b"placement", "ports", b"ports", "preempts", b"preempts", "priority", b"priority", "pull", b"pull", "pushed", b"pushed", "registry_auth", b"registry_auth", "registry_secret", b"registry_secret", "replicas", b"replicas", "resolve", b"resolve", "resources", b"resources", "restart", b"restart", "routes", b"routes", "secrets", b"secrets", "security", b"security", "shm_size", b"shm_size", "sidecars", b"sidecars", "slot_order", b"slot_order", "stack", b"stack", "stateful", b"stateful", "stop_grace_period", b"stop_grace_period", "stop_signal", b"stop_signal", "update", b"update", "user", b"user", "working_dir", b"working_dir"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_autoscale", b"_autoscale", "_health", b"_health", "_identity", b"_identity", "_job", b"_job", "_proxy", b"_proxy", "_registry_auth", b"_registry_auth", "_traffic_policy", b"_traffic_policy", "_update", b"_update", "affinity", b"affinity", "aliases", b"aliases", "allow_from", b"allow_from", "architectures", b"architectures", "args", b"args", "autoscale", b"autoscale", "command", b"command", "configs", b"configs", "depends_on", b"depends_on", "drain_delay", b"drain_delay", "env", b"env", "extra_hosts", b"extra_hosts", "health", b"health", "host_ipc", b"host_ipc", "host_pid", b"host_pid", "hostname", b"hostname", "hostname_aliases", b"hostname_aliases", "identity", b"identity", "image", b"image", "init", b"init", "job", b"job", "labels", b"labels", "mode", b"mode", "mounts", b"mounts", "mtls", b"mtls", "name", b"name", "network_mode", b"network_mode", "oom_score_adj", b"oom_score_adj", "open_ports", b"open_ports", "placeholders", b"placeholders", "placement", b"placement", "ports", b"ports", "preempts", b"preempts", "priority", b"priority", "proxy", b"proxy", "pull", b"pull", "pushed", b"pushed", "registry_auth", b"registry_auth", "registry_secret", b"registry_secret", "replicas", b"replicas", "resolve", b"resolve", "resources", b"resources", "restart", b"restart", "routes", b"routes", "secrets", b"secrets", "security", b"security", "shm_size", b"shm_size", "sidecars", b"sidecars", "slot_order", b"slot_order", "stack", b"stack", "stateful", b"stateful", "stop_grace_period", b"stop_grace_period", "stop_signal", b"stop_signal", "traffic_policy", b"traffic_policy", "update", b"update", "user", b"user", "working_dir", b"working_dir"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__autoscale: _TypeAlias = _typing.Literal["autoscale"]  # noqa: Y015
     _WhichOneofArgType__autoscale: _TypeAlias = _typing.Literal["_autoscale", b"_autoscale"]  # noqa: Y015
     _WhichOneofReturnType__health: _TypeAlias = _typing.Literal["health"]  # noqa: Y015
     _WhichOneofArgType__health: _TypeAlias = _typing.Literal["_health", b"_health"]  # noqa: Y015
+    _WhichOneofReturnType__identity: _TypeAlias = _typing.Literal["identity"]  # noqa: Y015
+    _WhichOneofArgType__identity: _TypeAlias = _typing.Literal["_identity", b"_identity"]  # noqa: Y015
     _WhichOneofReturnType__job: _TypeAlias = _typing.Literal["job"]  # noqa: Y015
     _WhichOneofArgType__job: _TypeAlias = _typing.Literal["_job", b"_job"]  # noqa: Y015
+    _WhichOneofReturnType__proxy: _TypeAlias = _typing.Literal["proxy"]  # noqa: Y015
+    _WhichOneofArgType__proxy: _TypeAlias = _typing.Literal["_proxy", b"_proxy"]  # noqa: Y015
     _WhichOneofReturnType__registry_auth: _TypeAlias = _typing.Literal["registry_auth"]  # noqa: Y015
     _WhichOneofArgType__registry_auth: _TypeAlias = _typing.Literal["_registry_auth", b"_registry_auth"]  # noqa: Y015
+    _WhichOneofReturnType__traffic_policy: _TypeAlias = _typing.Literal["traffic_policy"]  # noqa: Y015
+    _WhichOneofArgType__traffic_policy: _TypeAlias = _typing.Literal["_traffic_policy", b"_traffic_policy"]  # noqa: Y015
     _WhichOneofReturnType__update: _TypeAlias = _typing.Literal["update"]  # noqa: Y015
     _WhichOneofArgType__update: _TypeAlias = _typing.Literal["_update", b"_update"]  # noqa: Y015
     @_typing.overload
@@ -2552,9 +2725,15 @@ class ServiceSpec(_message.Message):
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__health) -> _WhichOneofReturnType__health | None: ...
     @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__identity) -> _WhichOneofReturnType__identity | None: ...
+    @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__job) -> _WhichOneofReturnType__job | None: ...
     @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__proxy) -> _WhichOneofReturnType__proxy | None: ...
+    @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__registry_auth) -> _WhichOneofReturnType__registry_auth | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__traffic_policy) -> _WhichOneofReturnType__traffic_policy | None: ...
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__update) -> _WhichOneofReturnType__update | None: ...
 

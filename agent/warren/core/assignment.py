@@ -234,6 +234,9 @@ def _traffic(
         open_ports=service.spec.open_ports and service.spec.network_mode is not NetworkMode.HOST,
         labels=service.spec.labels,
         holders=slot_names.holders(state, ordered) if service.spec.stateful else (),
+        proxied=service.spec.proxy is not None,
+        mtls=service.spec.mtls,
+        traffic_policy=service.spec.traffic_policy,
     )
 
 
@@ -299,6 +302,7 @@ def endpoint(
         weight=weight,
         pinned=pinned,
         new=new,
+        proxied=task.template.proxy is not None,
     )
 
 

@@ -11,6 +11,7 @@ from datetime import timedelta
 from warren.model.clusters import ClusterSpec
 from warren.model.edges import EdgeRoute, EdgeTable
 from warren.model.nodes import NodeMesh, NodeRole
+from warren.model.proxies import MtlsMode, TrafficPolicy
 from warren.model.pushed_images import ImageSource
 from warren.model.services import Affinity, Port
 from warren.model.tasks import Task
@@ -63,6 +64,8 @@ class Endpoint:
     """True if the service's pinned clients are sent here. They reach only pinned endpoints."""
     new: bool = False
     """True if the task belongs to the service's `new_revision`."""
+    proxied: bool = False
+    """True if the task has a proxy, so that it accepts mutual TLS and can call with it."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -145,6 +148,11 @@ class ServiceTraffic:
     """
     holders: tuple[SlotHolder, ...] = ()
     """The placed, live tasks of a stateful service, sorted by slot. They have DNS names."""
+    proxied: bool = False
+    """True if the service's spec has a proxy. Each endpoint says whether its own task has one."""
+    mtls: MtlsMode = MtlsMode.PERMISSIVE
+    traffic_policy: TrafficPolicy | None = None
+    """The `traffic_policy` of the service's spec, or None for the defaults."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -29,6 +29,8 @@ class Feature(Enum):
     VOLUME_FILES = "mounting one file of a volume"
     VOLUME_MOVES = "volume moves"
     PUSHED_IMAGES = "pushed images"
+    IDENTITIES = "workload identities"
+    PROXIES = "sidecar proxies"
 
 
 ALL_FEATURES = tuple(sorted(each.value for each in Feature))
@@ -42,6 +44,10 @@ def required_features(template: TaskTemplate) -> tuple[Feature, ...]:
     found = [each for view in containers.containers_of(template) for each in _iter_features(view)]
     if template.sidecars:
         found.append(Feature.SIDECARS)
+    if template.proxy is not None:
+        found.append(Feature.PROXIES)
+    elif template.identity is not None:
+        found.append(Feature.IDENTITIES)
     return tuple(dict.fromkeys(found))
 
 

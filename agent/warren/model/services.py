@@ -41,8 +41,10 @@ from warren.model.constraints import (
 )
 from warren.model.dependencies import Dependency
 from warren.model.field_docs import FieldDoc
+from warren.model.identities import IdentitySettings
 from warren.model.jobs import Calendar, JobPolicy, RunState
 from warren.model.provenance import Provenance
+from warren.model.proxies import AppProtocol, MtlsMode, ProxySettings, TrafficPolicy
 from warren.model.resources import ResourceLimits as ResourceLimits
 from warren.model.resources import ResourceReservations as ResourceReservations
 from warren.model.resources import Resources as Resources
@@ -95,6 +97,8 @@ class Port:
     """
     address: Annotated[str, OrNothing(Address())] = ""
     """The only node address on which the port is published, or empty for all but loopback."""
+    app_protocol: AppProtocol = AppProtocol.TCP
+    """The protocol that proxies speak on the port. `protocol: http` in a manifest sets it."""
 
     @property
     def count(self) -> int:
@@ -353,6 +357,27 @@ class TaskTemplate:
             since="0.2.0",
         ),
     ] = False
+    identity: Annotated[
+        IdentitySettings | None,
+        FieldDoc(
+            "give each task a short-lived X.509 certificate in /run/warren/identity; true, or a "
+            "mapping of settings",
+            since="0.2.0",
+        ),
+    ] = None
+    proxy: Annotated[
+        ProxySettings | None,
+        FieldDoc(
+            "give each task a sidecar proxy for mutual TLS and traffic policies; true, or a "
+            "mapping of settings",
+            since="0.2.0",
+        ),
+    ] = None
+
+    @property
+    def has_identity(self) -> bool:
+        """True if each task gets a certificate, for itself or for its proxy."""
+        return self.identity is not None or self.proxy is not None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -438,6 +463,22 @@ class ServiceSpec(TaskTemplate):
     autoscale: Annotated[
         AutoscalePolicy | None,
         FieldDoc("adjust the number of replicas to the load, between min and max", since="0.2.0"),
+    ] = None
+    mtls: Annotated[
+        MtlsMode,
+        FieldDoc(
+            "whether other services may also connect without mutual TLS (permissive), or only "
+            "with it (strict); requires proxy",
+            since="0.2.0",
+        ),
+    ] = MtlsMode.PERMISSIVE
+    traffic_policy: Annotated[
+        TrafficPolicy | None,
+        FieldDoc(
+            "timeout, retries, circuit breaker and concurrency limit for calls to the service; "
+            "requires proxy",
+            since="0.2.0",
+        ),
     ] = None
 
     def __post_init__(self) -> None:

@@ -202,6 +202,11 @@ FIELDS_SINCE: Mapping[tuple[type, str], int] = {
     (NodeDescription, "features"): 6,
     (SecretReference, "env"): 6,
     (ServiceSpec, "depends_on"): 6,
+    **{(kind, "identity"): 6 for kind in (ServiceSpec, TaskTemplate)},
+    **{(kind, "proxy"): 6 for kind in (ServiceSpec, TaskTemplate)},
+    (ServiceSpec, "mtls"): 6,
+    (ServiceSpec, "traffic_policy"): 6,
+    (Port, "app_protocol"): 6,
 }
 """The version of each field added after its type. It applies only to non-default values."""
 VALUES_SINCE: Mapping[Enum, int] = {RouteTls.PASSTHROUGH: 6, RouteProtocol.HTTPS: 6}

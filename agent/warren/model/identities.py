@@ -1,0 +1,50 @@
+"""Defines workload identities: the X.509 certificates with which tasks prove their service.
+
+A certificate is a SPIFFE X509-SVID. The identity CA signs it, never the cluster CA, because a
+service's DNS names could otherwise match those of the managers.
+"""
+
+from dataclasses import dataclass, field
+from datetime import datetime
+from typing import Annotated
+
+from warren.model.constraints import Signal
+from warren.model.field_docs import FieldDoc
+
+DIRECTORY = "/run/warren/identity"
+"""The directory in which a container finds `cert.pem`, `key.pem` and `ca.pem`."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class IdentitySettings:
+    """The settings of a task's identity."""
+
+    signal: Annotated[
+        str, Signal(), FieldDoc("signal that the process receives after each renewal, such as HUP")
+    ] = ""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class TaskIdentity:
+    """The PEM credentials of one task. The key never leaves the task's node."""
+
+    certificate: str
+    key: str = field(repr=False)
+    trusted_cas: str
+    """The certificates of the identity CA. There are two during a rotation."""
+    expires_at: datetime
+
+
+def spiffe_id(cluster_id: str, service: str) -> str:
+    """Returns the URI in the certificates of a service's tasks."""
+    return f"spiffe://{cluster_id}/service/{service}"
+
+
+def proxy_domain(cluster_id: str, service: str) -> str:
+    """Returns the domain for which the certificates of a service's tasks have a wildcard name."""
+    return f"{service}.{cluster_id}.warren"
+
+
+def server_name(cluster_id: str, service: str, port: int) -> str:
+    """Returns the TLS server name with which a proxy calls a port of a service."""
+    return f"{port}.{proxy_domain(cluster_id, service)}"
