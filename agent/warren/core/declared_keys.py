@@ -10,6 +10,7 @@ from typing import Any
 
 from warren.core.declarations import OWNED_KINDS
 from warren.model import manifest
+from warren.model.field_docs import Switch
 from warren.model.provenance import ManifestKeys, ObjectKey, ObjectKind
 from warren.state import provenances
 from warren.state.cluster import ClusterState
@@ -50,7 +51,7 @@ def to_record(
 
 def _has_effect(value: object, default: object) -> bool:
     """Returns whether the value differs from the default. A section with only defaults does not."""
-    if default is None and is_dataclass(value):
+    if default is None and is_dataclass(value) and not isinstance(value, Switch):
         return bool(manifest.to_dict(value, omit_defaults=True))
     return value != default
 

@@ -29,6 +29,15 @@ class FieldDoc:
     """The release that added the field. If empty, a nested field inherits it from its parent."""
 
 
+class Switch:
+    """The base class of settings that turn a feature on by being present.
+
+    A manifest may write `true` for the default settings, and `false` for none.
+    """
+
+    __slots__ = ()
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DescribedField:
     """A documented field, with everything needed to generate an option for it."""
@@ -104,6 +113,11 @@ def _format_default(default: object, kind: Any) -> str:
             return str(default)
         case _:  # None, an empty list, or an object whose fields have their own defaults.
             return ""
+
+
+def is_switch(kind: Any) -> bool:
+    """Returns True if a manifest may write the type as a boolean."""
+    return is_dataclass(kind) and isinstance(kind, type) and issubclass(kind, Switch)
 
 
 def is_mapping(kind: Any) -> bool:

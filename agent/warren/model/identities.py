@@ -9,14 +9,14 @@ from datetime import datetime
 from typing import Annotated
 
 from warren.model.constraints import Signal
-from warren.model.field_docs import FieldDoc
+from warren.model.field_docs import FieldDoc, Switch
 
 DIRECTORY = "/run/warren/identity"
 """The directory in which a container finds `cert.pem`, `key.pem` and `ca.pem`."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class IdentitySettings:
+class IdentitySettings(Switch):
     """The settings of a task's identity."""
 
     signal: Annotated[

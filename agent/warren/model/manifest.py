@@ -30,7 +30,7 @@ from warren.model import dependencies, port_forms, typed, units
 from warren.model.clusters import ClusterSpec
 from warren.model.constraints import Constraint
 from warren.model.errors import InvalidInput
-from warren.model.field_docs import FieldDoc
+from warren.model.field_docs import FieldDoc, bare_type, is_switch
 from warren.model.nodes import NodeSpec
 from warren.model.routes import NamedRoute
 from warren.model.secrets import ConfigSpec, SecretSpec
@@ -174,7 +174,7 @@ def parse(kind: type[T], data: object, noun: str) -> tuple[T, tuple[str, ...]]:
     name = entries.get("name")
     path = (name if isinstance(name, str) and re.fullmatch(r"[a-z0-9-]+", name) else noun,)
     for key, entry in _plan(kind).items():
-        if entry.default is None and entries.get(key) == {}:
+        if entry.default is None and not entry.is_switch and entries.get(key) == {}:
             entries[key] = None  # An empty mapping also clears an optional field.
     value = _read_fields(kind, entries, path)
     return value, tuple(f.name for f in fields(kind) if f.name in entries)  # type: ignore[arg-type]
@@ -206,7 +206,7 @@ def _write_fields(value: Any, form: Form, only: Container[str] | None = None) ->
         if form.omit_defaults and not entry.required and current == entry.default:
             continue
         written[name] = entry.write(current, form)
-    return written
+    return port_forms.contract(written) if type(value) is Port else written
 
 
 class _FieldCodec(NamedTuple):
@@ -217,6 +217,7 @@ class _FieldCodec(NamedTuple):
     write: Writer
     required: bool
     default: object
+    is_switch: bool = False
 
 
 def _plan(kind: type) -> dict[str, _FieldCodec]:
@@ -237,8 +238,8 @@ def _field_codec(entry: "Field[Any]", hint: Any) -> _FieldCodec:
     if entry.default_factory is not MISSING:
         default = entry.default_factory()
         return _FieldCodec(entry.name, read, write, required=False, default=default)
-    required = entry.default is MISSING
-    return _FieldCodec(entry.name, read, write, required=required, default=entry.default)
+    required, switch = entry.default is MISSING, is_switch(bare_type(hint))
+    return _FieldCodec(entry.name, read, write, required, entry.default, switch)
 
 
 def _codec(hint: Any) -> tuple[Reader, Writer]:
@@ -267,6 +268,8 @@ def _codec(hint: Any) -> tuple[Reader, Writer]:
         return _NEW_TYPES[hint]
     if isinstance(hint, type) and issubclass(hint, Enum):
         return _enum(hint)
+    if is_switch(hint):
+        return _switch(hint)
     if is_dataclass(hint):
         return (
             lambda value, path: _read_fields(hint, _mapping(value, path), path),  # type: ignore[arg-type]
@@ -323,6 +326,19 @@ def _enum(kind: type[Enum]) -> tuple[Reader, Writer]:
         return member
 
     return read, lambda value, _form: value.value
+
+
+def _switch(kind: type) -> tuple[Reader, Writer]:
+    def read(value: object, path: Path) -> object:
+        if isinstance(value, Mapping):
+            return _read_fields(kind, _mapping(value, path), path)
+        try:
+            return kind() if _boolean(value, path) else None
+        except InvalidInput:
+            message = f"{_format_value(value)} is not true, false or a mapping of settings"
+            raise InvalidInput(message, path=format_path(path)) from None
+
+    return read, lambda value, form: _write_fields(value, form) or True
 
 
 def _mapping(value: object, path: Path) -> dict[str, object]:

@@ -10,7 +10,7 @@ from enum import Enum
 from typing import Annotated
 
 from warren.model.constraints import Range
-from warren.model.field_docs import FieldDoc
+from warren.model.field_docs import FieldDoc, Switch
 
 CONTAINER = "proxy"
 """The name of the sidecar that the worker adds to a task."""
@@ -39,7 +39,7 @@ class MtlsMode(Enum):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class ProxySettings:
+class ProxySettings(Switch):
     """The size of a task's proxy."""
 
     max_connections: Annotated[
