@@ -869,6 +869,27 @@ CA_PHASE_USERS: CaPhase.ValueType  # 2
 CA_PHASE_NODES: CaPhase.ValueType  # 3
 Global___CaPhase: _TypeAlias = CaPhase  # noqa: Y015
 
+class _IdentityCaPhase:
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
+
+class _IdentityCaPhaseEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_IdentityCaPhase.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
+    IDENTITY_CA_PHASE_UNSPECIFIED: _IdentityCaPhase.ValueType  # 0
+    IDENTITY_CA_PHASE_STABLE: _IdentityCaPhase.ValueType  # 1
+    IDENTITY_CA_PHASE_TRUST: _IdentityCaPhase.ValueType  # 2
+    IDENTITY_CA_PHASE_REISSUE: _IdentityCaPhase.ValueType  # 3
+    IDENTITY_CA_PHASE_RETIRE: _IdentityCaPhase.ValueType  # 4
+
+class IdentityCaPhase(_IdentityCaPhase, metaclass=_IdentityCaPhaseEnumTypeWrapper): ...
+
+IDENTITY_CA_PHASE_UNSPECIFIED: IdentityCaPhase.ValueType  # 0
+IDENTITY_CA_PHASE_STABLE: IdentityCaPhase.ValueType  # 1
+IDENTITY_CA_PHASE_TRUST: IdentityCaPhase.ValueType  # 2
+IDENTITY_CA_PHASE_REISSUE: IdentityCaPhase.ValueType  # 3
+IDENTITY_CA_PHASE_RETIRE: IdentityCaPhase.ValueType  # 4
+Global___IdentityCaPhase: _TypeAlias = IdentityCaPhase  # noqa: Y015
+
 class _AccessRole:
     ValueType = _typing.NewType("ValueType", _builtins.int)
     V: _TypeAlias = ValueType  # noqa: Y015
@@ -953,6 +974,29 @@ STORE_ENGINE_UNSPECIFIED: StoreEngine.ValueType  # 0
 STORE_ENGINE_RAFT: StoreEngine.ValueType  # 1
 STORE_ENGINE_ETCD: StoreEngine.ValueType  # 2
 Global___StoreEngine: _TypeAlias = StoreEngine  # noqa: Y015
+
+class _IdentityState:
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
+
+class _IdentityStateEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_IdentityState.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
+    IDENTITY_STATE_UNSPECIFIED: _IdentityState.ValueType  # 0
+    IDENTITY_STATE_UNKNOWN: _IdentityState.ValueType  # 1
+    IDENTITY_STATE_PENDING: _IdentityState.ValueType  # 2
+    IDENTITY_STATE_VALID: _IdentityState.ValueType  # 3
+    IDENTITY_STATE_OVERDUE: _IdentityState.ValueType  # 4
+    IDENTITY_STATE_EXPIRED: _IdentityState.ValueType  # 5
+
+class IdentityState(_IdentityState, metaclass=_IdentityStateEnumTypeWrapper): ...
+
+IDENTITY_STATE_UNSPECIFIED: IdentityState.ValueType  # 0
+IDENTITY_STATE_UNKNOWN: IdentityState.ValueType  # 1
+IDENTITY_STATE_PENDING: IdentityState.ValueType  # 2
+IDENTITY_STATE_VALID: IdentityState.ValueType  # 3
+IDENTITY_STATE_OVERDUE: IdentityState.ValueType  # 4
+IDENTITY_STATE_EXPIRED: IdentityState.ValueType  # 5
+Global___IdentityState: _TypeAlias = IdentityState  # noqa: Y015
 
 class _EventKind:
     ValueType = _typing.NewType("ValueType", _builtins.int)
@@ -5472,6 +5516,7 @@ class ClusterSpec(_message.Message):
     INGRESS_FIELD_NUMBER: _builtins.int
     GATEWAY_PORT_FIELD_NUMBER: _builtins.int
     EXTRA_TASK_NETWORKS_FIELD_NUMBER: _builtins.int
+    IDENTITY_LIFETIME_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     mesh_network: _builtins.str
     task_network: _builtins.str
@@ -5502,6 +5547,8 @@ class ClusterSpec(_message.Message):
     def ingress(self) -> Global___IngressSettings: ...
     @_builtins.property
     def extra_task_networks(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def identity_lifetime(self) -> _duration_pb2.Duration: ...
     def __init__(
         self,
         *,
@@ -5527,10 +5574,11 @@ class ClusterSpec(_message.Message):
         ingress: Global___IngressSettings | None = ...,
         gateway_port: _builtins.int = ...,
         extra_task_networks: _abc.Iterable[_builtins.str] | None = ...,
+        identity_lifetime: _duration_pb2.Duration | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["acme", b"acme", "drain_timeout", b"drain_timeout", "heartbeat_interval", b"heartbeat_interval", "ingress", b"ingress", "node_down_after", b"node_down_after"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["acme", b"acme", "drain_timeout", b"drain_timeout", "heartbeat_interval", b"heartbeat_interval", "identity_lifetime", b"identity_lifetime", "ingress", b"ingress", "node_down_after", b"node_down_after"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["acme", b"acme", "api_port", b"api_port", "default_access", b"default_access", "dns_domain", b"dns_domain", "dns_forwarders", b"dns_forwarders", "drain_timeout", b"drain_timeout", "extra_task_networks", b"extra_task_networks", "gateway_port", b"gateway_port", "heartbeat_interval", b"heartbeat_interval", "ingress", b"ingress", "join_port", b"join_port", "mesh_mtu", b"mesh_mtu", "mesh_network", b"mesh_network", "mesh_port", b"mesh_port", "name", b"name", "node_down_after", b"node_down_after", "raft_port", b"raft_port", "task_history", b"task_history", "task_network", b"task_network", "task_subnet_prefix", b"task_subnet_prefix", "trusted_proxies", b"trusted_proxies", "vip_network", b"vip_network"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["acme", b"acme", "api_port", b"api_port", "default_access", b"default_access", "dns_domain", b"dns_domain", "dns_forwarders", b"dns_forwarders", "drain_timeout", b"drain_timeout", "extra_task_networks", b"extra_task_networks", "gateway_port", b"gateway_port", "heartbeat_interval", b"heartbeat_interval", "identity_lifetime", b"identity_lifetime", "ingress", b"ingress", "join_port", b"join_port", "mesh_mtu", b"mesh_mtu", "mesh_network", b"mesh_network", "mesh_port", b"mesh_port", "name", b"name", "node_down_after", b"node_down_after", "raft_port", b"raft_port", "task_history", b"task_history", "task_network", b"task_network", "task_subnet_prefix", b"task_subnet_prefix", "trusted_proxies", b"trusted_proxies", "vip_network", b"vip_network"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -5549,6 +5597,7 @@ class Cluster(_message.Message):
     CA_ROTATION_FIELD_NUMBER: _builtins.int
     CA_STEP_FIELD_NUMBER: _builtins.int
     PROVENANCE_FIELD_NUMBER: _builtins.int
+    IDENTITY_CA_FIELD_NUMBER: _builtins.int
     id: _builtins.str
     version: _builtins.int
     ca_certificate: _builtins.str
@@ -5562,6 +5611,8 @@ class Cluster(_message.Message):
     def ca_rotation(self) -> Global___CaRotation: ...
     @_builtins.property
     def provenance(self) -> Global___Provenance: ...
+    @_builtins.property
+    def identity_ca(self) -> Global___IdentityCa: ...
     def __init__(
         self,
         *,
@@ -5574,17 +5625,22 @@ class Cluster(_message.Message):
         ca_rotation: Global___CaRotation | None = ...,
         ca_step: _builtins.int = ...,
         provenance: Global___Provenance | None = ...,
+        identity_ca: Global___IdentityCa | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_ca_rotation", b"_ca_rotation", "_provenance", b"_provenance", "ca_rotation", b"ca_rotation", "created_at", b"created_at", "provenance", b"provenance", "spec", b"spec"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_ca_rotation", b"_ca_rotation", "_identity_ca", b"_identity_ca", "_provenance", b"_provenance", "ca_rotation", b"ca_rotation", "created_at", b"created_at", "identity_ca", b"identity_ca", "provenance", b"provenance", "spec", b"spec"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_ca_rotation", b"_ca_rotation", "_provenance", b"_provenance", "ca_certificate", b"ca_certificate", "ca_key", b"ca_key", "ca_rotation", b"ca_rotation", "ca_step", b"ca_step", "created_at", b"created_at", "id", b"id", "provenance", b"provenance", "spec", b"spec", "version", b"version"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_ca_rotation", b"_ca_rotation", "_identity_ca", b"_identity_ca", "_provenance", b"_provenance", "ca_certificate", b"ca_certificate", "ca_key", b"ca_key", "ca_rotation", b"ca_rotation", "ca_step", b"ca_step", "created_at", b"created_at", "id", b"id", "identity_ca", b"identity_ca", "provenance", b"provenance", "spec", b"spec", "version", b"version"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__ca_rotation: _TypeAlias = _typing.Literal["ca_rotation"]  # noqa: Y015
     _WhichOneofArgType__ca_rotation: _TypeAlias = _typing.Literal["_ca_rotation", b"_ca_rotation"]  # noqa: Y015
+    _WhichOneofReturnType__identity_ca: _TypeAlias = _typing.Literal["identity_ca"]  # noqa: Y015
+    _WhichOneofArgType__identity_ca: _TypeAlias = _typing.Literal["_identity_ca", b"_identity_ca"]  # noqa: Y015
     _WhichOneofReturnType__provenance: _TypeAlias = _typing.Literal["provenance"]  # noqa: Y015
     _WhichOneofArgType__provenance: _TypeAlias = _typing.Literal["_provenance", b"_provenance"]  # noqa: Y015
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__ca_rotation) -> _WhichOneofReturnType__ca_rotation | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__identity_ca) -> _WhichOneofReturnType__identity_ca | None: ...
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__provenance) -> _WhichOneofReturnType__provenance | None: ...
 
@@ -5646,6 +5702,41 @@ class CaTrust(_message.Message):
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___CaTrust: _TypeAlias = CaTrust  # noqa: Y015
+
+@_typing.final
+class IdentityCa(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    CERTIFICATES_FIELD_NUMBER: _builtins.int
+    KEY_FIELD_NUMBER: _builtins.int
+    NEXT_KEY_FIELD_NUMBER: _builtins.int
+    PHASE_FIELD_NUMBER: _builtins.int
+    SINCE_FIELD_NUMBER: _builtins.int
+    STEP_FIELD_NUMBER: _builtins.int
+    certificates: _builtins.str
+    key: _builtins.str
+    next_key: _builtins.str
+    phase: Global___IdentityCaPhase.ValueType
+    step: _builtins.int
+    @_builtins.property
+    def since(self) -> _timestamp_pb2.Timestamp: ...
+    def __init__(
+        self,
+        *,
+        certificates: _builtins.str = ...,
+        key: _builtins.str = ...,
+        next_key: _builtins.str = ...,
+        phase: Global___IdentityCaPhase.ValueType = ...,
+        since: _timestamp_pb2.Timestamp | None = ...,
+        step: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["since", b"since"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["certificates", b"certificates", "key", b"key", "next_key", b"next_key", "phase", b"phase", "since", b"since", "step", b"step"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___IdentityCa: _TypeAlias = IdentityCa  # noqa: Y015
 
 @_typing.final
 class JoinToken(_message.Message):
@@ -8428,6 +8519,26 @@ class SetCa(_message.Message):
 Global___SetCa: _TypeAlias = SetCa  # noqa: Y015
 
 @_typing.final
+class SetIdentityCa(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    CA_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def ca(self) -> Global___IdentityCa: ...
+    def __init__(
+        self,
+        *,
+        ca: Global___IdentityCa | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["ca", b"ca"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["ca", b"ca"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___SetIdentityCa: _TypeAlias = SetIdentityCa  # noqa: Y015
+
+@_typing.final
 class TakeLease(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -8645,6 +8756,7 @@ class Command(_message.Message):
     PUT_ACCESS_FIELD_NUMBER: _builtins.int
     REMOVE_ACCESS_FIELD_NUMBER: _builtins.int
     SET_CA_FIELD_NUMBER: _builtins.int
+    SET_IDENTITY_CA_FIELD_NUMBER: _builtins.int
     SET_PREEMPTION_FIELD_NUMBER: _builtins.int
     START_RUN_FIELD_NUMBER: _builtins.int
     SET_CALENDAR_FIELD_NUMBER: _builtins.int
@@ -8770,6 +8882,8 @@ class Command(_message.Message):
     @_builtins.property
     def set_ca(self) -> Global___SetCa: ...
     @_builtins.property
+    def set_identity_ca(self) -> Global___SetIdentityCa: ...
+    @_builtins.property
     def set_preemption(self) -> Global___SetPreemption: ...
     @_builtins.property
     def start_run(self) -> Global___StartRun: ...
@@ -8867,6 +8981,7 @@ class Command(_message.Message):
         put_access: Global___PutAccess | None = ...,
         remove_access: Global___RemoveAccess | None = ...,
         set_ca: Global___SetCa | None = ...,
+        set_identity_ca: Global___SetIdentityCa | None = ...,
         set_preemption: Global___SetPreemption | None = ...,
         start_run: Global___StartRun | None = ...,
         set_calendar: Global___SetCalendar | None = ...,
@@ -8890,11 +9005,11 @@ class Command(_message.Message):
         set_image_copies: Global___SetImageCopies | None = ...,
         transaction: Global___Transaction | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["add_join_token", b"add_join_token", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "batch", b"batch", "begin_store_move", b"begin_store_move", "begin_volume_move", b"begin_volume_move", "cancel_volume_move", b"cancel_volume_move", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_service", b"forget_service", "forget_volume", b"forget_volume", "forget_volume_leftover", b"forget_volume_leftover", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_image", b"put_image", "put_node_spec", b"put_node_spec", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "record_analysis", b"record_analysis", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_config", b"remove_config", "remove_image", b"remove_image", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "scale_service", b"scale_service", "set_autoscale_problem", b"set_autoscale_problem", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_edge_problems", b"set_edge_problems", "set_held_ports", b"set_held_ports", "set_image_copies", b"set_image_copies", "set_image_pruning", b"set_image_pruning", "set_node_conditions", b"set_node_conditions", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_preemption", b"set_preemption", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "set_volume_move", b"set_volume_move", "start_rollout", b"start_rollout", "start_run", b"start_run", "take_lease", b"take_lease", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["add_join_token", b"add_join_token", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "batch", b"batch", "begin_store_move", b"begin_store_move", "begin_volume_move", b"begin_volume_move", "cancel_volume_move", b"cancel_volume_move", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_service", b"forget_service", "forget_volume", b"forget_volume", "forget_volume_leftover", b"forget_volume_leftover", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_image", b"put_image", "put_node_spec", b"put_node_spec", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "record_analysis", b"record_analysis", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_config", b"remove_config", "remove_image", b"remove_image", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "scale_service", b"scale_service", "set_autoscale_problem", b"set_autoscale_problem", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_edge_problems", b"set_edge_problems", "set_held_ports", b"set_held_ports", "set_identity_ca", b"set_identity_ca", "set_image_copies", b"set_image_copies", "set_image_pruning", b"set_image_pruning", "set_node_conditions", b"set_node_conditions", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_preemption", b"set_preemption", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "set_volume_move", b"set_volume_move", "start_rollout", b"start_rollout", "start_run", b"start_run", "take_lease", b"take_lease", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["add_join_token", b"add_join_token", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "batch", b"batch", "begin_store_move", b"begin_store_move", "begin_volume_move", b"begin_volume_move", "cancel_volume_move", b"cancel_volume_move", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_service", b"forget_service", "forget_volume", b"forget_volume", "forget_volume_leftover", b"forget_volume_leftover", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_image", b"put_image", "put_node_spec", b"put_node_spec", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "record_analysis", b"record_analysis", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_config", b"remove_config", "remove_image", b"remove_image", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "scale_service", b"scale_service", "set_autoscale_problem", b"set_autoscale_problem", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_edge_problems", b"set_edge_problems", "set_held_ports", b"set_held_ports", "set_image_copies", b"set_image_copies", "set_image_pruning", b"set_image_pruning", "set_node_conditions", b"set_node_conditions", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_preemption", b"set_preemption", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "set_volume_move", b"set_volume_move", "start_rollout", b"start_rollout", "start_run", b"start_run", "take_lease", b"take_lease", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["add_join_token", b"add_join_token", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "batch", b"batch", "begin_store_move", b"begin_store_move", "begin_volume_move", b"begin_volume_move", "cancel_volume_move", b"cancel_volume_move", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_service", b"forget_service", "forget_volume", b"forget_volume", "forget_volume_leftover", b"forget_volume_leftover", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_image", b"put_image", "put_node_spec", b"put_node_spec", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "record_analysis", b"record_analysis", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_config", b"remove_config", "remove_image", b"remove_image", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "scale_service", b"scale_service", "set_autoscale_problem", b"set_autoscale_problem", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_edge_problems", b"set_edge_problems", "set_held_ports", b"set_held_ports", "set_identity_ca", b"set_identity_ca", "set_image_copies", b"set_image_copies", "set_image_pruning", b"set_image_pruning", "set_node_conditions", b"set_node_conditions", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_preemption", b"set_preemption", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "set_volume_move", b"set_volume_move", "start_rollout", b"start_rollout", "start_run", b"start_run", "take_lease", b"take_lease", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    _WhichOneofReturnType_command: _TypeAlias = _typing.Literal["create_cluster", "put_cluster_spec", "put_service", "remove_service", "forget_service", "add_node", "put_node_spec", "set_node_description", "set_node_status", "set_node_public_key", "remove_node", "create_task", "assign_task", "set_task_desired", "set_task_status", "remove_task", "add_join_token", "remove_join_token", "batch", "withdraw_task", "set_service_vip", "set_node_seen_address", "request_key_rotation", "offer_node_key", "allow_key_switch", "finish_key_rotation", "set_held_ports", "replace_task", "start_rollout", "set_rollout", "record_analysis", "set_secret_keys", "put_secret", "remove_secret", "put_config", "remove_config", "add_secret_key", "reseal_secrets", "put_volume", "remove_volume", "forget_volume", "release_volume", "begin_volume_move", "set_volume_move", "cancel_volume_move", "forget_volume_leftover", "lock_secret_keys", "set_image_pruning", "put_access", "remove_access", "set_ca", "set_preemption", "start_run", "set_calendar", "add_run_tasks", "end_run", "take_lease", "renew_lease", "release_lease", "put_route", "remove_route", "put_certificate", "forget_certificate", "rename_node", "set_edge_problems", "set_node_conditions", "begin_store_move", "scale_service", "set_autoscale_problem", "put_image", "remove_image", "set_image_copies", "transaction"]  # noqa: Y015
+    _WhichOneofReturnType_command: _TypeAlias = _typing.Literal["create_cluster", "put_cluster_spec", "put_service", "remove_service", "forget_service", "add_node", "put_node_spec", "set_node_description", "set_node_status", "set_node_public_key", "remove_node", "create_task", "assign_task", "set_task_desired", "set_task_status", "remove_task", "add_join_token", "remove_join_token", "batch", "withdraw_task", "set_service_vip", "set_node_seen_address", "request_key_rotation", "offer_node_key", "allow_key_switch", "finish_key_rotation", "set_held_ports", "replace_task", "start_rollout", "set_rollout", "record_analysis", "set_secret_keys", "put_secret", "remove_secret", "put_config", "remove_config", "add_secret_key", "reseal_secrets", "put_volume", "remove_volume", "forget_volume", "release_volume", "begin_volume_move", "set_volume_move", "cancel_volume_move", "forget_volume_leftover", "lock_secret_keys", "set_image_pruning", "put_access", "remove_access", "set_ca", "set_identity_ca", "set_preemption", "start_run", "set_calendar", "add_run_tasks", "end_run", "take_lease", "renew_lease", "release_lease", "put_route", "remove_route", "put_certificate", "forget_certificate", "rename_node", "set_edge_problems", "set_node_conditions", "begin_store_move", "scale_service", "set_autoscale_problem", "put_image", "remove_image", "set_image_copies", "transaction"]  # noqa: Y015
     _WhichOneofArgType_command: _TypeAlias = _typing.Literal["command", b"command"]  # noqa: Y015
     def WhichOneof(self, oneof_group: _WhichOneofArgType_command) -> _WhichOneofReturnType_command | None: ...
 
@@ -9776,6 +9891,7 @@ class ClusterView(_message.Message):
     NETWORK_WARNINGS_FIELD_NUMBER: _builtins.int
     STORE_FIELD_NUMBER: _builtins.int
     IMAGE_WARNINGS_FIELD_NUMBER: _builtins.int
+    IDENTITY_WARNINGS_FIELD_NUMBER: _builtins.int
     id: _builtins.str
     version: _builtins.int
     leader: _builtins.str
@@ -9811,6 +9927,8 @@ class ClusterView(_message.Message):
 
     @_builtins.property
     def image_warnings(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def identity_warnings(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -9837,10 +9955,11 @@ class ClusterView(_message.Message):
         network_warnings: _abc.Iterable[_builtins.str] | None = ...,
         store: Global___StoreView | None = ...,
         image_warnings: _abc.Iterable[_builtins.str] | None = ...,
+        identity_warnings: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_ca_rotation", b"_ca_rotation", "_store", b"_store", "ca_rotation", b"ca_rotation", "created_at", b"created_at", "spec", b"spec", "store", b"store"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_ca_rotation", b"_ca_rotation", "_store", b"_store", "autolock", b"autolock", "ca_digest", b"ca_digest", "ca_rotation", b"ca_rotation", "commands_version", b"commands_version", "created_at", b"created_at", "id", b"id", "image_warnings", b"image_warnings", "index", b"index", "leader", b"leader", "managers", b"managers", "network_warnings", b"network_warnings", "networks", b"networks", "nodes", b"nodes", "nodes_ready", b"nodes_ready", "nodes_silent", b"nodes_silent", "services", b"services", "silence", b"silence", "spec", b"spec", "store", b"store", "tasks_running", b"tasks_running", "term", b"term", "version", b"version", "warren", b"warren"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_ca_rotation", b"_ca_rotation", "_store", b"_store", "autolock", b"autolock", "ca_digest", b"ca_digest", "ca_rotation", b"ca_rotation", "commands_version", b"commands_version", "created_at", b"created_at", "id", b"id", "identity_warnings", b"identity_warnings", "image_warnings", b"image_warnings", "index", b"index", "leader", b"leader", "managers", b"managers", "network_warnings", b"network_warnings", "networks", b"networks", "nodes", b"nodes", "nodes_ready", b"nodes_ready", "nodes_silent", b"nodes_silent", "services", b"services", "silence", b"silence", "spec", b"spec", "store", b"store", "tasks_running", b"tasks_running", "term", b"term", "version", b"version", "warren", b"warren"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__ca_rotation: _TypeAlias = _typing.Literal["ca_rotation"]  # noqa: Y015
     _WhichOneofArgType__ca_rotation: _TypeAlias = _typing.Literal["_ca_rotation", b"_ca_rotation"]  # noqa: Y015
@@ -13058,6 +13177,194 @@ class RotateCaResponse(_message.Message):
 Global___RotateCaResponse: _TypeAlias = RotateCaResponse  # noqa: Y015
 
 @_typing.final
+class GetIdentityCaRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    def __init__(
+        self,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___GetIdentityCaRequest: _TypeAlias = GetIdentityCaRequest  # noqa: Y015
+
+@_typing.final
+class IdentityCaView(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    TRUST_DOMAIN_FIELD_NUMBER: _builtins.int
+    LIFETIME_FIELD_NUMBER: _builtins.int
+    CERTIFICATES_FIELD_NUMBER: _builtins.int
+    FINGERPRINT_FIELD_NUMBER: _builtins.int
+    CREATED_AT_FIELD_NUMBER: _builtins.int
+    EXPIRES_AT_FIELD_NUMBER: _builtins.int
+    PHASE_FIELD_NUMBER: _builtins.int
+    NODES_LEFT_FIELD_NUMBER: _builtins.int
+    WARNINGS_FIELD_NUMBER: _builtins.int
+    trust_domain: _builtins.str
+    certificates: _builtins.str
+    fingerprint: _builtins.str
+    phase: Global___IdentityCaPhase.ValueType
+    @_builtins.property
+    def lifetime(self) -> _duration_pb2.Duration: ...
+    @_builtins.property
+    def created_at(self) -> _timestamp_pb2.Timestamp: ...
+    @_builtins.property
+    def expires_at(self) -> _timestamp_pb2.Timestamp: ...
+    @_builtins.property
+    def nodes_left(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def warnings(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    def __init__(
+        self,
+        *,
+        trust_domain: _builtins.str = ...,
+        lifetime: _duration_pb2.Duration | None = ...,
+        certificates: _builtins.str = ...,
+        fingerprint: _builtins.str = ...,
+        created_at: _timestamp_pb2.Timestamp | None = ...,
+        expires_at: _timestamp_pb2.Timestamp | None = ...,
+        phase: Global___IdentityCaPhase.ValueType = ...,
+        nodes_left: _abc.Iterable[_builtins.str] | None = ...,
+        warnings: _abc.Iterable[_builtins.str] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_created_at", b"_created_at", "_expires_at", b"_expires_at", "created_at", b"created_at", "expires_at", b"expires_at", "lifetime", b"lifetime"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_created_at", b"_created_at", "_expires_at", b"_expires_at", "certificates", b"certificates", "created_at", b"created_at", "expires_at", b"expires_at", "fingerprint", b"fingerprint", "lifetime", b"lifetime", "nodes_left", b"nodes_left", "phase", b"phase", "trust_domain", b"trust_domain", "warnings", b"warnings"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__created_at: _TypeAlias = _typing.Literal["created_at"]  # noqa: Y015
+    _WhichOneofArgType__created_at: _TypeAlias = _typing.Literal["_created_at", b"_created_at"]  # noqa: Y015
+    _WhichOneofReturnType__expires_at: _TypeAlias = _typing.Literal["expires_at"]  # noqa: Y015
+    _WhichOneofArgType__expires_at: _TypeAlias = _typing.Literal["_expires_at", b"_expires_at"]  # noqa: Y015
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__created_at) -> _WhichOneofReturnType__created_at | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__expires_at) -> _WhichOneofReturnType__expires_at | None: ...
+
+Global___IdentityCaView: _TypeAlias = IdentityCaView  # noqa: Y015
+
+@_typing.final
+class RotateIdentityCaRequest(_message.Message):
+    """Starts a rotation, unless there is no identity CA, it is newer than `older_than`, or a rotation
+    is in progress.
+    """
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    OLDER_THAN_FIELD_NUMBER: _builtins.int
+    DRY_RUN_FIELD_NUMBER: _builtins.int
+    dry_run: _builtins.bool
+    @_builtins.property
+    def older_than(self) -> _duration_pb2.Duration: ...
+    def __init__(
+        self,
+        *,
+        older_than: _duration_pb2.Duration | None = ...,
+        dry_run: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["older_than", b"older_than"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "older_than", b"older_than"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___RotateIdentityCaRequest: _TypeAlias = RotateIdentityCaRequest  # noqa: Y015
+
+@_typing.final
+class IdentityView(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    TASK_FIELD_NUMBER: _builtins.int
+    TASK_ID_FIELD_NUMBER: _builtins.int
+    SERVICE_FIELD_NUMBER: _builtins.int
+    NODE_FIELD_NUMBER: _builtins.int
+    SPIFFE_ID_FIELD_NUMBER: _builtins.int
+    STATE_FIELD_NUMBER: _builtins.int
+    ISSUED_AT_FIELD_NUMBER: _builtins.int
+    EXPIRES_AT_FIELD_NUMBER: _builtins.int
+    PROBLEM_FIELD_NUMBER: _builtins.int
+    task: _builtins.str
+    task_id: _builtins.str
+    service: _builtins.str
+    node: _builtins.str
+    spiffe_id: _builtins.str
+    state: Global___IdentityState.ValueType
+    problem: _builtins.str
+    @_builtins.property
+    def issued_at(self) -> _timestamp_pb2.Timestamp: ...
+    @_builtins.property
+    def expires_at(self) -> _timestamp_pb2.Timestamp: ...
+    def __init__(
+        self,
+        *,
+        task: _builtins.str = ...,
+        task_id: _builtins.str = ...,
+        service: _builtins.str = ...,
+        node: _builtins.str = ...,
+        spiffe_id: _builtins.str = ...,
+        state: Global___IdentityState.ValueType = ...,
+        issued_at: _timestamp_pb2.Timestamp | None = ...,
+        expires_at: _timestamp_pb2.Timestamp | None = ...,
+        problem: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_expires_at", b"_expires_at", "_issued_at", b"_issued_at", "expires_at", b"expires_at", "issued_at", b"issued_at"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_expires_at", b"_expires_at", "_issued_at", b"_issued_at", "expires_at", b"expires_at", "issued_at", b"issued_at", "node", b"node", "problem", b"problem", "service", b"service", "spiffe_id", b"spiffe_id", "state", b"state", "task", b"task", "task_id", b"task_id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__expires_at: _TypeAlias = _typing.Literal["expires_at"]  # noqa: Y015
+    _WhichOneofArgType__expires_at: _TypeAlias = _typing.Literal["_expires_at", b"_expires_at"]  # noqa: Y015
+    _WhichOneofReturnType__issued_at: _TypeAlias = _typing.Literal["issued_at"]  # noqa: Y015
+    _WhichOneofArgType__issued_at: _TypeAlias = _typing.Literal["_issued_at", b"_issued_at"]  # noqa: Y015
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__expires_at) -> _WhichOneofReturnType__expires_at | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__issued_at) -> _WhichOneofReturnType__issued_at | None: ...
+
+Global___IdentityView: _TypeAlias = IdentityView  # noqa: Y015
+
+@_typing.final
+class ListIdentitiesRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SERVICE_FIELD_NUMBER: _builtins.int
+    service: _builtins.str
+    def __init__(
+        self,
+        *,
+        service: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["service", b"service"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ListIdentitiesRequest: _TypeAlias = ListIdentitiesRequest  # noqa: Y015
+
+@_typing.final
+class ListIdentitiesResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    IDENTITIES_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def identities(self) -> _containers.RepeatedCompositeFieldContainer[Global___IdentityView]: ...
+    def __init__(
+        self,
+        *,
+        identities: _abc.Iterable[Global___IdentityView] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["identities", b"identities"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ListIdentitiesResponse: _TypeAlias = ListIdentitiesResponse  # noqa: Y015
+
+@_typing.final
 class GetStoreRequest(_message.Message):
     """With `members`, each manager is also queried for its own status."""
 
@@ -15293,6 +15600,7 @@ class Endpoint(_message.Message):
     WEIGHT_FIELD_NUMBER: _builtins.int
     PINNED_FIELD_NUMBER: _builtins.int
     NEW_FIELD_NUMBER: _builtins.int
+    PROXIED_FIELD_NUMBER: _builtins.int
     address: _builtins.str
     task_id: _builtins.str
     node_id: _builtins.str
@@ -15300,6 +15608,7 @@ class Endpoint(_message.Message):
     weight: _builtins.int
     pinned: _builtins.bool
     new: _builtins.bool
+    proxied: _builtins.bool
     def __init__(
         self,
         *,
@@ -15310,10 +15619,11 @@ class Endpoint(_message.Message):
         weight: _builtins.int = ...,
         pinned: _builtins.bool = ...,
         new: _builtins.bool = ...,
+        proxied: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["address", b"address", "new", b"new", "node_id", b"node_id", "pinned", b"pinned", "slot", b"slot", "task_id", b"task_id", "weight", b"weight"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["address", b"address", "new", b"new", "node_id", b"node_id", "pinned", b"pinned", "proxied", b"proxied", "slot", b"slot", "task_id", b"task_id", "weight", b"weight"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -15459,6 +15769,9 @@ class ServiceTraffic(_message.Message):
     SCOPED_PORTS_FIELD_NUMBER: _builtins.int
     HOLDERS_FIELD_NUMBER: _builtins.int
     LABELS_FIELD_NUMBER: _builtins.int
+    PROXIED_FIELD_NUMBER: _builtins.int
+    MTLS_FIELD_NUMBER: _builtins.int
+    TRAFFIC_POLICY_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     vip: _builtins.str
     affinity: Global___Affinity.ValueType
@@ -15466,6 +15779,8 @@ class ServiceTraffic(_message.Message):
     new_revision: _builtins.int
     stack: _builtins.str
     open_ports: _builtins.bool
+    proxied: _builtins.bool
+    mtls: Global___MtlsMode.ValueType
     @_builtins.property
     def ports(self) -> _containers.RepeatedCompositeFieldContainer[Global___Port]: ...
     @_builtins.property
@@ -15486,6 +15801,8 @@ class ServiceTraffic(_message.Message):
     def holders(self) -> _containers.RepeatedCompositeFieldContainer[Global___SlotHolder]: ...
     @_builtins.property
     def labels(self) -> _containers.ScalarMap[_builtins.str, _builtins.str]: ...
+    @_builtins.property
+    def traffic_policy(self) -> Global___TrafficPolicy: ...
     def __init__(
         self,
         *,
@@ -15506,14 +15823,22 @@ class ServiceTraffic(_message.Message):
         scoped_ports: _abc.Iterable[Global___Port] | None = ...,
         holders: _abc.Iterable[Global___SlotHolder] | None = ...,
         labels: _abc.Mapping[_builtins.str, _builtins.str] | None = ...,
+        proxied: _builtins.bool = ...,
+        mtls: Global___MtlsMode.ValueType = ...,
+        traffic_policy: Global___TrafficPolicy | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_pin", b"_pin", "pin", b"pin"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_pin", b"_pin", "_traffic_policy", b"_traffic_policy", "pin", b"pin", "traffic_policy", b"traffic_policy"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_pin", b"_pin", "affinity", b"affinity", "aliases", b"aliases", "allow_from", b"allow_from", "divided", b"divided", "draining", b"draining", "endpoints", b"endpoints", "holders", b"holders", "labels", b"labels", "name", b"name", "new_revision", b"new_revision", "open_ports", b"open_ports", "pin", b"pin", "ports", b"ports", "scoped_ports", b"scoped_ports", "stack", b"stack", "starting", b"starting", "vip", b"vip"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_pin", b"_pin", "_traffic_policy", b"_traffic_policy", "affinity", b"affinity", "aliases", b"aliases", "allow_from", b"allow_from", "divided", b"divided", "draining", b"draining", "endpoints", b"endpoints", "holders", b"holders", "labels", b"labels", "mtls", b"mtls", "name", b"name", "new_revision", b"new_revision", "open_ports", b"open_ports", "pin", b"pin", "ports", b"ports", "proxied", b"proxied", "scoped_ports", b"scoped_ports", "stack", b"stack", "starting", b"starting", "traffic_policy", b"traffic_policy", "vip", b"vip"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__pin: _TypeAlias = _typing.Literal["pin"]  # noqa: Y015
     _WhichOneofArgType__pin: _TypeAlias = _typing.Literal["_pin", b"_pin"]  # noqa: Y015
+    _WhichOneofReturnType__traffic_policy: _TypeAlias = _typing.Literal["traffic_policy"]  # noqa: Y015
+    _WhichOneofArgType__traffic_policy: _TypeAlias = _typing.Literal["_traffic_policy", b"_traffic_policy"]  # noqa: Y015
+    @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__pin) -> _WhichOneofReturnType__pin | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__traffic_policy) -> _WhichOneofReturnType__traffic_policy | None: ...
 
 Global___ServiceTraffic: _TypeAlias = ServiceTraffic  # noqa: Y015
 
@@ -16609,6 +16934,8 @@ class WorkerMessage(_message.Message):
     HOLD_FIELD_NUMBER: _builtins.int
     IMAGES_FIELD_NUMBER: _builtins.int
     CA_FOLLOWED_FIELD_NUMBER: _builtins.int
+    IDENTITY_REQUESTS_FIELD_NUMBER: _builtins.int
+    IDENTITY_REPORT_FIELD_NUMBER: _builtins.int
     IMAGE_EXAMINED_FIELD_NUMBER: _builtins.int
     IMAGE_FETCHED_FIELD_NUMBER: _builtins.int
     EDGE_FIELD_NUMBER: _builtins.int
@@ -16651,6 +16978,10 @@ class WorkerMessage(_message.Message):
     @_builtins.property
     def ca_followed(self) -> Global___CaFollowed: ...
     @_builtins.property
+    def identity_requests(self) -> Global___IdentityRequests: ...
+    @_builtins.property
+    def identity_report(self) -> Global___IdentityReport: ...
+    @_builtins.property
     def image_examined(self) -> Global___ImageExamined: ...
     @_builtins.property
     def image_fetched(self) -> Global___ImageFetched: ...
@@ -16688,6 +17019,8 @@ class WorkerMessage(_message.Message):
         hold: Global___HoldAnswer | None = ...,
         images: Global___ImagesAnswer | None = ...,
         ca_followed: Global___CaFollowed | None = ...,
+        identity_requests: Global___IdentityRequests | None = ...,
+        identity_report: Global___IdentityReport | None = ...,
         image_examined: Global___ImageExamined | None = ...,
         image_fetched: Global___ImageFetched | None = ...,
         edge: Global___EdgeReport | None = ...,
@@ -16696,11 +17029,11 @@ class WorkerMessage(_message.Message):
         host_runtime: Global___HostRuntime | None = ...,
         devices: Global___NodeDevices | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["away", b"away", "ca_followed", b"ca_followed", "carried", b"carried", "conditions", b"conditions", "devices", b"devices", "edge", b"edge", "exec", b"exec", "heartbeat", b"heartbeat", "held_ports", b"held_ports", "hello", b"hello", "hold", b"hold", "host_runtime", b"host_runtime", "image_examined", b"image_examined", "image_fetched", b"image_fetched", "images", b"images", "logs", b"logs", "measured", b"measured", "mesh_keys", b"mesh_keys", "message", b"message", "status", b"status", "transfer", b"transfer", "usage", b"usage", "volumes", b"volumes"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["away", b"away", "ca_followed", b"ca_followed", "carried", b"carried", "conditions", b"conditions", "devices", b"devices", "edge", b"edge", "exec", b"exec", "heartbeat", b"heartbeat", "held_ports", b"held_ports", "hello", b"hello", "hold", b"hold", "host_runtime", b"host_runtime", "identity_report", b"identity_report", "identity_requests", b"identity_requests", "image_examined", b"image_examined", "image_fetched", b"image_fetched", "images", b"images", "logs", b"logs", "measured", b"measured", "mesh_keys", b"mesh_keys", "message", b"message", "status", b"status", "transfer", b"transfer", "usage", b"usage", "volumes", b"volumes"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["away", b"away", "ca_followed", b"ca_followed", "carried", b"carried", "conditions", b"conditions", "devices", b"devices", "edge", b"edge", "exec", b"exec", "heartbeat", b"heartbeat", "held_ports", b"held_ports", "hello", b"hello", "hold", b"hold", "host_runtime", b"host_runtime", "image_examined", b"image_examined", "image_fetched", b"image_fetched", "images", b"images", "logs", b"logs", "measured", b"measured", "mesh_keys", b"mesh_keys", "message", b"message", "status", b"status", "transfer", b"transfer", "usage", b"usage", "volumes", b"volumes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["away", b"away", "ca_followed", b"ca_followed", "carried", b"carried", "conditions", b"conditions", "devices", b"devices", "edge", b"edge", "exec", b"exec", "heartbeat", b"heartbeat", "held_ports", b"held_ports", "hello", b"hello", "hold", b"hold", "host_runtime", b"host_runtime", "identity_report", b"identity_report", "identity_requests", b"identity_requests", "image_examined", b"image_examined", "image_fetched", b"image_fetched", "images", b"images", "logs", b"logs", "measured", b"measured", "mesh_keys", b"mesh_keys", "message", b"message", "status", b"status", "transfer", b"transfer", "usage", b"usage", "volumes", b"volumes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    _WhichOneofReturnType_message: _TypeAlias = _typing.Literal["hello", "heartbeat", "status", "logs", "exec", "carried", "mesh_keys", "measured", "held_ports", "away", "volumes", "transfer", "hold", "images", "ca_followed", "image_examined", "image_fetched", "edge", "usage", "conditions", "host_runtime", "devices"]  # noqa: Y015
+    _WhichOneofReturnType_message: _TypeAlias = _typing.Literal["hello", "heartbeat", "status", "logs", "exec", "carried", "mesh_keys", "measured", "held_ports", "away", "volumes", "transfer", "hold", "images", "ca_followed", "identity_requests", "identity_report", "image_examined", "image_fetched", "edge", "usage", "conditions", "host_runtime", "devices"]  # noqa: Y015
     _WhichOneofArgType_message: _TypeAlias = _typing.Literal["message", b"message"]  # noqa: Y015
     def WhichOneof(self, oneof_group: _WhichOneofArgType_message) -> _WhichOneofReturnType_message | None: ...
 
@@ -16806,6 +17139,182 @@ class CaFollowed(_message.Message):
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___CaFollowed: _TypeAlias = CaFollowed  # noqa: Y015
+
+@_typing.final
+class IdentityRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    TASK_ID_FIELD_NUMBER: _builtins.int
+    PUBLIC_KEY_FIELD_NUMBER: _builtins.int
+    task_id: _builtins.str
+    public_key: _builtins.str
+    def __init__(
+        self,
+        *,
+        task_id: _builtins.str = ...,
+        public_key: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["public_key", b"public_key", "task_id", b"task_id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___IdentityRequest: _TypeAlias = IdentityRequest  # noqa: Y015
+
+@_typing.final
+class IdentityRequests(_message.Message):
+    """Asks for the certificates of at most 100 tasks. Each request gets one IssuedIdentity."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    REQUESTS_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def requests(self) -> _containers.RepeatedCompositeFieldContainer[Global___IdentityRequest]: ...
+    def __init__(
+        self,
+        *,
+        requests: _abc.Iterable[Global___IdentityRequest] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["requests", b"requests"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___IdentityRequests: _TypeAlias = IdentityRequests  # noqa: Y015
+
+@_typing.final
+class IssuedIdentity(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    TASK_ID_FIELD_NUMBER: _builtins.int
+    PUBLIC_KEY_FIELD_NUMBER: _builtins.int
+    CERTIFICATE_FIELD_NUMBER: _builtins.int
+    ERROR_FIELD_NUMBER: _builtins.int
+    task_id: _builtins.str
+    public_key: _builtins.str
+    certificate: _builtins.str
+    error: _builtins.str
+    def __init__(
+        self,
+        *,
+        task_id: _builtins.str = ...,
+        public_key: _builtins.str = ...,
+        certificate: _builtins.str = ...,
+        error: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["certificate", b"certificate", "error", b"error", "public_key", b"public_key", "task_id", b"task_id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___IssuedIdentity: _TypeAlias = IssuedIdentity  # noqa: Y015
+
+@_typing.final
+class IssuedIdentities(_message.Message):
+    """The latest IdentityTrust on the session names the CA that signed these certificates."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    IDENTITIES_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def identities(self) -> _containers.RepeatedCompositeFieldContainer[Global___IssuedIdentity]: ...
+    def __init__(
+        self,
+        *,
+        identities: _abc.Iterable[Global___IssuedIdentity] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["identities", b"identities"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___IssuedIdentities: _TypeAlias = IssuedIdentities  # noqa: Y015
+
+@_typing.final
+class IdentityTrust(_message.Message):
+    """The CAs that tasks must trust. The node acknowledges `step` in its IdentityReport."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    STEP_FIELD_NUMBER: _builtins.int
+    CERTIFICATES_FIELD_NUMBER: _builtins.int
+    SIGNER_FIELD_NUMBER: _builtins.int
+    step: _builtins.int
+    certificates: _builtins.str
+    signer: _builtins.str
+    def __init__(
+        self,
+        *,
+        step: _builtins.int = ...,
+        certificates: _builtins.str = ...,
+        signer: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["certificates", b"certificates", "signer", b"signer", "step", b"step"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___IdentityTrust: _TypeAlias = IdentityTrust  # noqa: Y015
+
+@_typing.final
+class ServedIdentity(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    TASK_ID_FIELD_NUMBER: _builtins.int
+    ISSUED_AT_FIELD_NUMBER: _builtins.int
+    EXPIRES_AT_FIELD_NUMBER: _builtins.int
+    PROBLEM_FIELD_NUMBER: _builtins.int
+    task_id: _builtins.str
+    problem: _builtins.str
+    @_builtins.property
+    def issued_at(self) -> _timestamp_pb2.Timestamp: ...
+    @_builtins.property
+    def expires_at(self) -> _timestamp_pb2.Timestamp: ...
+    def __init__(
+        self,
+        *,
+        task_id: _builtins.str = ...,
+        issued_at: _timestamp_pb2.Timestamp | None = ...,
+        expires_at: _timestamp_pb2.Timestamp | None = ...,
+        problem: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["expires_at", b"expires_at", "issued_at", b"issued_at"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["expires_at", b"expires_at", "issued_at", b"issued_at", "problem", b"problem", "task_id", b"task_id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ServedIdentity: _TypeAlias = ServedIdentity  # noqa: Y015
+
+@_typing.final
+class IdentityReport(_message.Message):
+    """A node with identities sends this at the start of each session, and on every change."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    STEP_FIELD_NUMBER: _builtins.int
+    IDENTITIES_FIELD_NUMBER: _builtins.int
+    step: _builtins.int
+    @_builtins.property
+    def identities(self) -> _containers.RepeatedCompositeFieldContainer[Global___ServedIdentity]: ...
+    def __init__(
+        self,
+        *,
+        step: _builtins.int = ...,
+        identities: _abc.Iterable[Global___ServedIdentity] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["identities", b"identities", "step", b"step"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___IdentityReport: _TypeAlias = IdentityReport  # noqa: Y015
 
 @_typing.final
 class Heartbeat(_message.Message):
@@ -17350,6 +17859,8 @@ class ManagerMessage(_message.Message):
     IMAGES_FIELD_NUMBER: _builtins.int
     EXEC_STREAM_FIELD_NUMBER: _builtins.int
     CA_TRUST_FIELD_NUMBER: _builtins.int
+    IDENTITIES_FIELD_NUMBER: _builtins.int
+    IDENTITY_TRUST_FIELD_NUMBER: _builtins.int
     EXAMINE_IMAGE_FIELD_NUMBER: _builtins.int
     FETCH_IMAGE_FIELD_NUMBER: _builtins.int
     MEASURE_USAGE_FIELD_NUMBER: _builtins.int
@@ -17397,6 +17908,12 @@ class ManagerMessage(_message.Message):
         """This is sent during and after a CA rotation."""
 
     @_builtins.property
+    def identities(self) -> Global___IssuedIdentities: ...
+    @_builtins.property
+    def identity_trust(self) -> Global___IdentityTrust:
+        """This is sent once there is an identity CA."""
+
+    @_builtins.property
     def examine_image(self) -> Global___ExamineImageCommand: ...
     @_builtins.property
     def fetch_image(self) -> Global___FetchImageCommand: ...
@@ -17420,16 +17937,18 @@ class ManagerMessage(_message.Message):
         images: Global___ImagesCommand | None = ...,
         exec_stream: Global___ExecStreamCommand | None = ...,
         ca_trust: Global___CaTrust | None = ...,
+        identities: Global___IssuedIdentities | None = ...,
+        identity_trust: Global___IdentityTrust | None = ...,
         examine_image: Global___ExamineImageCommand | None = ...,
         fetch_image: Global___FetchImageCommand | None = ...,
         measure_usage: Global___UsageCommand | None = ...,
         resume_token: _builtins.bytes = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["assignment", b"assignment", "ca_trust", b"ca_trust", "cancel", b"cancel", "delete_volume", b"delete_volume", "delta", b"delta", "examine_image", b"examine_image", "exec", b"exec", "exec_stream", b"exec_stream", "fetch_image", b"fetch_image", "files", b"files", "heard", b"heard", "hold", b"hold", "images", b"images", "logs", b"logs", "measure", b"measure", "measure_usage", b"measure_usage", "measure_volumes", b"measure_volumes", "message", b"message", "transfer", b"transfer"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["assignment", b"assignment", "ca_trust", b"ca_trust", "cancel", b"cancel", "delete_volume", b"delete_volume", "delta", b"delta", "examine_image", b"examine_image", "exec", b"exec", "exec_stream", b"exec_stream", "fetch_image", b"fetch_image", "files", b"files", "heard", b"heard", "hold", b"hold", "identities", b"identities", "identity_trust", b"identity_trust", "images", b"images", "logs", b"logs", "measure", b"measure", "measure_usage", b"measure_usage", "measure_volumes", b"measure_volumes", "message", b"message", "transfer", b"transfer"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["assignment", b"assignment", "ca_trust", b"ca_trust", "cancel", b"cancel", "delete_volume", b"delete_volume", "delta", b"delta", "examine_image", b"examine_image", "exec", b"exec", "exec_stream", b"exec_stream", "fetch_image", b"fetch_image", "files", b"files", "heard", b"heard", "hold", b"hold", "images", b"images", "logs", b"logs", "measure", b"measure", "measure_usage", b"measure_usage", "measure_volumes", b"measure_volumes", "message", b"message", "resume_token", b"resume_token", "transfer", b"transfer"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["assignment", b"assignment", "ca_trust", b"ca_trust", "cancel", b"cancel", "delete_volume", b"delete_volume", "delta", b"delta", "examine_image", b"examine_image", "exec", b"exec", "exec_stream", b"exec_stream", "fetch_image", b"fetch_image", "files", b"files", "heard", b"heard", "hold", b"hold", "identities", b"identities", "identity_trust", b"identity_trust", "images", b"images", "logs", b"logs", "measure", b"measure", "measure_usage", b"measure_usage", "measure_volumes", b"measure_volumes", "message", b"message", "resume_token", b"resume_token", "transfer", b"transfer"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    _WhichOneofReturnType_message: _TypeAlias = _typing.Literal["assignment", "heard", "logs", "exec", "cancel", "delta", "measure", "files", "measure_volumes", "delete_volume", "transfer", "hold", "images", "exec_stream", "ca_trust", "examine_image", "fetch_image", "measure_usage"]  # noqa: Y015
+    _WhichOneofReturnType_message: _TypeAlias = _typing.Literal["assignment", "heard", "logs", "exec", "cancel", "delta", "measure", "files", "measure_volumes", "delete_volume", "transfer", "hold", "images", "exec_stream", "ca_trust", "identities", "identity_trust", "examine_image", "fetch_image", "measure_usage"]  # noqa: Y015
     _WhichOneofArgType_message: _TypeAlias = _typing.Literal["message", b"message"]  # noqa: Y015
     def WhichOneof(self, oneof_group: _WhichOneofArgType_message) -> _WhichOneofReturnType_message | None: ...
 

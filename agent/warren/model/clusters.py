@@ -8,6 +8,7 @@ from typing import Annotated
 
 from warren.model.certificates import AcmeSettings
 from warren.model.constraints import DNS_LABEL, DNS_NAME, NameServer, Network, Range
+from warren.model.identity_ca import DEFAULT_LIFETIME, IdentityCa
 from warren.model.ingress_settings import IngressSettings
 from warren.model.nodes import NodeRole
 from warren.model.provenance import Provenance
@@ -75,6 +76,12 @@ class ClusterSpec:
     Only their `X-Forwarded-For` and `X-Forwarded-Proto` headers are trusted.
     """
     ingress: IngressSettings = IngressSettings()
+    identity_lifetime: timedelta = timedelta()
+    """The lifetime of the certificates of tasks, or 0 for 7 days."""
+
+    @property
+    def effective_identity_lifetime(self) -> timedelta:
+        return self.identity_lifetime or DEFAULT_LIFETIME
 
     @property
     def task_networks(self) -> tuple[str, ...]:
@@ -150,6 +157,8 @@ class Cluster:
     ca_step: int = 0
     """The counter of CA changes that nodes must apply."""
     provenance: Provenance | None = None
+    identity_ca: IdentityCa | None = None
+    """The CA of the tasks' identities. The leader creates it when a task first needs one."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

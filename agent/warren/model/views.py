@@ -379,6 +379,8 @@ class ClusterView:
     """The storage engine. Managers of older releases report none, and always use Raft."""
     image_warnings: tuple[str, ...] = ()
     """The pushed images that have too few copies."""
+    identity_warnings: tuple[str, ...] = ()
+    """The certificates of tasks that were not renewed, and the problems of the identity CA."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

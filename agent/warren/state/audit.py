@@ -54,6 +54,7 @@ _ACTIONS: Mapping[type, tuple[str, str, str]] = {
 """The action, the object kind, and the attribute that holds the object's name, by command type."""
 _CLUSTER_ACTIONS: Mapping[type, str] = {
     c.SetCa: "asked for a new CA",
+    c.SetIdentityCa: "asked for a new identity CA",
     c.AddSecretKey: "asked for a new key of secrets",
     c.LockSecretKeys: "changed the lock of secrets",
 }

@@ -181,6 +181,8 @@ FIELDS_SINCE: Mapping[tuple[type, str], int] = {
     (NodeStatus, "silent_since"): 6,
     (Calendar, "elapsed"): 6,
     (ClusterSpec, "ingress"): 6,
+    (ClusterSpec, "identity_lifetime"): 6,
+    (Cluster, "identity_ca"): 6,
     (ClusterSpec, "extra_task_networks"): 6,
     **{(kind, name): 6 for kind in (Route, NamedRoute) for name in _ROUTE_FIELDS_V6},
     (Certificate, "directory"): 6,

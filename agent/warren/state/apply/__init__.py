@@ -167,6 +167,8 @@ def _apply(state: ClusterState, command: c.Command) -> ClusterState:  # noqa: C9
             return state
         case c.SetCa():
             return cluster.set_ca(state, command)
+        case c.SetIdentityCa():
+            return cluster.set_identity_ca(state, command)
         case c.SetSecretKeys():
             if state.secret_keys is not None:
                 raise Rejection("AlreadyExists", "the secret encryption keys already exist")

@@ -41,3 +41,12 @@ def set_ca(state: ClusterState, command: c.SetCa) -> ClusterState:
         ca_step=command.ca_step,
     )
     return replace(state, cluster=after)
+
+
+def set_identity_ca(state: ClusterState, command: c.SetIdentityCa) -> ClusterState:
+    cluster = state.cluster
+    assert cluster is not None, "`_apply` checks that the cluster exists"
+    step = cluster.identity_ca.step if cluster.identity_ca is not None else 0
+    if command.ca.step != step + 1:
+        raise Rejection("Conflict", "the identity CA was changed concurrently")
+    return replace(state, cluster=replace(cluster, identity_ca=command.ca))

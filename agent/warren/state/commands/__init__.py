@@ -21,6 +21,7 @@ from warren.state.commands.cluster import PutClusterSpec as PutClusterSpec
 from warren.state.commands.cluster import RemoveAccess as RemoveAccess
 from warren.state.commands.cluster import RemoveJoinToken as RemoveJoinToken
 from warren.state.commands.cluster import SetCa as SetCa
+from warren.state.commands.cluster import SetIdentityCa as SetIdentityCa
 from warren.state.commands.images import PutImage as PutImage
 from warren.state.commands.images import RemoveImage as RemoveImage
 from warren.state.commands.images import SetImageCopies as SetImageCopies
@@ -185,6 +186,7 @@ Command = (
     | PutAccess
     | RemoveAccess
     | SetCa
+    | SetIdentityCa
     | BeginStoreMove
     | SetPreemption
     | StartRun

@@ -4,6 +4,7 @@ from dataclasses import dataclass
 
 from warren.model.accesses import Access
 from warren.model.clusters import CaRotation, Cluster, ClusterSpec, JoinToken
+from warren.model.identity_ca import IdentityCa
 from warren.model.nodes import (
     Node,
 )
@@ -71,6 +72,18 @@ class SetCa:
     ca_step: int
     expected: CaRotation | None
     """The rotation state that this step was computed from."""
+
+
+@since(6)
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SetIdentityCa:
+    """Creates the identity CA, or advances its rotation by one step.
+
+    The API proposes the start of a rotation, and the leader proposes everything else. The command
+    is rejected unless its step follows the stored one.
+    """
+
+    ca: IdentityCa
 
 
 @since(6)
