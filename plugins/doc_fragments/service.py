@@ -369,33 +369,23 @@ options:
       - Give each task a short-lived X.509 certificate in /run/warren/identity;
         true, or a mapping of settings.
       - The whole value is replaced, not merged.
-    type: dict
+      - V(false) turns it off.
+      - The key C(signal) is the signal that the process receives after each renewal,
+        such as HUP.
+    type: raw
     version_added: 0.2.0
-    suboptions:
-      signal:
-        description:
-          - Signal that the process receives after each renewal, such as HUP.
-        type: str
   proxy:
     description:
       - Give each task a sidecar proxy for mutual TLS and traffic policies; true,
         or a mapping of settings.
       - The whole value is replaced, not merged.
-    type: dict
+      - V(false) turns it off.
+      - The key C(max_connections) is the maximum number of connections to each
+        task's proxy (default V(1000)).
+      - The key C(threads) is the number of threads of each task's proxy (default
+        V(1)).
+    type: raw
     version_added: 0.2.0
-    suboptions:
-      max_connections:
-        description:
-          - Maximum number of connections to each task's proxy.
-          - Must be between V(16) and V(100000).
-        type: int
-        default: 1000
-      threads:
-        description:
-          - Number of threads of each task's proxy.
-          - Must be between V(1) and V(64).
-        type: int
-        default: 1
   resolve:
     description:
       - Resolve the image's tag to a digest at each apply, and run that digest.
