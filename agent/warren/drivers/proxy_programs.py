@@ -12,8 +12,8 @@ from pathlib import Path
 from warren.drivers.ports import Mount
 
 _HAPROXY = "/usr/sbin/haproxy"
-_NFT = "/usr/sbin/nft"
-_DIRECTORIES = ("/usr", "/lib", "/lib64")
+_DIRECTORIES = ("/usr", "/bin", "/sbin", "/lib", "/lib64")
+_SEARCH_PATH = ("/usr/sbin", "/usr/bin", "/sbin", "/bin")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -21,20 +21,40 @@ class ProxyPrograms:
     """The paths of the programs inside the container, and what they need to run there."""
 
     shell: str = "/usr/bin/sh"
-    nft: str = _NFT
+    nft: str = "/usr/sbin/nft"
     haproxy: str = _HAPROXY
     mounts: tuple[Mount, ...] = ()
     env: Mapping[str, str] = field(default_factory=dict)
 
 
-def find(runtime_dir: str) -> ProxyPrograms | None:
+def find(runtime_dir: str, root: Path = Path("/")) -> ProxyPrograms | None:
     """Returns the programs, or None if the host lacks one. It is called every few seconds.
 
-    `runtime_dir` is the directory of the portable runtime, or empty for the system runtime.
+    `runtime_dir` is the link to the portable runtime, or empty for the system runtime. The portable
+    runtime has no shell and no nft, so these are always the host's.
     """
-    if runtime_dir or not all(os.access(each, os.X_OK) for each in (_HAPROXY, _NFT)):
+    shell = _first_program(root, *(f"{each}/sh" for each in _SEARCH_PATH))
+    nft = _first_program(root, *(f"{each}/nft" for each in _SEARCH_PATH))
+    haproxy = _first_program(root, f"{runtime_dir}/bin/haproxy" if runtime_dir else _HAPROXY)
+    if not (shell and nft and haproxy):
         return None
-    present = (each for each in map(Path, _DIRECTORIES) if each.exists())
+    # A reload executes HAProxy's path again, possibly after an upgrade has deleted the runtime that
+    # the proxy started from. So the container gets the link with all runtimes next to it.
+    directories = (*_DIRECTORIES, str(Path(runtime_dir).parent)) if runtime_dir else _DIRECTORIES
+    sources = {each: root / each.lstrip("/") for each in directories}
     return ProxyPrograms(
-        mounts=tuple(Mount(source=each.resolve(), target=str(each)) for each in present)
+        shell=shell,
+        nft=nft,
+        haproxy=haproxy,
+        mounts=tuple(
+            Mount(source=source.resolve(), target=target)
+            for target, source in sources.items()
+            if source.exists()
+        ),
+        # The host's OpenSSL configuration could make the portable HAProxy load a host library.
+        env={"OPENSSL_CONF": os.devnull},
     )
+
+
+def _first_program(root: Path, *paths: str) -> str:
+    return next((each for each in paths if os.access(root / each.lstrip("/"), os.X_OK)), "")
