@@ -57,7 +57,10 @@ class StartRequest:
     """The parameters for starting one attempt of a task."""
 
     task: Task
-    """The task, whose template is the view of the container to start (`model/containers.py`)."""
+    """The task, whose template is the view of the container to start (`model/containers.py`).
+
+    A view without an image uses the sandbox's.
+    """
     container: str = ""
     """The name of the sidecar, or empty for the service's own container."""
     whole_template: TaskTemplate | None = None

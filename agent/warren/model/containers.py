@@ -9,7 +9,7 @@ from collections.abc import Callable
 from dataclasses import fields, replace
 from typing import Any, TypeVar
 
-from warren.model import registries
+from warren.model import proxies, registries
 from warren.model.resources import ResourceReservations
 from warren.model.services import ServiceSpec, TaskTemplate
 from warren.model.sidecars import Sidecar
@@ -72,8 +72,14 @@ def split(name: str) -> tuple[str, str]:
 
 
 def has_sidecar(template: TaskTemplate, name: str) -> bool:
-    """Returns whether the template has a sidecar with this name."""
-    return any(each.name == name for each in template.sidecars)
+    """Returns whether the template's tasks have a sidecar with this name."""
+    return name in sidecar_names(template)
+
+
+def sidecar_names(template: TaskTemplate) -> tuple[str, ...]:
+    """Returns the names of the sidecars in order, including the proxy that the worker adds."""
+    added = () if template.proxy is None else (proxies.CONTAINER,)
+    return (*added, *(each.name for each in template.sidecars))
 
 
 def main_of(template: T) -> T:

@@ -151,7 +151,7 @@ class FakeRuntime:
         key = (order.task.id, order.container, order.attempt)
         if key in self._instances:
             return self._instances[key]
-        if order.task.template.image not in self.local_images:
+        if order.task.template.image not in {*self.local_images, ""}:
             raise ImageUnavailable(f"image {order.task.template.image} is not on this node")
         self._check_user(order.task)
         self._serial += 1

@@ -301,7 +301,8 @@ def rm(options: Options) -> int:
 
 def _message(task: Task) -> str:
     status = task.status
-    if status.state is TaskState.RUNNING and not (status.message and task.template.sidecars):
+    has_sidecars = task.template.sidecars or task.template.proxy is not None
+    if status.state is TaskState.RUNNING and not (status.message and has_sidecars):
         return status.message or status.health_output
     text = status.message
     if not text and status.exit_code is not None:

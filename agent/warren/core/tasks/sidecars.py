@@ -16,6 +16,7 @@ attempt numbers, and all of them are in one sandbox.
     STARTING            all are ready                  Start the own container in their sandbox
 
 A sidecar is ready when it runs and is healthy, and an init container when it has exited with 0.
+The task's proxy is a sidecar too (`proxy_sidecar.py`), but is killed at once if it is unhealthy.
 `status_of` combines all containers into the status that the task reports.
 """
 
@@ -39,7 +40,7 @@ from warren.core.tasks.lifecycle import (
     TaskStep,
     Wait,
 )
-from warren.model import containers
+from warren.model import containers, proxies
 from warren.model.instances import Instance, InstanceState
 from warren.model.services import RestartPolicy
 from warren.model.sidecars import Sidecar
@@ -163,7 +164,7 @@ def _with_waiting_reason(task: Task, status: TaskStatus, members: Iterable[_Memb
     if is_running:  # The own container's last line is from an earlier attempt.
         status = replace(status, last_log="")
     if known.checks.health is Health.UNHEALTHY:
-        message = f"{task.name}/{name}: {health.explain(known.checks)}"
+        message = f"{task.name}/{name}: {_explain_health(member.spec, known)}"
     elif known.message and not member.is_running:
         message = known.message
         status = replace(status, last_log=known.last_log)
@@ -270,6 +271,8 @@ def _supervise(context: TaskContext, task: Task, member: _Member) -> Action:
     if spec.timeout:
         stop_at = started_at + spec.timeout
     elif known.checks.health is Health.UNHEALTHY:
+        if spec.name == proxies.CONTAINER:  # It is frozen, and the task's calls hang meanwhile.
+            return Stop(instance=current, grace=timedelta())
         has_traffic = context.receives and context.progress.status.state is TaskState.RUNNING
         since = min(known.checks.since or now, now)
         stop_at = since + task.template.drain_delay if has_traffic else now
@@ -322,11 +325,16 @@ def _explain_exit(task: Task, spec: Sidecar, known: SidecarProgress, event: Atte
     if _timed_out(spec, event.instance):
         return f"did not finish within {format_duration(spec.timeout)}"
     if known.checks.health is Health.UNHEALTHY:
-        return health.explain(known.checks)
-    if event.instance is not None and event.instance.exit_code == 0:
+        return _explain_health(spec, known)
+    has_succeeded = event.instance is not None and event.instance.exit_code == 0
+    if has_succeeded and spec.name != proxies.CONTAINER:
         return "exit code 0 (set once: true if it is meant to exit)"
     view = containers.view_of(task.template, spec)
     return event.reason or lifecycle.explain_exit(event.instance, view, event.last_log)
+
+
+def _explain_health(spec: Sidecar, known: SidecarProgress) -> str:
+    return known.checks.output if spec.name == proxies.CONTAINER else health.explain(known.checks)
 
 
 def _fail_task(

@@ -410,6 +410,8 @@ class Containerd:
             config=cri_requests.container(order, host, _write_files(order, etc)),
             sandbox_config=sandbox.config,
         )
+        if not task.template.image:
+            request.config.image.image = await self._reader.sandbox_image(sandbox.id)
         created = await runtime.CreateContainer(request, timeout=_WRITE_TIMEOUT)
         container_id = created.container_id
         if order.whole_template is not None:

@@ -6,6 +6,7 @@ container's status and a running container's start time never change.
 """
 
 import asyncio
+import json
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from datetime import UTC, datetime
@@ -16,6 +17,7 @@ import grpc
 from warren.drivers.ports import Instance, InstanceState, StartRequest
 from warren.drivers.runtime import cri_errors, cri_pb2_grpc, cri_requests
 from warren.drivers.runtime import cri_pb2 as cri
+from warren.model.errors import DriverError
 
 _CALL_TIMEOUT = 10.0
 _Labeled = TypeVar("_Labeled", cri.Container, cri.PodSandbox)
@@ -103,6 +105,15 @@ class InstanceReader:
             response = await self._runtime().PodSandboxStatus(request, timeout=_CALL_TIMEOUT)
             self._addresses[sandbox_id] = _address(response.status)
         return self._addresses[sandbox_id]
+
+    async def sandbox_image(self, sandbox_id: str) -> str:
+        """Returns the image that a sandbox runs. Not every runtime's configuration names it."""
+        request = cri.PodSandboxStatusRequest(pod_sandbox_id=sandbox_id, verbose=True)
+        response = await self._runtime().PodSandboxStatus(request, timeout=_CALL_TIMEOUT)
+        image = json.loads(response.info.get("info", "{}")).get("image")
+        if not image:
+            raise DriverError("the container runtime does not report the image of the sandbox")
+        return str(image)
 
     async def status(self, container_id: str) -> cri.ContainerStatus:
         """Fetches the container's current status."""

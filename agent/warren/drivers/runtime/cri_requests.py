@@ -145,7 +145,7 @@ def sandbox(request: StartRequest, host: HostFacts, *, attempt: int) -> cri.PodS
             sysctls={**_SYSCTLS, **request.sandbox_template.security.sysctls},
             security_context=cri.LinuxSandboxSecurityContext(
                 namespace_options=cri.NamespaceOption(
-                    pid=cri.NODE if request.task.template.host_pid else cri.CONTAINER,
+                    pid=cri.NODE if request.sandbox_template.host_pid else cri.CONTAINER,
                     ipc=cri.NODE if request.task.template.host_ipc else cri.POD,
                 ),
                 seccomp=_default_seccomp(host),

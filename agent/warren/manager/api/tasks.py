@@ -14,7 +14,7 @@ from warren.manager.api.writes import WriteIntent, WriteOptions, execute_write
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
 from warren.manager.workers.sessions import Sessions
-from warren.model import containers
+from warren.model import containers, proxies
 from warren.model.errors import FailedPrecondition, InvalidInput, NotFound, Unavailable
 from warren.model.services import TaskTemplate
 from warren.model.tasks import Task, TaskState
@@ -165,6 +165,12 @@ def running_container(state: ClusterState, name: str) -> tuple[Task, str]:
     if not live:
         raise FailedPrecondition(f"no container of {name} is running")
     _require_sidecar(name, [task.template for task in live], container)
+    if container == proxies.CONTAINER:
+        raise FailedPrecondition(
+            f"commands and copies cannot use the proxy of {name}, because it has the host's "
+            "programs and controls the task's network; to see its output, run "
+            f"warren logs --container {container} {name}"
+        )
     task = min(
         (task for task in live if containers.has_sidecar(task.template, container)),
         key=lambda task: (task.status.state is not TaskState.RUNNING, task.slot, task.id),
@@ -175,7 +181,7 @@ def running_container(state: ClusterState, name: str) -> tuple[Task, str]:
 def _require_sidecar(owner: str, templates: Iterable[TaskTemplate], container: str) -> None:
     if not container:
         return
-    names = dict.fromkeys(each.name for template in templates for each in template.sidecars)
+    names = dict.fromkeys(name for each in templates for name in containers.sidecar_names(each))
     if container not in names:
         known = f"its sidecars are {', '.join(names)}" if names else "it has none"
         raise InvalidInput(f"{owner} has no sidecar {container}: {known}", path="container")

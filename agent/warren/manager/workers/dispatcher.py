@@ -262,7 +262,9 @@ class Dispatcher:
                     await self._store_keys(session, message.mesh_keys)
                 case "held_ports":
                     await self._store_held_ports(session, message.held_ports)
-                case "conditions" | "host_runtime" | "devices" | "edge" | "ca_followed" as kind:
+                case "conditions" | "host_runtime" | "devices" | "features" as kind:
+                    _record_report(session, kind, message)
+                case "edge" | "ca_followed" as kind:
                     _record_report(session, kind, message)
                 case "away":
                     session.is_restarting = True
@@ -320,6 +322,10 @@ def _record_report(session: Session, kind: str, message: warren_pb2.WorkerMessag
         case "devices":
             devices = convert.from_message(message.devices, NodeDevices)
             session.description = replace(session.description, devices=devices)
+            session.description_changed.set()
+        case "features":
+            features = tuple(message.features.features)
+            session.description = replace(session.description, features=features)
             session.description_changed.set()
         case "edge":
             session.edge = convert.from_message(message.edge, EdgeReport)

@@ -10,8 +10,9 @@ import logging
 from collections.abc import Mapping
 from pathlib import Path
 
+from warren.core.tasks import proxy_sidecar
 from warren.files import write_atomic
-from warren.model import containers
+from warren.model import containers, proxies
 from warren.model.assignments import Assignment
 from warren.model.tasks import Task
 from warren.worker.logs import task_logs
@@ -52,7 +53,7 @@ class MetadataWriter:
         self._written, self._is_failing = written, failure is not None
 
     def _write(self, task: Task, labels: _Labels) -> None:
-        for container, view in containers.by_name(task.template).items():
+        for container, view in containers.by_name(proxy_sidecar.add(task).template).items():
             metadata = {
                 "service": task.service,
                 "stack": task.template.stack,
@@ -61,7 +62,7 @@ class MetadataWriter:
                 "slot": task.slot,
                 "revision": task.revision,
                 "container": container or task.service,
-                "image": view.image,
+                "image": "" if container == proxies.CONTAINER else view.image,
                 "node": self._node_name,
                 "labels": dict(sorted(labels[0].items())),
                 "node_labels": dict(sorted(labels[1].items())),
