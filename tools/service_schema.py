@@ -21,7 +21,7 @@ from typing import Annotated, Any, get_args, get_origin, get_type_hints
 
 import yaml
 from warren.model.constraints import Range
-from warren.model.field_docs import DescribedField, bare_type, described, is_mapping
+from warren.model.field_docs import DescribedField, bare_type, described, is_mapping, is_switch
 from warren.model.routes import NamedRoute
 from warren.model.services import Secret, ServiceSpec, TaskTemplate
 from warren.model.units import Bytes
@@ -266,7 +266,7 @@ def arguments(kind: type = ServiceSpec, noun: str = "service") -> str:
 
 
 def _argument(name: str, hint: Any) -> dict[str, Any]:
-    if name in _RAW_OPTIONS:
+    if name in _RAW_OPTIONS or is_switch(bare_type(hint)):
         return {"type": "raw"}
     argument = _typed(bare_type(hint))
     if re.search("pass|secret|token", name):  # Ansible would assume these are secrets.
@@ -317,10 +317,10 @@ def _documented(field: DescribedField, *, of: str = "") -> dict[str, Any]:
     if of and (field.inner or is_mapping(field.kind)):
         description.append("The whole value is replaced, not merged.")
     written: dict[str, Any] = {"description": description, **_typed(field.kind)}
-    if of and field.name in _RAW_OPTIONS:
-        description += (
-            f"The key C({each.name}) is the {each.meaning.text}." for each in field.inner
-        )
+    if is_switch(field.kind):
+        description.append("V(false) turns it off.")
+    if of and (field.name in _RAW_OPTIONS or is_switch(field.kind)):
+        description += (_documented_key(each, field) for each in field.inner)
         return {"description": description, "type": "raw", "version_added": field.meaning.since}
     if field.default and not of:
         number = field.kind in (int, float, bool)
@@ -330,6 +330,12 @@ def _documented(field: DescribedField, *, of: str = "") -> dict[str, Any]:
     if field.inner:
         written["suboptions"] = {inner.name: _documented(inner) for inner in field.inner}
     return written
+
+
+def _documented_key(key: DescribedField, parent: DescribedField) -> str:
+    """Returns the documentation of a key of a raw option, which cannot have suboptions."""
+    default = f" (default V({key.default}))" if key.default and is_switch(parent.kind) else ""
+    return f"The key C({key.name}) is the {key.meaning.text}{default}."
 
 
 class _IndentedDumper(yaml.SafeDumper):

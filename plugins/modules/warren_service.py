@@ -121,10 +121,17 @@ options:
         default: ""
         version_added: 0.2.0
       protocol:
-        description: Transport protocol.
+        description:
+          - Protocol of the port. V(http), V(http2) and V(grpc) mean TCP, and let a O(proxy)
+            balance, retry and authorize each request. V(h2c) and V(h2) also mean V(http2).
         type: str
-        choices: [tcp, udp]
+        choices: [tcp, udp, http, http2, grpc]
         default: tcp
+      app_protocol:
+        description: Application protocol of a TCP port, as an alternative to O(ports[].protocol).
+        type: str
+        choices: [tcp, http, http2, grpc]
+        version_added: 0.2.0
       mode:
         description:
           V(mesh) publishes the port on every node. V(host) publishes it only on nodes that run a

@@ -420,7 +420,7 @@ def test_an_invalid_manifest_is_rejected(
         (["service", "create", "web"], "specify NAME and IMAGE, or --file"),
         (
             ["service", "create", "web", "a", "-p", "x"],
-            "--publish: expected [[ADDRESS:]PUBLISHED:]TARGET[/udp], got 'x'",
+            "--publish: expected [[ADDRESS:]PUBLISHED:]TARGET[/PROTOCOL], got 'x'",
         ),
         (
             ["service", "create", "web", "a", "--limit-memory", "1GiB", "--reserve-memory", "2GiB"],

@@ -13,7 +13,14 @@ from typing import Any, get_args, get_origin, get_type_hints
 from warren.cli import common
 from warren.cli.common import Options
 from warren.model.errors import InvalidInput
-from warren.model.field_docs import DescribedField, bare_type, described, is_mapping, plain
+from warren.model.field_docs import (
+    DescribedField,
+    bare_type,
+    described,
+    is_mapping,
+    is_switch,
+    plain,
+)
 from warren.model.services import ServiceSpec
 from warren.model.units import Bytes
 
@@ -49,6 +56,9 @@ def given_only(values: dict[str, Any], kind: type) -> dict[str, Any]:
 
 
 def _add(group: argparse._ArgumentGroup, field: DescribedField, name: str) -> None:
+    if is_switch(field.kind):
+        about = field.meaning.text.partition(";")[0]  # The rest describes the manifest's forms.
+        group.add_argument(_flag(name), action=argparse.BooleanOptionalAction, help=about)
     if field.is_object:
         for inner in field.inner:
             _add(group, inner, f"{name}_{inner.name}")
@@ -67,13 +77,22 @@ def _add(group: argparse._ArgumentGroup, field: DescribedField, name: str) -> No
 
 def _value(options: Options, field: DescribedField, name: str) -> Any:
     if field.is_object:
-        return {each.name: _value(options, each, f"{name}_{each.name}") for each in field.inner}
+        found = {each.name: _value(options, each, f"{name}_{each.name}") for each in field.inner}
+        return _switched(found, getattr(options, name), name) if is_switch(field.kind) else found
     given = getattr(options, name)
     if is_mapping(field.kind):
         return _with_nulls(common.parse_pairs(given, _flag(name)), field)
     if field.inner:
         return [_parse_object(text, field, _flag(name)) for text in given]
     return given
+
+
+def _switched(settings: dict[str, Any], is_on: bool | None, name: str) -> Any:
+    """Returns the value of a switch such as `--proxy`. Any of its settings also turns it on."""
+    given = next((key for key, value in settings.items() if value is not None), None)
+    if given is not None and is_on is False:
+        raise InvalidInput(f"cannot be combined with --no-{name}", path=_flag(f"{name}_{given}"))
+    return settings if given is not None or is_on is None else is_on
 
 
 def _parse_object(text: str, field: DescribedField, flag: str) -> dict[str, Any]:

@@ -18,7 +18,7 @@ from warren.model.services import ServiceSpec
 
 HEALTH_CHECK_KINDS = ("http", "tcp", "exec")
 
-_PORT_FORM = "[[ADDRESS:]PUBLISHED:]TARGET[/udp]"
+_PORT_FORM = "[[ADDRESS:]PUBLISHED:]TARGET[/PROTOCOL]"
 
 
 def add_create_options(parser: Parser) -> None:
@@ -65,6 +65,12 @@ def add_update_options(parser: argparse.ArgumentParser) -> None:
         action="store_true",
         help="stop autoscaling and keep the current number of replicas; with other --autoscale "
         "options, replace all autoscale settings",
+    )
+    parser.add_argument(
+        "--no-traffic-policy",
+        action="store_true",
+        help="return to the default traffic policy; with other --traffic-policy options, replace "
+        "the whole policy",
     )
     _add_shared(parser)
     update_options.add_removal_options(parser)
@@ -116,7 +122,7 @@ def _add_shared(parser: argparse.ArgumentParser) -> None:
         default=[],
         metavar=_PORT_FORM,
         help="declare a port or a range such as 8000-8100; with PUBLISHED, publish it on all "
-        "nodes (repeatable)",
+        "nodes; PROTOCOL is tcp, udp, http, http2 or grpc (repeatable)",
     )
     ports.add_argument(
         "--publish-host",
@@ -298,9 +304,10 @@ def changed_manifest(options: Options, before: ServiceSpec) -> dict[str, Any]:
         if removed:
             kept = {k: v for k, v in now.get(key, {}).items() if k not in removed}
             now[key], given[key] = kept, given.get(key, {})
-    if options.no_autoscale:
-        now["autoscale"] = None
-        given.setdefault("autoscale", None)
+    for key in ("autoscale", "traffic_policy"):
+        if getattr(options, f"no_{key}"):
+            now[key] = None
+            given.setdefault(key, None)
     update, removes = now.get("update") or {}, options.no_smoke or options.no_analysis
     if removes or "update" in given:
         given.setdefault("update", {})
@@ -309,6 +316,8 @@ def changed_manifest(options: Options, before: ServiceSpec) -> dict[str, Any]:
 
 
 def _merge(before: Any, given: Any) -> Any:
+    if given is True and isinstance(before, dict):  # `--proxy` keeps the proxy's settings.
+        return before
     if not isinstance(before, dict) or not isinstance(given, dict):
         return given
     laid = {key: _merge(before.get(key), value) for key, value in given.items()}

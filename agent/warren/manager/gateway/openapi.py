@@ -17,12 +17,12 @@ from warren.core.security.reports import FAIL_ON
 from warren.manager.gateway import field_types, lists, schema_inference, serialization
 from warren.manager.gateway.endpoints import CONTROL, ENDPOINTS, PREFIX, RestEndpoint
 from warren.manager.gateway.lists import TaskRow
-from warren.model import declarations
+from warren.model import declarations, port_forms
 from warren.model.constraints import Pattern, Range
 from warren.model.declarations import Ownership
 from warren.model.events import Event
-from warren.model.field_docs import FieldDoc
-from warren.model.services import Bytes, Secret
+from warren.model.field_docs import FieldDoc, is_switch
+from warren.model.services import Bytes, Protocol, Secret
 from warren.model.views import ServiceView
 
 Schema = dict[str, Any]
@@ -253,8 +253,10 @@ def _type_schema(hint: Any, schemas: dict[str, Schema]) -> Schema:
     if origin is Mapping:
         return {"type": "object", "additionalProperties": _type_schema(inside[1], schemas)}
     if issubclass(hint, Enum):
-        return {"type": "string", "enum": [member.value for member in hint]}
-    return _dataclass_schema(hint, schemas)
+        words = port_forms.PROTOCOLS if hint is Protocol else (member.value for member in hint)
+        return {"type": "string", "enum": list(words)}
+    found = _dataclass_schema(hint, schemas)
+    return {"anyOf": [{"type": "boolean"}, found]} if is_switch(hint) else found
 
 
 def _dataclass_schema(hint: Any, schemas: dict[str, Schema]) -> Schema:
