@@ -29,6 +29,14 @@ class Sample:
     value: float
 
 
+class Buckets(NamedTuple):
+    """The observations of a histogram that have the same labels."""
+
+    labels: Mapping[str, str]
+    counts: Sequence[int]
+    total: float
+
+
 class NamedSample(NamedTuple):
     """One line of the exposition format."""
 
@@ -117,14 +125,25 @@ def histogram(
     name: str, text: str, bounds: Sequence[float], counts: Sequence[int], total: float
 ) -> Metric:
     """Returns a histogram. `counts` has one item per bucket, and a last one for larger values."""
-    full = f"warren_{name}"
-    buckets = zip((*map(str, bounds), "+Inf"), accumulate(counts), strict=True)
-    samples = (
-        *(NamedSample(f"{full}_bucket", {"le": bound}, count) for bound, count in buckets),
-        NamedSample(f"{full}_count", {}, sum(counts)),
-        NamedSample(f"{full}_sum", {}, total),
-    )
-    return Metric(name=full, text=text, kind="histogram", samples=samples)
+    return histogram_family(name, text, bounds, [Buckets({}, counts, total)])
+
+
+def histogram_family(
+    name: str, text: str, bounds: Sequence[float], series: Iterable[Buckets]
+) -> Metric:
+    """Returns a histogram with several sets of labels."""
+    full, limits = f"warren_{name}", (*map(str, bounds), "+Inf")
+    samples: list[NamedSample] = []
+    for labels, counts, total in series:
+        samples += (
+            *(
+                NamedSample(f"{full}_bucket", {**labels, "le": limit}, count)
+                for limit, count in zip(limits, accumulate(counts), strict=True)
+            ),
+            NamedSample(f"{full}_count", labels, sum(counts)),
+            NamedSample(f"{full}_sum", labels, total),
+        )
+    return Metric(name=full, text=text, kind="histogram", samples=tuple(samples))
 
 
 def certificate_expiry(end: datetime | None) -> tuple[Metric, ...]:

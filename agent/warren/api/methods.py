@@ -113,6 +113,7 @@ METHODS: tuple[Method, ...] = (
     Method("Control", "ListPushedImages", READERS),
     Method("Control", "DeletePushedImage", USERS, changes=True),
     Method("Control", "MeasureUsage", READERS),
+    Method("Control", "MeasureTraffic", READERS),
     Method("Control", "MeasureMesh", READERS),
     Method("Control", "RotateKeys", USERS, changes=True),
     Method("Control", "RotateCa", USERS, changes=True),

@@ -975,6 +975,27 @@ STORE_ENGINE_RAFT: StoreEngine.ValueType  # 1
 STORE_ENGINE_ETCD: StoreEngine.ValueType  # 2
 Global___StoreEngine: _TypeAlias = StoreEngine  # noqa: Y015
 
+class _PairSecurity:
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
+
+class _PairSecurityEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_PairSecurity.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
+    PAIR_SECURITY_UNSPECIFIED: _PairSecurity.ValueType  # 0
+    PAIR_SECURITY_PLAINTEXT: _PairSecurity.ValueType  # 1
+    PAIR_SECURITY_PARTIAL: _PairSecurity.ValueType  # 2
+    PAIR_SECURITY_MTLS: _PairSecurity.ValueType  # 3
+    PAIR_SECURITY_BLOCKED: _PairSecurity.ValueType  # 4
+
+class PairSecurity(_PairSecurity, metaclass=_PairSecurityEnumTypeWrapper): ...
+
+PAIR_SECURITY_UNSPECIFIED: PairSecurity.ValueType  # 0
+PAIR_SECURITY_PLAINTEXT: PairSecurity.ValueType  # 1
+PAIR_SECURITY_PARTIAL: PairSecurity.ValueType  # 2
+PAIR_SECURITY_MTLS: PairSecurity.ValueType  # 3
+PAIR_SECURITY_BLOCKED: PairSecurity.ValueType  # 4
+Global___PairSecurity: _TypeAlias = PairSecurity  # noqa: Y015
+
 class _IdentityState:
     ValueType = _typing.NewType("ValueType", _builtins.int)
     V: _TypeAlias = ValueType  # noqa: Y015
@@ -10910,6 +10931,289 @@ class NodeUsage(_message.Message):
 Global___NodeUsage: _TypeAlias = NodeUsage  # noqa: Y015
 
 @_typing.final
+class CallCounts(_message.Message):
+    """Who calls whom in the service mesh (model/proxy_stats.py, model/service_graph.py)."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    CALLS_FIELD_NUMBER: _builtins.int
+    FAILURES_FIELD_NUMBER: _builtins.int
+    RETRIES_FIELD_NUMBER: _builtins.int
+    LATENCY_BUCKETS_FIELD_NUMBER: _builtins.int
+    LATENCY_SUM_MS_FIELD_NUMBER: _builtins.int
+    calls: _builtins.int
+    failures: _builtins.int
+    retries: _builtins.int
+    latency_sum_ms: _builtins.int
+    @_builtins.property
+    def latency_buckets(self) -> _containers.RepeatedScalarFieldContainer[_builtins.int]: ...
+    def __init__(
+        self,
+        *,
+        calls: _builtins.int = ...,
+        failures: _builtins.int = ...,
+        retries: _builtins.int = ...,
+        latency_buckets: _abc.Iterable[_builtins.int] | None = ...,
+        latency_sum_ms: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["calls", b"calls", "failures", b"failures", "latency_buckets", b"latency_buckets", "latency_sum_ms", b"latency_sum_ms", "retries", b"retries"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___CallCounts: _TypeAlias = CallCounts  # noqa: Y015
+
+@_typing.final
+class PairCalls(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    CALLER_FIELD_NUMBER: _builtins.int
+    CALLEE_FIELD_NUMBER: _builtins.int
+    PORT_FIELD_NUMBER: _builtins.int
+    PROXIES_FIELD_NUMBER: _builtins.int
+    TOTAL_FIELD_NUMBER: _builtins.int
+    RECENT_FIELD_NUMBER: _builtins.int
+    CALLS_PER_SECOND_FIELD_NUMBER: _builtins.int
+    RETRIES_PER_SECOND_FIELD_NUMBER: _builtins.int
+    ACTIVE_FIELD_NUMBER: _builtins.int
+    MTLS_ENDPOINTS_FIELD_NUMBER: _builtins.int
+    PLAINTEXT_ENDPOINTS_FIELD_NUMBER: _builtins.int
+    EJECTED_FIELD_NUMBER: _builtins.int
+    caller: _builtins.str
+    callee: _builtins.str
+    port: _builtins.int
+    proxies: _builtins.int
+    calls_per_second: _builtins.float
+    retries_per_second: _builtins.float
+    active: _builtins.int
+    mtls_endpoints: _builtins.int
+    plaintext_endpoints: _builtins.int
+    @_builtins.property
+    def total(self) -> Global___CallCounts: ...
+    @_builtins.property
+    def recent(self) -> Global___CallCounts: ...
+    @_builtins.property
+    def ejected(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    def __init__(
+        self,
+        *,
+        caller: _builtins.str = ...,
+        callee: _builtins.str = ...,
+        port: _builtins.int = ...,
+        proxies: _builtins.int = ...,
+        total: Global___CallCounts | None = ...,
+        recent: Global___CallCounts | None = ...,
+        calls_per_second: _builtins.float = ...,
+        retries_per_second: _builtins.float = ...,
+        active: _builtins.int = ...,
+        mtls_endpoints: _builtins.int = ...,
+        plaintext_endpoints: _builtins.int = ...,
+        ejected: _abc.Iterable[_builtins.str] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_recent", b"_recent", "recent", b"recent", "total", b"total"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_recent", b"_recent", "active", b"active", "callee", b"callee", "caller", b"caller", "calls_per_second", b"calls_per_second", "ejected", b"ejected", "mtls_endpoints", b"mtls_endpoints", "plaintext_endpoints", b"plaintext_endpoints", "port", b"port", "proxies", b"proxies", "recent", b"recent", "retries_per_second", b"retries_per_second", "total", b"total"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__recent: _TypeAlias = _typing.Literal["recent"]  # noqa: Y015
+    _WhichOneofArgType__recent: _TypeAlias = _typing.Literal["_recent", b"_recent"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__recent) -> _WhichOneofReturnType__recent | None: ...
+
+Global___PairCalls: _TypeAlias = PairCalls  # noqa: Y015
+
+@_typing.final
+class NodeCalls(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    @_typing.final
+    class RefusedEntry(_message.Message):
+        DESCRIPTOR: _descriptor.Descriptor
+
+        KEY_FIELD_NUMBER: _builtins.int
+        VALUE_FIELD_NUMBER: _builtins.int
+        key: _builtins.str
+        value: _builtins.int
+        def __init__(
+            self,
+            *,
+            key: _builtins.str = ...,
+            value: _builtins.int = ...,
+        ) -> None: ...
+        _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+        def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+        _ClearFieldArgType: _TypeAlias = _typing.Literal["key", b"key", "value", b"value"]  # noqa: Y015
+        def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+        def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+    TASK_IDS_FIELD_NUMBER: _builtins.int
+    PAIRS_FIELD_NUMBER: _builtins.int
+    REFUSED_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def task_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def pairs(self) -> _containers.RepeatedCompositeFieldContainer[Global___PairCalls]: ...
+    @_builtins.property
+    def refused(self) -> _containers.ScalarMap[_builtins.str, _builtins.int]: ...
+    def __init__(
+        self,
+        *,
+        task_ids: _abc.Iterable[_builtins.str] | None = ...,
+        pairs: _abc.Iterable[Global___PairCalls] | None = ...,
+        refused: _abc.Mapping[_builtins.str, _builtins.int] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["pairs", b"pairs", "refused", b"refused", "task_ids", b"task_ids"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___NodeCalls: _TypeAlias = NodeCalls  # noqa: Y015
+
+@_typing.final
+class PairStats(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    REPORTING_TASKS_FIELD_NUMBER: _builtins.int
+    CALLS_PER_SECOND_FIELD_NUMBER: _builtins.int
+    RETRIES_PER_SECOND_FIELD_NUMBER: _builtins.int
+    SUCCESS_PERCENT_FIELD_NUMBER: _builtins.int
+    P50_MS_FIELD_NUMBER: _builtins.int
+    P95_MS_FIELD_NUMBER: _builtins.int
+    P99_MS_FIELD_NUMBER: _builtins.int
+    ACTIVE_FIELD_NUMBER: _builtins.int
+    TOTAL_CALLS_FIELD_NUMBER: _builtins.int
+    TOTAL_FAILURES_FIELD_NUMBER: _builtins.int
+    TOTAL_RETRIES_FIELD_NUMBER: _builtins.int
+    EJECTED_FIELD_NUMBER: _builtins.int
+    reporting_tasks: _builtins.int
+    calls_per_second: _builtins.float
+    retries_per_second: _builtins.float
+    success_percent: _builtins.float
+    p50_ms: _builtins.float
+    p95_ms: _builtins.float
+    p99_ms: _builtins.float
+    active: _builtins.int
+    total_calls: _builtins.int
+    total_failures: _builtins.int
+    total_retries: _builtins.int
+    @_builtins.property
+    def ejected(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    def __init__(
+        self,
+        *,
+        reporting_tasks: _builtins.int = ...,
+        calls_per_second: _builtins.float | None = ...,
+        retries_per_second: _builtins.float | None = ...,
+        success_percent: _builtins.float | None = ...,
+        p50_ms: _builtins.float | None = ...,
+        p95_ms: _builtins.float | None = ...,
+        p99_ms: _builtins.float | None = ...,
+        active: _builtins.int = ...,
+        total_calls: _builtins.int = ...,
+        total_failures: _builtins.int = ...,
+        total_retries: _builtins.int = ...,
+        ejected: _abc.Iterable[_builtins.str] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_calls_per_second", b"_calls_per_second", "_p50_ms", b"_p50_ms", "_p95_ms", b"_p95_ms", "_p99_ms", b"_p99_ms", "_retries_per_second", b"_retries_per_second", "_success_percent", b"_success_percent", "calls_per_second", b"calls_per_second", "p50_ms", b"p50_ms", "p95_ms", b"p95_ms", "p99_ms", b"p99_ms", "retries_per_second", b"retries_per_second", "success_percent", b"success_percent"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_calls_per_second", b"_calls_per_second", "_p50_ms", b"_p50_ms", "_p95_ms", b"_p95_ms", "_p99_ms", b"_p99_ms", "_retries_per_second", b"_retries_per_second", "_success_percent", b"_success_percent", "active", b"active", "calls_per_second", b"calls_per_second", "ejected", b"ejected", "p50_ms", b"p50_ms", "p95_ms", b"p95_ms", "p99_ms", b"p99_ms", "reporting_tasks", b"reporting_tasks", "retries_per_second", b"retries_per_second", "success_percent", b"success_percent", "total_calls", b"total_calls", "total_failures", b"total_failures", "total_retries", b"total_retries"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__calls_per_second: _TypeAlias = _typing.Literal["calls_per_second"]  # noqa: Y015
+    _WhichOneofArgType__calls_per_second: _TypeAlias = _typing.Literal["_calls_per_second", b"_calls_per_second"]  # noqa: Y015
+    _WhichOneofReturnType__p50_ms: _TypeAlias = _typing.Literal["p50_ms"]  # noqa: Y015
+    _WhichOneofArgType__p50_ms: _TypeAlias = _typing.Literal["_p50_ms", b"_p50_ms"]  # noqa: Y015
+    _WhichOneofReturnType__p95_ms: _TypeAlias = _typing.Literal["p95_ms"]  # noqa: Y015
+    _WhichOneofArgType__p95_ms: _TypeAlias = _typing.Literal["_p95_ms", b"_p95_ms"]  # noqa: Y015
+    _WhichOneofReturnType__p99_ms: _TypeAlias = _typing.Literal["p99_ms"]  # noqa: Y015
+    _WhichOneofArgType__p99_ms: _TypeAlias = _typing.Literal["_p99_ms", b"_p99_ms"]  # noqa: Y015
+    _WhichOneofReturnType__retries_per_second: _TypeAlias = _typing.Literal["retries_per_second"]  # noqa: Y015
+    _WhichOneofArgType__retries_per_second: _TypeAlias = _typing.Literal["_retries_per_second", b"_retries_per_second"]  # noqa: Y015
+    _WhichOneofReturnType__success_percent: _TypeAlias = _typing.Literal["success_percent"]  # noqa: Y015
+    _WhichOneofArgType__success_percent: _TypeAlias = _typing.Literal["_success_percent", b"_success_percent"]  # noqa: Y015
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__calls_per_second) -> _WhichOneofReturnType__calls_per_second | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__p50_ms) -> _WhichOneofReturnType__p50_ms | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__p95_ms) -> _WhichOneofReturnType__p95_ms | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__p99_ms) -> _WhichOneofReturnType__p99_ms | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__retries_per_second) -> _WhichOneofReturnType__retries_per_second | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__success_percent) -> _WhichOneofReturnType__success_percent | None: ...
+
+Global___PairStats: _TypeAlias = PairStats  # noqa: Y015
+
+@_typing.final
+class PairView(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    CALLER_FIELD_NUMBER: _builtins.int
+    CALLEE_FIELD_NUMBER: _builtins.int
+    PORT_FIELD_NUMBER: _builtins.int
+    PROTOCOL_FIELD_NUMBER: _builtins.int
+    SECURITY_FIELD_NUMBER: _builtins.int
+    STATS_FIELD_NUMBER: _builtins.int
+    MESSAGE_FIELD_NUMBER: _builtins.int
+    caller: _builtins.str
+    callee: _builtins.str
+    port: _builtins.int
+    protocol: _builtins.str
+    security: Global___PairSecurity.ValueType
+    message: _builtins.str
+    @_builtins.property
+    def stats(self) -> Global___PairStats: ...
+    def __init__(
+        self,
+        *,
+        caller: _builtins.str = ...,
+        callee: _builtins.str = ...,
+        port: _builtins.int = ...,
+        protocol: _builtins.str = ...,
+        security: Global___PairSecurity.ValueType = ...,
+        stats: Global___PairStats | None = ...,
+        message: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_stats", b"_stats", "stats", b"stats"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_stats", b"_stats", "callee", b"callee", "caller", b"caller", "message", b"message", "port", b"port", "protocol", b"protocol", "security", b"security", "stats", b"stats"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__stats: _TypeAlias = _typing.Literal["stats"]  # noqa: Y015
+    _WhichOneofArgType__stats: _TypeAlias = _typing.Literal["_stats", b"_stats"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__stats) -> _WhichOneofReturnType__stats | None: ...
+
+Global___PairView: _TypeAlias = PairView  # noqa: Y015
+
+@_typing.final
+class ServiceGraph(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    WINDOW_FIELD_NUMBER: _builtins.int
+    PAIRS_FIELD_NUMBER: _builtins.int
+    PROBLEMS_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def window(self) -> _duration_pb2.Duration: ...
+    @_builtins.property
+    def pairs(self) -> _containers.RepeatedCompositeFieldContainer[Global___PairView]: ...
+    @_builtins.property
+    def problems(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    def __init__(
+        self,
+        *,
+        window: _duration_pb2.Duration | None = ...,
+        pairs: _abc.Iterable[Global___PairView] | None = ...,
+        problems: _abc.Iterable[_builtins.str] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["window", b"window"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["pairs", b"pairs", "problems", b"problems", "window", b"window"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ServiceGraph: _TypeAlias = ServiceGraph  # noqa: Y015
+
+@_typing.final
 class VolumeView(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -13042,6 +13346,34 @@ class MeasureUsageRequest(_message.Message):
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___MeasureUsageRequest: _TypeAlias = MeasureUsageRequest  # noqa: Y015
+
+@_typing.final
+class MeasureTrafficRequest(_message.Message):
+    """Measures the calls between services, limited to those from and to `services` if set. The call
+    takes as long as `window`, which is 2 seconds by default.
+    """
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SERVICES_FIELD_NUMBER: _builtins.int
+    WINDOW_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def services(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def window(self) -> _duration_pb2.Duration: ...
+    def __init__(
+        self,
+        *,
+        services: _abc.Iterable[_builtins.str] | None = ...,
+        window: _duration_pb2.Duration | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["window", b"window"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["services", b"services", "window", b"window"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___MeasureTrafficRequest: _TypeAlias = MeasureTrafficRequest  # noqa: Y015
 
 @_typing.final
 class MeasureMeshRequest(_message.Message):
@@ -16784,6 +17116,32 @@ class UsageAnswer(_message.Message):
 Global___UsageAnswer: _TypeAlias = UsageAnswer  # noqa: Y015
 
 @_typing.final
+class CallsAnswer(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    REQUEST_ID_FIELD_NUMBER: _builtins.int
+    CALLS_FIELD_NUMBER: _builtins.int
+    ERROR_FIELD_NUMBER: _builtins.int
+    request_id: _builtins.int
+    error: _builtins.str
+    @_builtins.property
+    def calls(self) -> Global___NodeCalls: ...
+    def __init__(
+        self,
+        *,
+        request_id: _builtins.int = ...,
+        calls: Global___NodeCalls | None = ...,
+        error: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["calls", b"calls"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["calls", b"calls", "error", b"error", "request_id", b"request_id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___CallsAnswer: _TypeAlias = CallsAnswer  # noqa: Y015
+
+@_typing.final
 class ImageFindings(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -16940,6 +17298,7 @@ class WorkerMessage(_message.Message):
     IMAGE_FETCHED_FIELD_NUMBER: _builtins.int
     EDGE_FIELD_NUMBER: _builtins.int
     USAGE_FIELD_NUMBER: _builtins.int
+    CALLS_FIELD_NUMBER: _builtins.int
     CONDITIONS_FIELD_NUMBER: _builtins.int
     HOST_RUNTIME_FIELD_NUMBER: _builtins.int
     DEVICES_FIELD_NUMBER: _builtins.int
@@ -16993,6 +17352,8 @@ class WorkerMessage(_message.Message):
     @_builtins.property
     def usage(self) -> Global___UsageAnswer: ...
     @_builtins.property
+    def calls(self) -> Global___CallsAnswer: ...
+    @_builtins.property
     def conditions(self) -> Global___NodeConditions: ...
     @_builtins.property
     def host_runtime(self) -> Global___HostRuntime:
@@ -17030,16 +17391,17 @@ class WorkerMessage(_message.Message):
         image_fetched: Global___ImageFetched | None = ...,
         edge: Global___EdgeReport | None = ...,
         usage: Global___UsageAnswer | None = ...,
+        calls: Global___CallsAnswer | None = ...,
         conditions: Global___NodeConditions | None = ...,
         host_runtime: Global___HostRuntime | None = ...,
         devices: Global___NodeDevices | None = ...,
         features: Global___NodeFeatures | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["away", b"away", "ca_followed", b"ca_followed", "carried", b"carried", "conditions", b"conditions", "devices", b"devices", "edge", b"edge", "exec", b"exec", "features", b"features", "heartbeat", b"heartbeat", "held_ports", b"held_ports", "hello", b"hello", "hold", b"hold", "host_runtime", b"host_runtime", "identity_report", b"identity_report", "identity_requests", b"identity_requests", "image_examined", b"image_examined", "image_fetched", b"image_fetched", "images", b"images", "logs", b"logs", "measured", b"measured", "mesh_keys", b"mesh_keys", "message", b"message", "status", b"status", "transfer", b"transfer", "usage", b"usage", "volumes", b"volumes"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["away", b"away", "ca_followed", b"ca_followed", "calls", b"calls", "carried", b"carried", "conditions", b"conditions", "devices", b"devices", "edge", b"edge", "exec", b"exec", "features", b"features", "heartbeat", b"heartbeat", "held_ports", b"held_ports", "hello", b"hello", "hold", b"hold", "host_runtime", b"host_runtime", "identity_report", b"identity_report", "identity_requests", b"identity_requests", "image_examined", b"image_examined", "image_fetched", b"image_fetched", "images", b"images", "logs", b"logs", "measured", b"measured", "mesh_keys", b"mesh_keys", "message", b"message", "status", b"status", "transfer", b"transfer", "usage", b"usage", "volumes", b"volumes"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["away", b"away", "ca_followed", b"ca_followed", "carried", b"carried", "conditions", b"conditions", "devices", b"devices", "edge", b"edge", "exec", b"exec", "features", b"features", "heartbeat", b"heartbeat", "held_ports", b"held_ports", "hello", b"hello", "hold", b"hold", "host_runtime", b"host_runtime", "identity_report", b"identity_report", "identity_requests", b"identity_requests", "image_examined", b"image_examined", "image_fetched", b"image_fetched", "images", b"images", "logs", b"logs", "measured", b"measured", "mesh_keys", b"mesh_keys", "message", b"message", "status", b"status", "transfer", b"transfer", "usage", b"usage", "volumes", b"volumes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["away", b"away", "ca_followed", b"ca_followed", "calls", b"calls", "carried", b"carried", "conditions", b"conditions", "devices", b"devices", "edge", b"edge", "exec", b"exec", "features", b"features", "heartbeat", b"heartbeat", "held_ports", b"held_ports", "hello", b"hello", "hold", b"hold", "host_runtime", b"host_runtime", "identity_report", b"identity_report", "identity_requests", b"identity_requests", "image_examined", b"image_examined", "image_fetched", b"image_fetched", "images", b"images", "logs", b"logs", "measured", b"measured", "mesh_keys", b"mesh_keys", "message", b"message", "status", b"status", "transfer", b"transfer", "usage", b"usage", "volumes", b"volumes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    _WhichOneofReturnType_message: _TypeAlias = _typing.Literal["hello", "heartbeat", "status", "logs", "exec", "carried", "mesh_keys", "measured", "held_ports", "away", "volumes", "transfer", "hold", "images", "ca_followed", "identity_requests", "identity_report", "image_examined", "image_fetched", "edge", "usage", "conditions", "host_runtime", "devices", "features"]  # noqa: Y015
+    _WhichOneofReturnType_message: _TypeAlias = _typing.Literal["hello", "heartbeat", "status", "logs", "exec", "carried", "mesh_keys", "measured", "held_ports", "away", "volumes", "transfer", "hold", "images", "ca_followed", "identity_requests", "identity_report", "image_examined", "image_fetched", "edge", "usage", "calls", "conditions", "host_runtime", "devices", "features"]  # noqa: Y015
     _WhichOneofArgType_message: _TypeAlias = _typing.Literal["message", b"message"]  # noqa: Y015
     def WhichOneof(self, oneof_group: _WhichOneofArgType_message) -> _WhichOneofReturnType_message | None: ...
 
@@ -17676,6 +18038,35 @@ class UsageCommand(_message.Message):
 Global___UsageCommand: _TypeAlias = UsageCommand  # noqa: Y015
 
 @_typing.final
+class CallsCommand(_message.Message):
+    """Reads the proxies of these services' tasks before and after `window`. The response is CallsAnswer."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    REQUEST_ID_FIELD_NUMBER: _builtins.int
+    SERVICES_FIELD_NUMBER: _builtins.int
+    WINDOW_FIELD_NUMBER: _builtins.int
+    request_id: _builtins.int
+    @_builtins.property
+    def services(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def window(self) -> _duration_pb2.Duration: ...
+    def __init__(
+        self,
+        *,
+        request_id: _builtins.int = ...,
+        services: _abc.Iterable[_builtins.str] | None = ...,
+        window: _duration_pb2.Duration | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["window", b"window"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["request_id", b"request_id", "services", b"services", "window", b"window"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___CallsCommand: _TypeAlias = CallsCommand  # noqa: Y015
+
+@_typing.final
 class ExamineImageCommand(_message.Message):
     """Resolves the image in its registry, as a pull would. The response is ImageExamined."""
 
@@ -17890,6 +18281,7 @@ class ManagerMessage(_message.Message):
     EXAMINE_IMAGE_FIELD_NUMBER: _builtins.int
     FETCH_IMAGE_FIELD_NUMBER: _builtins.int
     MEASURE_USAGE_FIELD_NUMBER: _builtins.int
+    MEASURE_CALLS_FIELD_NUMBER: _builtins.int
     RESUME_TOKEN_FIELD_NUMBER: _builtins.int
     resume_token: _builtins.bytes
     """If set, identifies the state for which the worker's assignment is current after this message."""
@@ -17945,6 +18337,8 @@ class ManagerMessage(_message.Message):
     def fetch_image(self) -> Global___FetchImageCommand: ...
     @_builtins.property
     def measure_usage(self) -> Global___UsageCommand: ...
+    @_builtins.property
+    def measure_calls(self) -> Global___CallsCommand: ...
     def __init__(
         self,
         *,
@@ -17968,13 +18362,14 @@ class ManagerMessage(_message.Message):
         examine_image: Global___ExamineImageCommand | None = ...,
         fetch_image: Global___FetchImageCommand | None = ...,
         measure_usage: Global___UsageCommand | None = ...,
+        measure_calls: Global___CallsCommand | None = ...,
         resume_token: _builtins.bytes = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["assignment", b"assignment", "ca_trust", b"ca_trust", "cancel", b"cancel", "delete_volume", b"delete_volume", "delta", b"delta", "examine_image", b"examine_image", "exec", b"exec", "exec_stream", b"exec_stream", "fetch_image", b"fetch_image", "files", b"files", "heard", b"heard", "hold", b"hold", "identities", b"identities", "identity_trust", b"identity_trust", "images", b"images", "logs", b"logs", "measure", b"measure", "measure_usage", b"measure_usage", "measure_volumes", b"measure_volumes", "message", b"message", "transfer", b"transfer"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["assignment", b"assignment", "ca_trust", b"ca_trust", "cancel", b"cancel", "delete_volume", b"delete_volume", "delta", b"delta", "examine_image", b"examine_image", "exec", b"exec", "exec_stream", b"exec_stream", "fetch_image", b"fetch_image", "files", b"files", "heard", b"heard", "hold", b"hold", "identities", b"identities", "identity_trust", b"identity_trust", "images", b"images", "logs", b"logs", "measure", b"measure", "measure_calls", b"measure_calls", "measure_usage", b"measure_usage", "measure_volumes", b"measure_volumes", "message", b"message", "transfer", b"transfer"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["assignment", b"assignment", "ca_trust", b"ca_trust", "cancel", b"cancel", "delete_volume", b"delete_volume", "delta", b"delta", "examine_image", b"examine_image", "exec", b"exec", "exec_stream", b"exec_stream", "fetch_image", b"fetch_image", "files", b"files", "heard", b"heard", "hold", b"hold", "identities", b"identities", "identity_trust", b"identity_trust", "images", b"images", "logs", b"logs", "measure", b"measure", "measure_usage", b"measure_usage", "measure_volumes", b"measure_volumes", "message", b"message", "resume_token", b"resume_token", "transfer", b"transfer"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["assignment", b"assignment", "ca_trust", b"ca_trust", "cancel", b"cancel", "delete_volume", b"delete_volume", "delta", b"delta", "examine_image", b"examine_image", "exec", b"exec", "exec_stream", b"exec_stream", "fetch_image", b"fetch_image", "files", b"files", "heard", b"heard", "hold", b"hold", "identities", b"identities", "identity_trust", b"identity_trust", "images", b"images", "logs", b"logs", "measure", b"measure", "measure_calls", b"measure_calls", "measure_usage", b"measure_usage", "measure_volumes", b"measure_volumes", "message", b"message", "resume_token", b"resume_token", "transfer", b"transfer"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    _WhichOneofReturnType_message: _TypeAlias = _typing.Literal["assignment", "heard", "logs", "exec", "cancel", "delta", "measure", "files", "measure_volumes", "delete_volume", "transfer", "hold", "images", "exec_stream", "ca_trust", "identities", "identity_trust", "examine_image", "fetch_image", "measure_usage"]  # noqa: Y015
+    _WhichOneofReturnType_message: _TypeAlias = _typing.Literal["assignment", "heard", "logs", "exec", "cancel", "delta", "measure", "files", "measure_volumes", "delete_volume", "transfer", "hold", "images", "exec_stream", "ca_trust", "identities", "identity_trust", "examine_image", "fetch_image", "measure_usage", "measure_calls"]  # noqa: Y015
     _WhichOneofArgType_message: _TypeAlias = _typing.Literal["message", b"message"]  # noqa: Y015
     def WhichOneof(self, oneof_group: _WhichOneofArgType_message) -> _WhichOneofReturnType_message | None: ...
 

@@ -309,6 +309,11 @@ class ControlStub:
                 request_serializer=warren_dot_api_dot_warren__pb2.MeasureUsageRequest.SerializeToString,
                 response_deserializer=warren_dot_api_dot_warren__pb2.NodeUsage.FromString,
                 _registered_method=True)
+        self.MeasureTraffic = channel.unary_unary(
+                '/warren.v1.Control/MeasureTraffic',
+                request_serializer=warren_dot_api_dot_warren__pb2.MeasureTrafficRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.ServiceGraph.FromString,
+                _registered_method=True)
         self.MeasureMesh = channel.unary_unary(
                 '/warren.v1.Control/MeasureMesh',
                 request_serializer=warren_dot_api_dot_warren__pb2.MeasureMeshRequest.SerializeToString,
@@ -822,6 +827,12 @@ class ControlServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def MeasureTraffic(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def MeasureMesh(self, request, context):
         """Missing associated documentation comment in .proto file."""
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
@@ -1312,6 +1323,11 @@ def add_ControlServicer_to_server(servicer, server):
                     servicer.MeasureUsage,
                     request_deserializer=warren_dot_api_dot_warren__pb2.MeasureUsageRequest.FromString,
                     response_serializer=warren_dot_api_dot_warren__pb2.NodeUsage.SerializeToString,
+            ),
+            'MeasureTraffic': grpc.unary_unary_rpc_method_handler(
+                    servicer.MeasureTraffic,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.MeasureTrafficRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.ServiceGraph.SerializeToString,
             ),
             'MeasureMesh': grpc.unary_unary_rpc_method_handler(
                     servicer.MeasureMesh,
@@ -2969,6 +2985,33 @@ class Control:
             '/warren.v1.Control/MeasureUsage',
             warren_dot_api_dot_warren__pb2.MeasureUsageRequest.SerializeToString,
             warren_dot_api_dot_warren__pb2.NodeUsage.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def MeasureTraffic(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/MeasureTraffic',
+            warren_dot_api_dot_warren__pb2.MeasureTrafficRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.ServiceGraph.FromString,
             options,
             channel_credentials,
             insecure,

@@ -99,6 +99,7 @@ class ControlStub:
     ListPushedImages: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ListPushedImagesRequest, _warren_pb2.ListPushedImagesResponse]
     DeletePushedImage: _grpc.UnaryUnaryMultiCallable[_warren_pb2.DeletePushedImageRequest, _warren_pb2.DeletePushedImageResponse]
     MeasureUsage: _grpc.UnaryStreamMultiCallable[_warren_pb2.MeasureUsageRequest, _warren_pb2.NodeUsage]
+    MeasureTraffic: _grpc.UnaryUnaryMultiCallable[_warren_pb2.MeasureTrafficRequest, _warren_pb2.ServiceGraph]
     MeasureMesh: _grpc.UnaryUnaryMultiCallable[_warren_pb2.MeasureMeshRequest, _warren_pb2.MeshView]
     RotateKeys: _grpc.UnaryUnaryMultiCallable[_warren_pb2.RotateKeysRequest, _warren_pb2.RotateKeysResponse]
     """Returns the nodes whose rotation is starting or in progress."""
@@ -213,6 +214,7 @@ class ControlAsyncStub(ControlStub):
     ListPushedImages: _aio.UnaryUnaryMultiCallable[_warren_pb2.ListPushedImagesRequest, _warren_pb2.ListPushedImagesResponse]  # type: ignore[assignment]
     DeletePushedImage: _aio.UnaryUnaryMultiCallable[_warren_pb2.DeletePushedImageRequest, _warren_pb2.DeletePushedImageResponse]  # type: ignore[assignment]
     MeasureUsage: _aio.UnaryStreamMultiCallable[_warren_pb2.MeasureUsageRequest, _warren_pb2.NodeUsage]  # type: ignore[assignment]
+    MeasureTraffic: _aio.UnaryUnaryMultiCallable[_warren_pb2.MeasureTrafficRequest, _warren_pb2.ServiceGraph]  # type: ignore[assignment]
     MeasureMesh: _aio.UnaryUnaryMultiCallable[_warren_pb2.MeasureMeshRequest, _warren_pb2.MeshView]  # type: ignore[assignment]
     RotateKeys: _aio.UnaryUnaryMultiCallable[_warren_pb2.RotateKeysRequest, _warren_pb2.RotateKeysResponse]  # type: ignore[assignment]
     """Returns the nodes whose rotation is starting or in progress."""
@@ -654,6 +656,13 @@ class ControlServicer(metaclass=_abc_1.ABCMeta):
         request: _warren_pb2.MeasureUsageRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_abc.Iterator[_warren_pb2.NodeUsage], _abc.AsyncIterator[_warren_pb2.NodeUsage]]: ...
+
+    @_abc_1.abstractmethod
+    def MeasureTraffic(
+        self,
+        request: _warren_pb2.MeasureTrafficRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.ServiceGraph, _abc.Awaitable[_warren_pb2.ServiceGraph]]: ...
 
     @_abc_1.abstractmethod
     def MeasureMesh(

@@ -1,16 +1,18 @@
-"""The `Client` method for the resource usage of tasks and nodes."""
+"""The `Client` methods for resource usage, and for the calls between services."""
 
 from collections.abc import Iterator, Sequence
 from datetime import timedelta
 
+from warren.api import convert, warren_pb2
 from warren.client.rpc import RpcCalls
+from warren.model.service_graph import DEFAULT_WINDOW, MAX_WINDOW, ServiceGraph
 from warren.model.usages import NodeUsage
 
 MEASURE_TIMEOUT = timedelta(seconds=15)
 
 
 class UsageCalls(RpcCalls):
-    """Measures resource usage."""
+    """Measures resource usage and traffic."""
 
     def measure_usage(
         self, services: Sequence[str] = (), *, timeout: timedelta = MEASURE_TIMEOUT
@@ -23,6 +25,19 @@ class UsageCalls(RpcCalls):
         return self._rpc_stream(
             "MeasureUsage", NodeUsage, timeout.total_seconds(), services=services
         )
+
+    def measure_traffic(
+        self, services: Sequence[str] = (), *, window: timedelta = DEFAULT_WINDOW
+    ) -> ServiceGraph:
+        """Measures the calls from and to the given services, or all calls, during `window`.
+
+        A node that does not respond is named in `problems`. Raises NotFound for an unknown service.
+        """
+        request = warren_pb2.MeasureTrafficRequest(services=services)
+        request.window.FromTimedelta(window)
+        timeout = (min(window, MAX_WINDOW) + MEASURE_TIMEOUT).total_seconds()
+        response = self._call("MeasureTraffic", request, timeout=timeout)
+        return convert.from_message(response, ServiceGraph)
 
 
 # These names were released and remain as aliases.

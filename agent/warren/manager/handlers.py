@@ -37,6 +37,7 @@ from warren.manager.api.route_certificates import RouteCertificatesApi
 from warren.manager.api.routes import RoutesApi
 from warren.manager.api.secret_keys import SecretKeysApi
 from warren.manager.api.secrets import SecretsApi
+from warren.manager.api.service_graph import ServiceGraphApi
 from warren.manager.api.services import AutoscaleStatusOf, ServicesApi
 from warren.manager.api.stores import CallManager, StoresApi, call_unavailable
 from warren.manager.api.tasks import TasksApi
@@ -118,6 +119,7 @@ def api_handlers(
         RolloutsApi(context, prepuller),
         RouteCertificatesApi(context),
         SecretKeysApi(context),
+        ServiceGraphApi(context, sessions),
         StoresApi(context, call_manager),
         TasksApi(context, sessions),
         TokensApi(context),

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from datetime import timedelta
 
 from warren.cli import common, deploy
-from warren.cli.commands import execute, logs
+from warren.cli.commands import execute, logs, service_traffic
 from warren.cli.common import Options, Subparsers
 from warren.cli.options import service_options, wait_options
 from warren.cli.output import listing
@@ -65,6 +65,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     parser.add_argument("service", nargs="+", metavar="SERVICE")
     wait_options.add_wait_options(parser)
 
+    service_traffic.register(commands, shared)
     logs.register(commands, shared)
     execute.register(commands, shared)
 

@@ -7,7 +7,7 @@ from typing import Any
 from google.protobuf.message import Message
 
 from warren.api import convert
-from warren.client import reports, runs
+from warren.client import reports, runs, traffic_reports
 from warren.client.answers import LogLine
 from warren.manager.gateway import field_types
 from warren.model import manifest, units
@@ -21,6 +21,7 @@ from warren.model.rollouts import Rollout
 from warren.model.route_views import RouteView
 from warren.model.routes import NamedRoute
 from warren.model.secrets import ConfigSpec, SecretSpec
+from warren.model.service_graph import ServiceGraph
 from warren.model.services import ServiceSpec
 from warren.model.stores import StoreMoved, StoreView
 from warren.model.views import (
@@ -78,6 +79,7 @@ _REPORT_BY_TYPE: Mapping[type, Report] = {
     SecretKeysView: reports.secret_keys,
     SecretSpec: manifest.to_dict,
     SecretView: reports.secret,
+    ServiceGraph: traffic_reports.graph,
     ServiceHistory: reports.history,
     ServiceSpec: reports.spec,
     ServiceView: service,

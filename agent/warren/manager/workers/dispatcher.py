@@ -74,6 +74,7 @@ _RESPONSE_KINDS = frozenset(
         "logs",
         "exec",
         "usage",
+        "calls",
     }
 )
 """The worker messages that are responses to a session's requests."""

@@ -50,6 +50,7 @@ Message = (
     | warren_pb2.ImageExamined
     | warren_pb2.ImageFetched
     | warren_pb2.UsageAnswer
+    | warren_pb2.CallsAnswer
 )
 Response = Message | WarrenError
 Outgoing = warren_pb2.ManagerMessage | bytes
@@ -255,6 +256,18 @@ class Session:
             result = await request.single_response(timeout)
             assert isinstance(result, warren_pb2.UsageAnswer)
             return result.usage
+
+    async def measure_calls(
+        self, services: Sequence[str], window: timedelta, timeout: timedelta
+    ) -> warren_pb2.NodeCalls:
+        """Returns the calls that the proxies of the services' tasks count during `window`."""
+        with _Request(self) as request:
+            command = warren_pb2.CallsCommand(request_id=request.id, services=services)
+            command.window.FromTimedelta(window)
+            self.send(warren_pb2.ManagerMessage(measure_calls=command))
+            result = await request.single_response(timeout)
+            assert isinstance(result, warren_pb2.CallsAnswer)
+            return result.calls
 
     async def measure_volumes(
         self, volumes: Sequence[Volume], timeout: timedelta
