@@ -10,10 +10,10 @@ own interface. All other sources can send only replies to cluster addresses. The
 does not pass this hook, and WireGuard's packets go to external addresses.
 
 The second check applies to packets that are forwarded to tasks. It enforces each task's allowed
-callers. For a published port, it enforces the allowed clients, whose address is still visible on
-the node that they connected to. Both checks apply only to the first packet, so open connections
-continue. They drop instead of reject: an update that allows the caller may be on its way, and a
-retransmission then succeeds.
+callers, which reach only the proxy of a task with strict mutual TLS. For a published port, it
+enforces the allowed clients, whose address is still visible on the node that they connected to.
+Both checks apply only to the first packet, so open connections continue. They drop instead of
+reject: an update that allows the caller may be on its way, and a retransmission then succeeds.
 """
 
 import json
@@ -25,6 +25,7 @@ from warren.drivers.balancer.set_table import Contents, SetTable
 from warren.drivers.commands import run
 from warren.drivers.ports import DropCounts, GuardConfig
 from warren.model.callers import Callers
+from warren.model.proxies import INBOUND_PORT
 from warren.model.services import Protocol
 
 TABLE = "ip warren_guard"
@@ -69,6 +70,7 @@ def _contents(callers: Callers) -> Contents:
         "guarded": frozenset(filter(None, (callers.guarded,))),
         "open": callers.open,
         "tasks": frozenset(f"{task} . {caller}" for task, caller in callers.tasks),
+        "mtls_only": frozenset(f"{task} . {caller}" for task, caller in callers.mtls_only),
         "networks": frozenset(f"{task} . {network}" for task, network in callers.networks),
         "ports_tcp": ports(Protocol.TCP),
         "ports_udp": ports(Protocol.UDP),
@@ -89,6 +91,7 @@ def _rules(config: GuardConfig) -> str:
             for network in config.task_networks
         ),
         vips=config.vip_network,
+        proxy_port=INBOUND_PORT,
     )
 
 
@@ -98,6 +101,7 @@ _TABLE = tuple(TABLE.split())
 # - outside: an external source sent to a cluster address.
 # - forged: the source is a cluster address that does not belong to the sender.
 # - callers: the sender may not call the task. The set `kept_from` also counts this per task.
+# - plaintext: the sender may call the task only with mutual TLS. `kept_from` counts this too.
 # - clients: the published port does not allow the client.
 # The original destination port has no type that can be concatenated with a protocol in a key, so
 # each protocol has its own sets.
@@ -108,6 +112,7 @@ table ip warren_guard {{
   counter outside {{ }}
   counter forged {{ }}
   counter callers {{ }}
+  counter plaintext {{ }}
   counter clients {{ }}
   set guarded {{
     type ipv4_addr
@@ -117,6 +122,9 @@ table ip warren_guard {{
     type ipv4_addr
   }}
   set tasks {{
+    type ipv4_addr . ipv4_addr
+  }}
+  set mtls_only {{
     type ipv4_addr . ipv4_addr
   }}
   set networks {{
@@ -142,10 +150,15 @@ table ip warren_guard {{
     type inet_service . ipv4_addr
     flags interval
   }}
+  chain to_proxy {{
+    tcp dport {proxy_port} accept
+    counter name plaintext add @kept_from {{ ip daddr counter }} drop
+  }}
   chain to_task {{
     ip daddr . ip saddr @tasks accept
     ip daddr @open accept
     ip daddr . ip saddr @networks accept
+    ip daddr . ip saddr @mtls_only goto to_proxy
     counter name callers add @kept_from {{ ip daddr counter }} drop
   }}
   chain to_port {{

@@ -23,6 +23,8 @@ class Callers:
     """The addresses of tasks that accept every other task despite `guarded`."""
     tasks: frozenset[tuple[str, str]] = frozenset()
     """The allowed pairs of (task address, client task address)."""
+    mtls_only: frozenset[tuple[str, str]] = frozenset()
+    """The pairs of (task address, client task address) that may reach only the task's proxy."""
     networks: frozenset[tuple[str, str]] = frozenset()
     """The allowed pairs of (task address, client network). A task's networks do not overlap."""
     ports: frozenset[tuple[Protocol, int]] = frozenset()

@@ -128,14 +128,15 @@ def all_mounts(template: TaskTemplate) -> tuple[MountSpec, ...]:
 def reservations(template: TaskTemplate) -> ResourceReservations:
     """Returns the most memory and CPU that the task's containers reserve at any one time.
 
-    An init container runs only together with the sidecars before it.
+    An init container runs only together with the sidecars before it. A proxy runs throughout.
     """
     own = template.resources.reservations
-    if not template.sidecars:
+    if not template.sidecars and template.proxy is None:
         return own
+    proxy = template.proxy.reserved_memory if template.proxy is not None else 0
     return replace(
         own,
-        memory=Bytes(int(_peak(template, lambda reserved: reserved.memory))),
+        memory=Bytes(proxy + int(_peak(template, lambda reserved: reserved.memory))),
         cpus=round(_peak(template, lambda reserved: reserved.cpus), 6),
     )
 

@@ -47,6 +47,13 @@ class ProxySettings(Switch):
     ] = 1000
     threads: Annotated[int, Range(1, 64), FieldDoc("number of threads of each task's proxy")] = 1
 
+    @property
+    def reserved_memory(self) -> int:
+        """The bytes that the scheduler reserves: 16 MiB for each 1,000 connections, but at least
+        that, and 2 MiB for each additional thread.
+        """
+        return (max(16, self.max_connections * 16 // 1000) + 2 * (self.threads - 1)) * 2**20
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class CircuitBreaker:

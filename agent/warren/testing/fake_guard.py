@@ -6,6 +6,7 @@ from ipaddress import IPv4Address, IPv4Network
 from warren.drivers.ports import DropCounts, GuardConfig
 from warren.model.callers import Callers
 from warren.model.errors import WarrenError
+from warren.model.proxies import INBOUND_PORT
 from warren.model.services import Protocol
 
 
@@ -33,8 +34,8 @@ class FakeGuard:
     async def dropped(self) -> DropCounts:
         return DropCounts(reasons=dict(self._reasons), tasks=dict(self._tasks))
 
-    def allows_caller(self, caller: str, task: str) -> bool:
-        """Returns True if `caller` may connect to the task's address."""
+    def allows_caller(self, caller: str, task: str, port: int = 0) -> bool:
+        """Returns True if `caller` may connect to the task's address, on this TCP port."""
         if not self._is_inside(caller):
             return self._record("outside", allowed=False)
         if self._is_node(caller) or not _is_in(task, self.callers.guarded):
@@ -43,8 +44,11 @@ class FakeGuard:
         allowed = allowed or any(
             each == task and _is_in(caller, network) for each, network in self.callers.networks
         )
+        reason = "callers"
+        if not allowed and (task, caller) in self.callers.mtls_only:
+            reason, allowed = "plaintext", port == INBOUND_PORT
         self._tasks[task] += not allowed
-        return self._record("callers", allowed=allowed)
+        return self._record(reason, allowed=allowed)
 
     def allows_client(self, caller: str, port: int, protocol: Protocol = Protocol.TCP) -> bool:
         """Returns True if `caller` may connect to the published port."""

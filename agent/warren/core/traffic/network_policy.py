@@ -6,6 +6,9 @@ cluster is closed. External clients connect through published ports, which admit
 networks if there is an `allow_from`, and everyone otherwise. Each node protects its own tasks, and
 filters the clients of published ports where they enter the cluster.
 
+With `mtls: strict`, a task that has a proxy accepts the listed services only on that proxy's port,
+and no networks. A caller's task without a proxy is exempt while a rollout gives the caller one.
+
 A node must therefore know a calling service's tasks before they are ready. The leader sends
 starting tasks only for the services where that matters, which `core/assignment.py` looks up here.
 """
@@ -14,10 +17,12 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from ipaddress import IPv4Network, collapse_addresses
+from itertools import product
 
-from warren.model.assignments import Assignment, ServiceTraffic
+from warren.model.assignments import Assignment, Endpoint, ServiceTraffic
 from warren.model.callers import Callers
 from warren.model.clusters import DefaultAccess
+from warren.model.proxies import MtlsMode
 from warren.model.services import PortMode, Protocol, Service
 from warren.model.tasks import TaskStatus
 from warren.state import maps
@@ -56,7 +61,9 @@ def needs_starting_tasks(
     """Returns whether some node may need to know all tasks of the service, including starting
     ones.
     """
-    return is_closed(state) or bool(service.spec.allow_from) or service.spec.name in references
+    spec = service.spec
+    is_guarded = is_closed(state) or bool(spec.allow_from) or spec.mtls is MtlsMode.STRICT
+    return is_guarded or spec.name in references
 
 
 def is_closed(state: ClusterState) -> bool:
@@ -124,12 +131,20 @@ def for_node(
     own = _local_addresses(assignment, statuses)
     ports, clients = _restricted_ports(source_filters, node_id)
     closed = assignment.spec.default_access is DefaultAccess.CLOSED
+    strict = {name for name in own if _is_strict(assignment, name)}
     guarded = {name for name in own if closed or _allow_from(assignment, name)}
-    if not guarded:
+    if not guarded and not strict:
         return Callers(ports=ports, clients=clients)
-    open_, tasks, networks = set(), set(), set()
-    for name, addresses in own.items():
+    proxied = _local_addresses(assignment, statuses, only_proxied=True) if strict else {}
+    open_, tasks, mtls_only, networks = set(), set(), set(), set()
+    for name, every in own.items():
         allow_from = _allow_from(assignment, name)
+        protected = proxied.get(name, set()) if name in strict else set()
+        if protected:
+            exempt, others = _strict_callers(assignment, name, node_id, own, proxied)
+            tasks |= set(product(protected, exempt))
+            mtls_only |= set(product(protected, others))
+        addresses = every - protected
         allowed = _networks_in(allow_from)
         if name not in guarded or _ANY_ADDRESS in allowed:
             open_ |= addresses
@@ -143,6 +158,7 @@ def for_node(
         guarded=assignment.mesh.subnet,
         open=frozenset(open_),
         tasks=frozenset(tasks),
+        mtls_only=frozenset(mtls_only),
         networks=frozenset(networks),
         ports=ports,
         clients=clients,
@@ -154,15 +170,44 @@ def _allow_from(assignment: Assignment, name: str) -> tuple[str, ...]:
     return traffic.allow_from if traffic is not None else ()
 
 
+def _is_strict(assignment: Assignment, name: str) -> bool:
+    traffic = assignment.services.get(name)
+    return traffic is not None and traffic.mtls is MtlsMode.STRICT
+
+
+def _strict_callers(
+    assignment: Assignment,
+    name: str,
+    node_id: str,
+    own: Mapping[str, set[str]],
+    own_proxied: Mapping[str, set[str]],
+) -> tuple[set[str], set[str]]:
+    """Returns the addresses that may reach every port of a strict task, and those that may reach
+    only its proxy.
+    """
+    exempt = own[name] | _remote_addresses(assignment, name, node_id)
+    callers: set[str] = set()
+    for caller in services_in(_allow_from(assignment, name)):
+        traffic = assignment.services.get(caller)
+        if traffic is None:
+            continue
+        local, remote = own.get(caller, set()), _remote_endpoints(traffic, node_id)
+        callers |= local | {each.address for each in remote}
+        if traffic.proxied:
+            exempt |= local - own_proxied.get(caller, set())
+            exempt |= {each.address for each in remote if not each.proxied}
+    return exempt, callers - exempt
+
+
 def _local_addresses(
-    assignment: Assignment, statuses: Mapping[str, TaskStatus]
+    assignment: Assignment, statuses: Mapping[str, TaskStatus], *, only_proxied: bool = False
 ) -> Mapping[str, set[str]]:
     """Returns the addresses of the node's tasks by service, including services that have none
     yet.
     """
     found: defaultdict[str, set[str]] = defaultdict(set)
     for task in assignment.tasks:
-        if task.status.state.terminal:
+        if task.status.state.terminal or (only_proxied and task.template.proxy is None):
             continue
         status = statuses.get(task.id, task.status)
         found[task.service] |= {status.address} - {""}
@@ -174,8 +219,12 @@ def _remote_addresses(assignment: Assignment, name: str, node_id: str) -> set[st
     traffic = assignment.services.get(name)
     if traffic is None:
         return set()
+    return {each.address for each in _remote_endpoints(traffic, node_id)}
+
+
+def _remote_endpoints(traffic: ServiceTraffic, node_id: str) -> list[Endpoint]:
     every = (*traffic.endpoints, *traffic.draining, *traffic.starting)
-    return {each.address for each in every if each.node_id != node_id}
+    return [each for each in every if each.node_id != node_id]
 
 
 def _restricted_ports(

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 
 from warren.drivers.edge.syntax import source_acl
 from warren.model.ingress import ProxyConfig
+from warren.model.proxies import CALLER_HEADER
 
 HOPS_MAX = 8
 """The maximum length of a trusted proxy chain. HAProxy has no loops, so each hop takes two
@@ -24,6 +25,7 @@ def forwarded_headers(config: ProxyConfig) -> Iterator[str]:
         yield r"http-request del-header '[^0-9A-Za-z_-]' -m reg"
         # Many frameworks read X_Real_IP as X-Real-IP.
         yield r"http-request del-header '(?i)^(?=.*_)x.(forwarded.|real.ip$)' -m reg"
+        yield f"http-request del-header {CALLER_HEADER.replace('-', '_')}"
     if config.trusted_proxies:
         yield from _behind_proxies(config.trusted_proxies)
         scheme = "var(txn.scheme)"
@@ -32,6 +34,8 @@ def forwarded_headers(config: ProxyConfig) -> Iterator[str]:
         yield "http-request del-header X-Forwarded- -m beg"
         scheme = "ssl_fc,iif(https,http)"
     yield "http-request del-header Forwarded"
+    # Applications take this header as proof of the calling service, which only a proxy can give.
+    yield f"http-request del-header {CALLER_HEADER}"
     yield "http-request set-header X-Real-IP %[src]"
     yield "http-request add-header X-Forwarded-For %[src]"
     yield f"http-request add-header X-Forwarded-Proto %[{scheme}]"

@@ -10,6 +10,7 @@ from warren.drivers.balancer.nftables import Nftables
 from warren.drivers.guard import NftablesGuard
 from warren.drivers.ports import Guard, GuardConfig
 from warren.model.callers import Callers
+from warren.model.proxies import INBOUND_PORT
 from warren.model.services import Port, PortMode, Protocol
 from warren.model.tasks import Health
 from warren.testing.builders import a_node, a_state, a_task
@@ -31,6 +32,7 @@ from tests.contract.support.balancer_network import (
     a_service,
     apply,
     ask,
+    end,
     line,
 )
 from tests.contract.support.namespaces import run
@@ -80,8 +82,8 @@ class Kernel:
             **dict.fromkeys((MESH, GATEWAY), ""),
         }
 
-    def allows_caller(self, caller: str, task: str) -> bool:
-        return self._hears(caller, task, 8080)
+    def allows_caller(self, caller: str, task: str, port: int = 8080) -> bool:
+        return self._hears(caller, task, port)
 
     def allows_client(self, caller: str, port: int) -> bool:
         return self._hears(caller, NODE, port)
@@ -141,6 +143,22 @@ async def test_a_guarded_task_answers_its_callers_and_nodes(host: "FakeGuard | K
     assert heard == {**dict.fromkeys(heard, True), SECOND: False}
     dropped = await guard_of(host).dropped()
     assert dropped.reasons["callers"] == dropped.tasks[FIRST] >= 1
+
+
+async def test_a_strict_task_answers_its_callers_only_through_its_proxy(
+    host: "FakeGuard | Kernel", network: Network
+) -> None:
+    proxy = network.serve(INBOUND_PORT, netns=network.first)
+    wanted = Callers(guarded=SUBNET, mtls_only=frozenset({(FIRST, REMOTE)}))
+    await guard_of(host).apply(INSIDE, wanted)
+
+    assert host.allows_caller(REMOTE, FIRST, INBOUND_PORT)
+    assert not host.allows_caller(REMOTE, FIRST, 8080)
+    dropped = await guard_of(host).dropped()
+    assert dropped.reasons["plaintext"] == dropped.tasks[FIRST] >= 1
+    assert not host.allows_caller(SECOND, FIRST, INBOUND_PORT)
+    assert host.allows_caller(OTHER_NODE, FIRST, 8080)
+    end(proxy)
 
 
 async def test_an_unknown_task_is_guarded(host: "FakeGuard | Kernel") -> None:
