@@ -838,7 +838,8 @@ options:
       timeout:
         description:
           - Time for which a task may be silent before a request fails with 504;
-            by default 60s for http ports, and no limit for the others.
+            by default 60s for http ports, and no limit for http2 and grpc ports;
+            tcp ports never time out.
         type: str
       retries:
         description:
@@ -849,7 +850,7 @@ options:
         default: 2
       retry_budget_percent:
         description:
-          - Share of failing requests above which requests are no longer retried.
+          - Extra load that unsuccessful retries may cause, in percent of the requests.
           - Must be between V(1) and V(100).
         type: int
         default: 20
@@ -865,6 +866,12 @@ options:
               - Must be between V(0) and V(1000).
             type: int
             default: 5
+          ejection_time:
+            description:
+              - Time for which a task is ejected; it doubles, up to eight times
+                as long, while the task keeps failing.
+            type: str
+            default: 10s
       max_concurrent_requests:
         description:
           - Number of requests or TCP connections that a task gets at once; 0 means

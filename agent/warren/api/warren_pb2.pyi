@@ -2220,15 +2220,19 @@ class CircuitBreaker(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
     CONSECUTIVE_FAILURES_FIELD_NUMBER: _builtins.int
+    EJECTION_TIME_FIELD_NUMBER: _builtins.int
     consecutive_failures: _builtins.int
+    @_builtins.property
+    def ejection_time(self) -> _duration_pb2.Duration: ...
     def __init__(
         self,
         *,
         consecutive_failures: _builtins.int = ...,
+        ejection_time: _duration_pb2.Duration | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["ejection_time", b"ejection_time"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["consecutive_failures", b"consecutive_failures"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["consecutive_failures", b"consecutive_failures", "ejection_time", b"ejection_time"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -64,6 +64,13 @@ class CircuitBreaker:
         Range(0, 1000),
         FieldDoc("number of failures in a row after which a task is ejected; 0 means never"),
     ] = 5
+    ejection_time: Annotated[
+        timedelta,
+        FieldDoc(
+            "time for which a task is ejected; it doubles, up to eight times as long, while the "
+            "task keeps failing"
+        ),
+    ] = timedelta(seconds=10)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -74,7 +81,7 @@ class TrafficPolicy:
         timedelta | None,
         FieldDoc(
             "time for which a task may be silent before a request fails with 504; by default 60s "
-            "for http ports, and no limit for the others"
+            "for http ports, and no limit for http2 and grpc ports; tcp ports never time out"
         ),
     ] = None
     retries: Annotated[
@@ -85,7 +92,7 @@ class TrafficPolicy:
     retry_budget_percent: Annotated[
         int,
         Range(1, 100),
-        FieldDoc("share of failing requests above which requests are no longer retried"),
+        FieldDoc("extra load that unsuccessful retries may cause, in percent of the requests"),
     ] = 20
     circuit_breaker: Annotated[
         CircuitBreaker, FieldDoc("rule for ejecting a task that keeps failing")
