@@ -17,6 +17,7 @@ from warren.model.assignments import Peer, ServiceTraffic
 from warren.model.callers import Callers, Ipv6Port
 from warren.model.cdi import ContainerEdits
 from warren.model.certificates import RenewalWindow
+from warren.model.identities import KeyAccess, StoredIdentity, TaskIdentity
 from warren.model.image_trees import HeldImage, ImageTree
 from warren.model.images import DiskSpace as DiskSpace
 from warren.model.images import HostImage as HostImage
@@ -50,6 +51,8 @@ class Mount:
     read_only: bool = True
     from_image: bool = False
     """True if an empty directory is first populated with the image's contents at `target`."""
+    private_key: str = ""
+    """The name of a file in the directory that the runtime gives to the container's user."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -161,6 +164,9 @@ class Runtime(Protocol):
         An empty signal selects the image's stop signal, and an unknown one is treated as SIGTERM.
         The kill happens even if an earlier step fails. The exited container is not removed.
         """
+
+    async def send_signal(self, instance: Instance, signal: str) -> None:
+        """Sends a signal to the container's first process. It is not an error if that has ended."""
 
     async def remove(self, instance: Instance) -> None:
         """Removes the container, and with the last container also the sandbox and its network.
@@ -624,6 +630,20 @@ class TaskFiles(Protocol):
         """Writes the files of the task's own container or of a sidecar, and returns their mounts.
 
         A container that already has the files keeps them, so this can be repeated while it runs.
+        """
+
+    def kept_identities(self) -> Mapping[str, StoredIdentity]:
+        """Returns the identities that an earlier worker process stored, by task ID."""
+
+    def keep_identity(self, task_id: str, stored: StoredIdentity) -> None:
+        """Stores a task's identity, and replaces each container's identity files as a set."""
+
+    def place_identity(
+        self, task_id: str, container: str, identity: TaskIdentity, access: KeyAccess | None
+    ) -> Mount:
+        """Writes a container's identity files, and returns their mount.
+
+        Without `access`, the runtime gives the key to the container's user.
         """
 
     def remove(self, task_id: str) -> None:

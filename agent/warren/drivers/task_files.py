@@ -4,6 +4,7 @@
     <state_dir>/worker/configs/<name>.<number>   configs, on disk
     <run_dir>/tasks/<task id>/secrets/…          mounted as one directory at /run/secrets
     <run_dir>/tasks/<task id>/configs/<index>    mounted individually: configs and other secrets
+    <run_dir>/tasks/<task id>/identity/…         see `identity_files.py`
 
 Secrets are kept only in memory, so a disk-backed directory is rejected. Only root can traverse
 `tasks/`, so a task sees only what is mounted for it.
@@ -11,12 +12,15 @@ Secrets are kept only in memory, so a disk-backed directory is rejected. Only ro
 
 import os
 import shutil
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 
+from warren.drivers import identity_files
 from warren.drivers.host_errors import as_driver_error
 from warren.drivers.ports import Mount, PlacedFile
+from warren.model import identities
 from warren.model.errors import DriverError
+from warren.model.identities import KeyAccess, StoredIdentity, TaskIdentity
 from warren.model.secrets import SECRETS_ROOT, FileKey, FileKind, TaskFile
 
 _IN_MEMORY = ("tmpfs", "ramfs")
@@ -69,6 +73,25 @@ class HostTaskFiles:
             own = directory / "sidecars" / container if container else directory
             return self._write_task_files(own, files)
 
+    def kept_identities(self) -> Mapping[str, StoredIdentity]:
+        directories = self._tasks.glob("*/identity")
+        found = {each.parent.name: identity_files.read(each) for each in directories}
+        return {task_id: stored for task_id, stored in found.items() if stored is not None}
+
+    def keep_identity(self, task_id: str, stored: StoredIdentity) -> None:
+        with as_driver_error(f"write the identity of {task_id}"):
+            identity_files.write(self._identity_directory(task_id), stored)
+
+    def place_identity(
+        self, task_id: str, container: str, identity: TaskIdentity, access: KeyAccess | None
+    ) -> Mount:
+        with as_driver_error(f"write the identity of {task_id}"):
+            source = identity_files.place(self._identity_directory(task_id), container, identity)
+            if access is not None:
+                identity_files.set_access(source / identity_files.KEY, access)
+        private_key = identity_files.KEY if access is None else ""
+        return Mount(source=source, target=identities.DIRECTORY, private_key=private_key)
+
     def remove(self, task_id: str) -> None:
         with as_driver_error(f"remove the files of {task_id}"):
             if (self._tasks / task_id).exists():
@@ -76,6 +99,11 @@ class HostTaskFiles:
 
     def task_ids(self) -> frozenset[str]:
         return frozenset(path.name for path in self._tasks.glob("*"))
+
+    def _identity_directory(self, task_id: str) -> Path:
+        self._require_memory()
+        self._tasks.mkdir(mode=0o700, parents=True, exist_ok=True)
+        return self._tasks / task_id / "identity"
 
     @staticmethod
     def _write_task_files(directory: Path, files: Sequence[PlacedFile]) -> tuple[Mount, ...]:

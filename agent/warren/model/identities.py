@@ -35,6 +35,38 @@ class TaskIdentity:
     expires_at: datetime
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class StoredIdentity:
+    """A task's identity, with what its worker needs to renew it after an agent restart."""
+
+    identity: TaskIdentity
+    public_key: str
+    signer: str
+    """The key identifier of the CA that signed the certificate."""
+    aliases: tuple[str, ...] = ()
+    """The aliases that the service had when the certificate was requested."""
+    issued_at: datetime
+    """The time of issue by the leader's clock."""
+    received_at: datetime
+    """The time of arrival by the worker's clock."""
+    needs_signal: bool = False
+    """True if the files have changed since the task's process was started or signaled."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class KeyAccess:
+    """The owner and mode of `key.pem` in a container."""
+
+    uid: int
+    gid: int
+    mode: int
+
+
+def key_access(_: IdentitySettings) -> KeyAccess | None:
+    """Returns the key's owner and mode as the user set them, or None to follow the container."""
+    return None
+
+
 def spiffe_id(cluster_id: str, service: str) -> str:
     """Returns the URI in the certificates of a service's tasks."""
     return f"spiffe://{cluster_id}/service/{service}"

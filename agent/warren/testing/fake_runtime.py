@@ -81,6 +81,8 @@ class FakeRuntime:
         """The start requests, including those that failed."""
         self.stops: list[tuple[str, str, timedelta]] = []
         """The task ID, signal and grace period of every stop."""
+        self.signals: list[tuple[str, str, str]] = []
+        """The task ID, container name and signal of every `send_signal` that reached a process."""
         self.failures: dict[str, deque[WarrenError]] = {}
         self.hold: dict[str, asyncio.Event] = {}
         """The events that calls wait for before they do anything, by method name."""
@@ -180,6 +182,12 @@ class FakeRuntime:
         program = self._programs[key]
         killed = program.ignores_stop_signal or grace <= timedelta()
         self._end(key, 137 if killed else program.stop_exit_code, "")
+
+    async def send_signal(self, instance: Instance, signal: str) -> None:
+        await self._enter("send_signal")
+        known = self._instances.get(_key(instance))
+        if known is not None and known.state is InstanceState.RUNNING:
+            self.signals.append((instance.task_id, instance.container, signal))
 
     async def remove(self, instance: Instance) -> None:
         await self._enter("remove")

@@ -1,9 +1,11 @@
 """Provides an in-memory `ports.TaskFiles` for tests. It passes the contract tests."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from warren.drivers.ports import Mount, PlacedFile
+from warren.model import identities
+from warren.model.identities import KeyAccess, StoredIdentity, TaskIdentity
 from warren.model.secrets import SECRETS_ROOT, FileKey, FileKind, TaskFile
 
 
@@ -13,10 +15,12 @@ class FakeTaskFiles:
     def __init__(self) -> None:
         self.files: dict[FileKey, TaskFile] = {}
         self.placed: dict[str, tuple[PlacedFile, ...]] = {}
+        self.identities: dict[str, StoredIdentity] = {}
 
     def reboot(self) -> None:
         """Discards everything that a real host would hold only in memory."""
         self.placed.clear()
+        self.identities.clear()
         for key in [key for key in self.files if key.kind is FileKind.SECRET]:
             del self.files[key]
 
@@ -47,9 +51,25 @@ class FakeTaskFiles:
         )
         return (*whole, *single)
 
+    def kept_identities(self) -> Mapping[str, StoredIdentity]:
+        return dict(self.identities)
+
+    def keep_identity(self, task_id: str, stored: StoredIdentity) -> None:
+        self.identities[task_id] = stored
+
+    def place_identity(
+        self, task_id: str, container: str, identity: TaskIdentity, access: KeyAccess | None
+    ) -> Mount:
+        return Mount(
+            source=Path("/fake") / task_id / container / "identity",
+            target=identities.DIRECTORY,
+            private_key="key.pem" if access is None else "",
+        )
+
     def remove(self, task_id: str) -> None:
+        self.identities.pop(task_id, None)
         for key in [key for key in self.placed if key.partition("/")[0] == task_id]:
             del self.placed[key]
 
     def task_ids(self) -> frozenset[str]:
-        return frozenset(key.partition("/")[0] for key in self.placed)
+        return frozenset(key.partition("/")[0] for key in (*self.placed, *self.identities))

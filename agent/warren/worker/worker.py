@@ -59,6 +59,7 @@ from warren.worker.session.command_streams import ExecStreamServer
 from warren.worker.tasks import executor
 from warren.worker.tasks.admission import Admission
 from warren.worker.tasks.devices import DeviceManager
+from warren.worker.tasks.identities import IdentityStore
 from warren.worker.tasks.image_calls import ImageRpcClient
 from warren.worker.tasks.image_usage import ImageUsageStore
 from warren.worker.tasks.local_store import ProgressFile
@@ -145,6 +146,7 @@ class Worker:
             new_check=self._conditions.new_check,
         )
         self._files = TaskFileStore(drivers.files, self._node_facts)
+        self._identities = IdentityStore(drivers.files, drivers.runtime, _now)
         self._edge_report = LatestValue[EdgeReport]()
         self._edge = self._new_edge(drivers.traffic.ingress)
         self._traffic = traffic.TrafficController(
@@ -188,6 +190,7 @@ class Worker:
                 dns_settings=self._dns_settings,
                 wait_withdrawn=self._traffic.wait_withdrawn,
                 files=self._files,
+                identities=self._identities,
                 volumes=self._volumes,
                 image_store=drivers.images,
                 pushed_images=self._pushed_images,
@@ -224,6 +227,7 @@ class Worker:
                 hello=self._hello,
                 assigned=self._handle_assignment,
                 files=self._handle_files,
+                identities=self._identities,
                 reporter=self._reporter,
                 several_starting=self._executor.starts.are_several,
                 applied_index=self._applied_index,
@@ -279,6 +283,7 @@ class Worker:
                 group.create_task(self._traffic.run()),
                 group.create_task(self._save_assignments()),
                 group.create_task(self._renewer.run()),
+                group.create_task(self._identities.run()),
                 group.create_task(self._log_rotation.run()),
                 group.create_task(self._disk_check.run()),
                 group.create_task(self._host_runtime.run()),
@@ -356,6 +361,7 @@ class Worker:
         edge_secrets = assignment.edge.secrets if assignment.edge is not None else {}
         if not stale:
             self._files.retain(assignment.tasks, edge_secrets)
+        self._identities.assign(assignment.services, assignment.spec.effective_identity_lifetime)
         self._log_metadata.assign(assignment)
         self._volumes.learn(assignment.volumes)
         if self._pushed_images is not None:
@@ -494,7 +500,10 @@ class Worker:
             usages = await self._usages.of_tasks()
         except WarrenError:
             usages = ()
-        return task_metrics.of_tasks(usages, self._tasks(), self._executor.progress())
+        return (
+            *task_metrics.of_tasks(usages, self._tasks(), self._executor.progress()),
+            *task_metrics.of_identities(self._identities.served(), self._tasks()),
+        )
 
     async def _guard_metrics(self) -> tuple[exposition.Metric, ...]:
         guard, assignment = self._drivers.traffic.guard, self._assignment

@@ -19,6 +19,7 @@ from warren.model.tasks import Health, Task, TaskState, TaskStatus
 from warren.testing.fake_task_files import FakeTaskFiles
 from warren.testing.fake_volumes import fake_mount_drivers
 from warren.worker.tasks.executor import Executor, ExecutorContext
+from warren.worker.tasks.identities import IdentityStore
 from warren.worker.tasks.local_store import ProgressFile
 from warren.worker.tasks.reporter import StatusReporter
 from warren.worker.tasks.task_files import TaskFileStore
@@ -66,6 +67,7 @@ class Agent:
                 prober=HealthProber(runtime),
                 reporter=self.reporter,
                 progress_file=ProgressFile(directory / "tasks.json"),
+                identities=IdentityStore(FakeTaskFiles(), runtime, lambda: datetime.now(UTC)),
                 files=TaskFileStore(FakeTaskFiles(), lambda: NodeFacts(id="n1", name="w1")),
                 volumes=VolumeManager(
                     fake_mount_drivers(directory), "w1", directory / "volumes.json"

@@ -19,6 +19,7 @@ from warren.testing.fake_volumes import fake_mount_drivers
 from warren.worker.tasks import executor
 from warren.worker.tasks.admission import Admission
 from warren.worker.tasks.executor import Executor, ExecutorContext
+from warren.worker.tasks.identities import IdentityStore
 from warren.worker.tasks.local_store import ProgressFile
 from warren.worker.tasks.reporter import StatusReporter
 from warren.worker.tasks.runner import DnsSettings
@@ -48,7 +49,9 @@ class Agent:
         allows: Allowances | None = None,
     ) -> None:
         self.reporter = StatusReporter()
-        self.files = TaskFileStore(files or FakeTaskFiles(), lambda: NodeFacts(id="n1", name="w1"))
+        files = files or FakeTaskFiles()
+        self.identities = IdentityStore(files, runtime, now)
+        self.files = TaskFileStore(files, lambda: NodeFacts(id="n1", name="w1"))
         self.mounts = fake_mount_drivers(directory / "host")
         self.volumes = VolumeManager(self.mounts, "w1", directory / "volumes.json")
         self.volumes.learn(volumes)
@@ -68,6 +71,7 @@ class Agent:
                 dns_settings=lambda: names or DnsSettings(),
                 wait_withdrawn=wait_withdrawn,
                 files=self.files,
+                identities=self.identities,
                 volumes=self.volumes,
                 image_store=image_store,
                 admission=Admission("w1", allows or Allowances()),

@@ -25,6 +25,7 @@ from pathlib import Path
 import grpc
 
 from warren.config import REGISTRY_CONFIG_DIR
+from warren.drivers.host_errors import as_driver_error
 from warren.drivers.host_mounts import SystemMounts
 from warren.drivers.ports import ExecOutput, HostMounts, Instance, InstanceState, StartRequest
 from warren.drivers.runtime import (
@@ -40,6 +41,8 @@ from warren.drivers.runtime import (
     image_files,
     image_groups,
     image_platforms,
+    key_owners,
+    processes,
     registry_hosts,
     reserve,
     unrecorded_exits,
@@ -48,7 +51,7 @@ from warren.drivers.runtime import (
 )
 from warren.drivers.runtime import cri_pb2 as cri
 from warren.files import write_atomic
-from warren.model import containers, registries
+from warren.model import containers, registries, signals
 from warren.model.backoff import Backoff
 from warren.model.errors import DriverError, ImageUnavailable, RuntimeUnavailable, WarrenError
 from warren.model.resources import Resources
@@ -243,6 +246,14 @@ class Containerd:
             stop.cancel()
             await asyncio.gather(stop, return_exceptions=True)
 
+    async def send_signal(self, instance: Instance, signal: str) -> None:
+        number, action = signals.number(signal), f"send {signal} to {instance.task_id}"
+        if number is None:
+            raise DriverError(f"cannot {action}: there is no such signal")
+        with cri_errors.translated(action), as_driver_error(action):
+            if pid := await self._stopper.pid(instance):
+                await processes.signal_and_wait(pid, number, timedelta())
+
     async def remove(self, instance: Instance) -> None:
         try:
             async with self._write_slots:
@@ -423,6 +434,7 @@ class Containerd:
         await cdi_edits.apply(self._open(), container_id, order.device_edits)
         await self._image_files.fill(self._open(), container_id, order.mounts)
         await volume_owners.claim(self._open(), container_id, order.mounts)
+        await key_owners.grant(self._open(), container_id, order.mounts)
         await runtime.StartContainer(
             cri.StartContainerRequest(container_id=container_id), timeout=_WRITE_TIMEOUT
         )

@@ -38,9 +38,9 @@ async def add(channel: grpc.aio.Channel, container_id: str, task: Task) -> None:
     await oci_specs.update(channel, container_id, lambda spec: _with_groups(spec, groups))
 
 
-def read(layers: Sequence[Path]) -> Mapping[str, int]:
-    """Returns the group numbers by name, from the topmost layer that has `/etc/group`."""
-    paths = (image_files.resolve_in_root(layer, "/etc/group") for layer in layers)
+def read(layers: Sequence[Path], database: str = "/etc/group") -> Mapping[str, int]:
+    """Returns the numbers by name, from the topmost layer that has the group or user database."""
+    paths = (image_files.resolve_in_root(layer, database) for layer in layers)
     path = next(filter(os.path.lexists, paths), None)
     # A layer marks a deleted file with a device, and reading a pipe would block.
     if path is None or not path.is_file():

@@ -5,6 +5,7 @@ from types import MappingProxyType
 
 from warren.api.exposition import Metric, Sample, metric_family
 from warren.core.tasks.lifecycle import TaskProgress
+from warren.model.identity_ca import ServedIdentity
 from warren.model.tasks import Task, TaskState
 from warren.model.usages import TaskUsage
 
@@ -97,6 +98,26 @@ def of_tasks(
         _out_of_memory(tracked),
         metric_family("task_info", "ID, image and revision of a task, as labels. Always 1.", info),
     )
+
+
+def of_identities(served: Iterable[ServedIdentity], tasks: Iterable[Task]) -> tuple[Metric, ...]:
+    """Returns the expiry of the certificates in use, or nothing if no task has an identity.
+
+    If a task and its replacement have the same name, the certificate that expires first is used.
+    """
+    known = {task.id: task for task in tasks}
+    expiries = {
+        (task.service, task.name): each.expires_at.timestamp()
+        for each in sorted(served, key=lambda each: each.expires_at, reverse=True)
+        if (task := known.get(each.task_id)) is not None
+    }
+    samples = [
+        Sample(labels={"service": service, "task": name}, value=value)
+        for (service, name), value in sorted(expiries.items())
+    ]
+    text = "Time at which the identity certificate that a task or its proxy uses expires."
+    name = "task_identity_expires_timestamp_seconds"
+    return (metric_family(name, text, samples),) if samples else ()
 
 
 def _restarts(usages: Iterable[TaskUsage], tracked: _TasksWithProgress) -> Metric:

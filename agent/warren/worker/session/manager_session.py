@@ -11,7 +11,7 @@ import asyncio
 import logging
 import math
 import random
-from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import timedelta
@@ -28,6 +28,7 @@ from warren.model.devices import NodeDevices
 from warren.model.edges import EdgeReport
 from warren.model.errors import InvalidInput, WarrenError
 from warren.model.host_runtimes import HostRuntime
+from warren.model.identity_ca import IdentityRequest, IdentityTrust, IssuedIdentity
 from warren.model.nodes import HeldPort
 from warren.model.tasks import TaskStatus
 from warren.worker import failures
@@ -35,6 +36,7 @@ from warren.worker.network.mesh import PendingKeys
 from warren.worker.notify import LatestValue
 from warren.worker.session import leader_discovery
 from warren.worker.session.requests import RequestServer
+from warren.worker.tasks.identities import IdentityStore
 from warren.worker.tasks.reporter import StatusReporter
 
 log = logging.getLogger(__name__)
@@ -63,6 +65,7 @@ class SessionContext:
     assigned: Callable[[Assignment], None]
     files: Callable[[warren_pb2.TaskFiles], None]
     """Receives secrets and configs, before the tasks that refer to them are assigned."""
+    identities: IdentityStore
     reporter: StatusReporter
     applied_index: "AppliedIndex"
     mesh_keys: PendingKeys
@@ -280,6 +283,8 @@ class ManagerSession:
                 group.create_task(self._send_conditions(sender)),
                 group.create_task(self._send_host_runtime(sender)),
                 group.create_task(self._send_devices(sender)),
+                group.create_task(self._request_identities(sender)),
+                group.create_task(self._send_identity_report(sender)),
                 group.create_task(self._close_gracefully(sender)),
             ]
             messages = aiter(call)
@@ -297,6 +302,8 @@ class ManagerSession:
                         self._handle_files(message.files)
                     case "ca_trust":
                         self._context.ca_trust(convert.from_message(message.ca_trust, CaTrust))
+                    case "identity_trust" | "identities":
+                        self._handle_identities(message)
                     case _:
                         requests.handle(message)
             for helper in helpers:
@@ -358,6 +365,14 @@ class ManagerSession:
         except InvalidInput as error:
             raise _SessionEnded(f"the manager sent invalid secrets or configs: {error}") from error
 
+    def _handle_identities(self, message: warren_pb2.ManagerMessage) -> None:
+        store = self._context.identities
+        if message.HasField("identity_trust"):
+            store.trust(convert.from_message(message.identity_trust, IdentityTrust))
+        else:
+            issued = message.identities.identities
+            store.take(convert.from_message(each, IssuedIdentity) for each in issued)
+
     def _handle_assignment(self, assignment: Assignment, token: bytes) -> None:
         if self._received is None:
             log.info("established a session with manager %s", self.target)
@@ -406,6 +421,20 @@ class ManagerSession:
             step = await self._context.ca_followed.wait_update()
             followed = warren_pb2.CaFollowed(step=step)
             await sender.send(warren_pb2.WorkerMessage(ca_followed=followed))
+
+    async def _request_identities(self, sender: "_Sender") -> None:
+        async def send(batch: Sequence[IdentityRequest]) -> None:
+            message = warren_pb2.IdentityRequests(requests=map(convert.to_message, batch))
+            await sender.send(warren_pb2.WorkerMessage(identity_requests=message))
+
+        await self._context.identities.send_requests(send)
+
+    async def _send_identity_report(self, sender: "_Sender") -> None:
+        updates = self._context.identities.report
+        updates.begin_session()
+        while True:
+            report = convert.to_message(await updates.wait_update())
+            await sender.send(warren_pb2.WorkerMessage(identity_report=report))
 
     async def _send_edge_report(self, sender: "_Sender") -> None:
         self._context.edge_report.begin_session()

@@ -27,6 +27,7 @@ from warren.worker.conditions import Check, ignore
 from warren.worker.logs import task_logs
 from warren.worker.tasks.admission import Admission
 from warren.worker.tasks.devices import DeviceManager
+from warren.worker.tasks.identities import IdentityStore
 from warren.worker.tasks.images import MAX_CONCURRENT_PULLS, ImagePuller
 from warren.worker.tasks.local_store import ProgressFile
 from warren.worker.tasks.observer import Observer
@@ -55,6 +56,7 @@ class ExecutorContext:
     reporter: StatusReporter
     progress_file: ProgressFile
     files: TaskFileStore
+    identities: IdentityStore
     volumes: VolumeManager
     network_ready: asyncio.Event
     now: Callable[[], datetime]
@@ -98,6 +100,7 @@ class Executor:
             dns_settings=context.dns_settings,
             wait_withdrawn=context.wait_withdrawn,
             files=context.files,
+            identities=context.identities,
             volumes=context.volumes,
             admission=context.admission or Admission(context.node_name, Allowances()),
             devices=context.devices or DeviceManager(context.runtime),

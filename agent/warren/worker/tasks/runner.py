@@ -16,7 +16,7 @@ from functools import partial
 from pathlib import Path
 from typing import assert_never
 
-from warren.core.tasks import lifecycle, sidecars
+from warren.core.tasks import identities, lifecycle, sidecars
 from warren.core.traffic import dns
 from warren.drivers.ports import Mount, Prober, Runtime, StartRequest
 from warren.model import containers, hardening, placeholders
@@ -31,6 +31,7 @@ from warren.worker.logs import task_logs
 from warren.worker.tasks.admission import Admission
 from warren.worker.tasks.devices import DeviceManager
 from warren.worker.tasks.health_checks import HealthCheckLoop, ProbeTarget
+from warren.worker.tasks.identities import IdentityStore
 from warren.worker.tasks.images import ImagePuller
 from warren.worker.tasks.local_store import ProgressFile
 from warren.worker.tasks.observer import Observer
@@ -75,6 +76,7 @@ class RunnerContext:
     wait_withdrawn: Callable[[Task], Awaitable[None]]
     """Waits until this host sends no new connections to a task."""
     files: TaskFileStore
+    identities: IdentityStore
     volumes: VolumeManager
     admission: Admission
     devices: DeviceManager
@@ -173,6 +175,7 @@ class TaskRunner:
                     receives=bool(self._ports),
                 )
             )
+            self._track_identity(step.progress)
             self._advance(step.progress)
             for container, check in self._health_checks().items():
                 if container not in health_checks:
@@ -187,6 +190,17 @@ class TaskRunner:
                 self._clean_up()
                 return
             await self._act(step.action)
+
+    def _track_identity(self, progress: lifecycle.TaskProgress) -> None:
+        """Keeps the task's identity valid for as long as the task may use it."""
+        task, store = self._task, self._context.identities
+        if task is not None and not task.template.has_identity:
+            return
+        has_ended = progress.status.state.terminal and not self.running
+        if task is None or not self._assigned or has_ended:
+            store.forget(self._task_id)
+        else:
+            store.track(task, self.running, self._changed.set)
 
     def _health_checks(self) -> Mapping[str, HealthCheck]:
         """Returns the health check of each container that has one, by its name."""
@@ -263,6 +277,7 @@ class TaskRunner:
             return
         self._context.progress_file.keep(self._task_id, progress)
         status = sidecars.status_of(self._task, progress, self._instances)
+        status = identities.status_of(status, self._context.identities.expiry(self._task_id))
         before, self._reported = self._reported, status
         self._context.reporter.put(self._task_id, status)
         if (status.state, status.message) != (before.state, before.message):
@@ -406,6 +421,8 @@ class TaskRunner:
         try:
             async with asyncio.timeout(None) as self._interrupt:
                 await files.wait(template, report)
+                if template.has_identity:
+                    await self._context.identities.wait(task, report)
                 await volumes.wait(task, report)
                 device_edits = await self._context.devices.acquire(view, report)
                 await self._context.network_ready.wait()
@@ -422,7 +439,8 @@ class TaskRunner:
             self._interrupt = None
         names, log_key = self._context.dns_settings(), task_logs.key_of(task.id, container)
         try:
-            mounts = _outer_first((*placed, *files.place(view, container)))
+            identity = self._context.identities.place(task, container)
+            mounts = _outer_first((*placed, *identity, *files.place(view, container)))
             instance = await self._context.runtime.start(
                 StartRequest(
                     dns_servers=names.addresses,
