@@ -55,6 +55,9 @@ _CODES: tuple[tuple[type[errors.WarrenError], grpc.StatusCode], ...] = (
 _MANAGER_ONLY = (errors.OutcomeUnknown, errors.LeaderMoved)
 """The errors that only managers report. A bare gRPC code is not enough evidence for them."""
 
+_UNKNOWN_TO_OLDER_RELEASE = "unknown field, known are "
+"""The start of the error with which 0.1.0 and 0.2.0 reject a newer field."""
+
 _KINDS = {kind.__name__: kind for kind, _ in _CODES}
 _KIND_OF_CODE = {code: kind for kind, code in reversed(_CODES) if kind not in _MANAGER_ONLY}
 # A server that shuts down cancels the calls in progress.
@@ -95,7 +98,13 @@ def error_from_status(
     if kind is not errors.InvalidInput:
         return kind(message)
     path = unquote(values.get(PATH_KEY, ""))
-    return errors.InvalidInput(message.removeprefix(f"{path}: ") if path else message, path=path)
+    message = message.removeprefix(f"{path}: ") if path else message
+    if message.startswith(_UNKNOWN_TO_OLDER_RELEASE):
+        message = (
+            "unknown field to the leader, because not all managers have been upgraded yet; run "
+            "upgrade.yml"
+        )
+    return errors.InvalidInput(message, path=path)
 
 
 def is_from_manager(error: grpc.RpcError) -> bool:

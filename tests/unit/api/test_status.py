@@ -80,6 +80,18 @@ def test_an_unimplemented_method_is_reported_as_an_older_release() -> None:
     )
 
 
+def test_a_field_that_an_older_leader_rejects_asks_for_an_upgrade() -> None:
+    sent = errors.InvalidInput("unknown field, known are name, image", path="web.proxy")
+
+    error = status.error_from_status(status.code_of(sent), str(sent), status.metadata_of(sent))
+
+    assert type(error) is errors.InvalidInput
+    assert str(error) == (
+        "web.proxy: unknown field to the leader, because not all managers have been upgraded yet; "
+        "run upgrade.yml"
+    )
+
+
 def test_an_error_without_details_gets_a_message() -> None:
     error = status.error_from_status(grpc.StatusCode.CANCELLED, "", ())
 
