@@ -36,6 +36,7 @@ nav:
       - Health checks: health.md
       - Start order: start-order.md
       - Sidecars and init containers: sidecars.md
+      - Service mesh: service-mesh.md
       - Container security: container-security.md
       - Placement: placement.md
       - GPUs: gpus.md

@@ -1,7 +1,7 @@
 ---
 minor_changes:
   - >-
-    Services accept ``sidecars``: up to eight more containers in each task, which share its address, start in order
+    Services accept ``sidecars``: up to 32 more containers in each task, which share its address, start in order
     and stop in reverse. A sidecar with ``once`` is an init container. ``warren logs``, ``exec`` and ``cp`` select one
     with ``--container``, and ``warren_logs`` and ``warren_exec`` with ``container``.
   - >-
