@@ -372,6 +372,10 @@ options:
       - V(false) turns it off.
       - The key C(signal) is the signal that the process receives after each renewal,
         such as HUP.
+      - The key C(uid) is the owner of key.pem; without uid, gid and mode, the container's
+        user can read it (default V(0)).
+      - The key C(gid) is the group of key.pem (default V(0)).
+      - The key C(mode) is the mode of key.pem; 0600 with uid, and otherwise 0640.
     type: raw
     version_added: 0.2.0
   proxy:

@@ -8,11 +8,13 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Annotated
 
-from warren.model.constraints import Signal
+from warren.model.constraints import OrNothing, Pattern, Range, Signal
 from warren.model.field_docs import FieldDoc, Switch
 
 DIRECTORY = "/run/warren/identity"
 """The directory in which a container finds `cert.pem`, `key.pem` and `ca.pem`."""
+_MODE = Pattern(r"0[0-7]{3}", 'a file mode in quotes, such as "0600"')
+_ID_MAX = 2**31 - 1
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -21,6 +23,15 @@ class IdentitySettings(Switch):
 
     signal: Annotated[
         str, Signal(), FieldDoc("signal that the process receives after each renewal, such as HUP")
+    ] = ""
+    uid: Annotated[
+        int,
+        Range(0, _ID_MAX),
+        FieldDoc("owner of key.pem; without uid, gid and mode, the container's user can read it"),
+    ] = 0
+    gid: Annotated[int, Range(0, _ID_MAX), FieldDoc("group of key.pem")] = 0
+    mode: Annotated[
+        str, OrNothing(_MODE), FieldDoc("mode of key.pem; 0600 with uid, and otherwise 0640")
     ] = ""
 
 
@@ -62,9 +73,12 @@ class KeyAccess:
     mode: int
 
 
-def key_access(_: IdentitySettings) -> KeyAccess | None:
+def key_access(settings: IdentitySettings) -> KeyAccess | None:
     """Returns the key's owner and mode as the user set them, or None to follow the container."""
-    return None
+    if not (settings.uid or settings.gid or settings.mode):
+        return None
+    mode = settings.mode or ("0600" if settings.uid else "0640")
+    return KeyAccess(uid=settings.uid, gid=settings.gid, mode=int(mode, 8))
 
 
 def spiffe_id(cluster_id: str, service: str) -> str:
