@@ -12,11 +12,13 @@ from datetime import UTC, datetime, timedelta
 from typing import Any
 
 import warren
-from warren.api import convert, warren_pb2
+from warren.api import convert, identity_certificates, warren_pb2
 from warren.core.assignment_deltas import apply_delta
+from warren.core.cluster.identity_names import needs_identity
 from warren.manager.workers.dispatcher import Dispatcher
 from warren.model.assignments import Assignment, AssignmentDelta
 from warren.model.errors import WarrenError
+from warren.model.identity_ca import IdentityReport, ServedIdentity
 from warren.model.images import ImageFindings
 from warren.model.nodes import Node, NodeMesh
 from warren.model.pushed_images import HoldOrder
@@ -29,6 +31,7 @@ from warren.worker.tasks.pushed_images import PushedImages
 from tests.in_memory.commands import ScriptedCommands
 from tests.in_memory.images import ImageStores
 from tests.in_memory.transfers import ScriptedTransfers
+from tests.unit.manager.identity_kit import a_public_key
 from tests.unit.manager.manager_kit import ScriptedWorker
 
 HEARTBEAT_SECONDS = 1.0
@@ -79,6 +82,8 @@ class SimulatedWorker:
         self._session = ScriptedWorker(dispatcher, node.id)
         self._assignment: Assignment | None = None
         self._statuses: dict[str, TaskStatus] = {}
+        self._identities: dict[str, ServedIdentity | None] = {}
+        self._identity_step = 0
 
     @property
     def assignment(self) -> Assignment:
@@ -138,6 +143,11 @@ class SimulatedWorker:
                 self._follow(apply_delta(self._assignment, delta))
             case "ca_trust":
                 self._session.say(ca_followed=warren_pb2.CaFollowed(step=message.ca_trust.step))
+            case "identity_trust":
+                self._identity_step = message.identity_trust.step
+                self._request_identities(renew=True)
+            case "identities":
+                self._accept_identities(message.identities)
             case "exec_stream":
                 self._begin_stream(message.exec_stream.stream)
             case "transfer":
@@ -175,9 +185,37 @@ class SimulatedWorker:
                     self.report(task, state=TaskState.STOPPED, address="")
             elif state is TaskState.ASSIGNED:
                 self.report(task, **_outcome(task))
+        self._request_identities(renew=False)
         if assignment.mesh.rotating and self._hosts.rotate_keys:
             self._session.say(mesh_keys=_mesh_keys(assignment.mesh))
         self._session.say(carried=warren_pb2.Carried(index=assignment.index))
+
+    def _request_identities(self, *, renew: bool) -> None:
+        tasks = self._assignment.tasks if self._assignment is not None else ()
+        known = {} if renew else self._identities
+        self._identities = {task.id: known.get(task.id) for task in tasks if needs_identity(task)}
+        requests = [
+            warren_pb2.IdentityRequest(task_id=task_id, public_key=a_public_key())
+            for task_id in self._identities.keys() - known.keys()
+        ]
+        if requests:
+            self._session.say(identity_requests=warren_pb2.IdentityRequests(requests=requests))
+        self._report_identities()
+
+    def _accept_identities(self, message: warren_pb2.IssuedIdentities) -> None:
+        for each in message.identities:
+            if each.certificate:
+                issued_at, expires_at = identity_certificates.validity(each.certificate)
+                self._identities[each.task_id] = ServedIdentity(
+                    task_id=each.task_id, issued_at=issued_at, expires_at=expires_at
+                )
+        self._report_identities()
+
+    def _report_identities(self) -> None:
+        served = tuple(filter(None, self._identities.values()))
+        if self._identity_step and len(served) == len(self._identities):
+            report = IdentityReport(step=self._identity_step, identities=served)
+            self._session.say(identity_report=convert.to_message(report))
 
     def _answer(self, kind: str, request: Any) -> tuple[str, Any]:
         """Returns the name and value of the `WorkerMessage` field that responds to the request."""

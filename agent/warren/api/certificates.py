@@ -65,7 +65,7 @@ def create_ca(cluster_id: str, cluster: str, now: datetime) -> ClusterCa:
     certificate = (
         _builder(name, name, key.public_key(), now, CA_LIFETIME)
         .add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
-        .add_extension(_key_usage(signs_certificates=True), critical=True)
+        .add_extension(key_usage(signs_certificates=True), critical=True)
         .sign(key, hashes.SHA256())
     )
     return ClusterCa(cluster_id=cluster_id, certificate=_pem(certificate), key=_key_pem(key))
@@ -78,7 +78,7 @@ def new_key() -> Secret:
 
 def signing_request(key: Secret, name: str) -> str:
     """Returns a PKCS#10 request in PEM format. `name` is informational: the CA sets the subject."""
-    private = _load_key(key)
+    private = load_key(key)
     subject = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name)])
     request = x509.CertificateSigningRequestBuilder().subject_name(subject)
     return request.sign(private, hashes.SHA256()).public_bytes(_PEM).decode()
@@ -208,9 +208,9 @@ def _sign(
     certificate = (
         builder.add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
         .add_extension(_issuer_key(issuer), critical=False)
-        .add_extension(_key_usage(signs_certificates=False), critical=True)
+        .add_extension(key_usage(signs_certificates=False), critical=True)
         .add_extension(x509.ExtendedKeyUsage(usages), critical=False)
-        .sign(_load_key(ca.key), hashes.SHA256())
+        .sign(load_key(ca.key), hashes.SHA256())
     )
     return _pem(certificate)
 
@@ -263,7 +263,7 @@ def _issuer_key(issuer: x509.Certificate) -> x509.AuthorityKeyIdentifier:
     return x509.AuthorityKeyIdentifier.from_issuer_subject_key_identifier(identifier)
 
 
-def _key_usage(*, signs_certificates: bool) -> x509.KeyUsage:
+def key_usage(*, signs_certificates: bool) -> x509.KeyUsage:
     return x509.KeyUsage(
         digital_signature=not signs_certificates,
         content_commitment=False,
@@ -296,7 +296,7 @@ def _load(certificate: str) -> x509.Certificate:
     return x509.load_pem_x509_certificate(certificate.encode())
 
 
-def _load_key(key: str) -> ec.EllipticCurvePrivateKey:
+def load_key(key: str) -> ec.EllipticCurvePrivateKey:
     loaded = serialization.load_pem_private_key(key.encode(), password=None)
     assert isinstance(loaded, ec.EllipticCurvePrivateKey)
     return loaded

@@ -14,7 +14,7 @@ from warren.bootstrap import demotion, node_files
 from warren.drivers.analysis import HttpAnalysisRunner
 from warren.drivers.ports import AnalysisRunner
 from warren.manager import metrics
-from warren.manager.api import ca
+from warren.manager.api import ca, identities
 from warren.manager.api.command_streams import StreamRelays
 from warren.manager.context import ManagerContext
 from warren.manager.event_log import EventLog
@@ -104,6 +104,7 @@ class Manager:
             self._autoscaler.run,
             reports.run,
             self.dispatcher.publisher.run,
+            self.dispatcher.identities.run,
             SecretReencryptor(context).run,
             CertificateIssuer(context, liveness).run,
             VolumeMover(context, sessions).run,
@@ -113,6 +114,7 @@ class Manager:
             IsolationMonitor(context, liveness, self._forwarder.member).run,
             lambda: remove_demoted(context),
             lambda: ca.run_rotation(context, sessions),
+            lambda: identities.run_rotation(context, sessions),
             *((self._tracing.run,) if self._tracing is not None else ()),
         )
         self._metrics = MetricsServer(exposition.MetricsRegistry(self._collect_metrics).text)

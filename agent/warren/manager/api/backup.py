@@ -2,7 +2,8 @@
 
 The backup contains every secret, so managers never write it to disk; the client encrypts it before
 storing it. The CA key is included only for root on a manager, who can read it anyway: the key lets
-its holder impersonate any operator or node. A cluster restored without it gets a new CA.
+its holder impersonate any operator or node. A cluster restored without it gets a new CA. The
+same holds for the identity CA, whose key lets its holder impersonate any service.
 """
 
 import asyncio
@@ -66,7 +67,8 @@ def _without_ca_key(state: ClusterState) -> ClusterState:
     rotation = cluster.ca_rotation
     if rotation is not None:
         rotation = replace(rotation, next_key=Secret(""))
-    return replace(state, cluster=replace(cluster, ca_key=Secret(""), ca_rotation=rotation))
+    cluster = replace(cluster, ca_key=Secret(""), ca_rotation=rotation, identity_ca=None)
+    return replace(state, cluster=cluster)
 
 
 def _parts(pieces: Iterator[bytes]) -> Iterator[bytes]:

@@ -20,6 +20,7 @@ from warren.core.cluster import heartbeats, nodes
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext, cluster_of
 from warren.manager.workers import conditions, descriptions, mesh_keys
+from warren.manager.workers.identities import IdentityIssuer
 from warren.manager.workers.liveness import NodeLiveness
 from warren.manager.workers.publisher import AssignmentPublisher
 from warren.manager.workers.reports import StatusBatcher
@@ -35,6 +36,7 @@ from warren.model.errors import (
     WarrenError,
 )
 from warren.model.host_runtimes import HostRuntime
+from warren.model.identity_ca import IdentityReport
 from warren.model.nodes import HeldPort, Node, NodeDescription, NodeState
 from warren.model.security import Allowances
 from warren.model.tasks import TaskStatus
@@ -99,6 +101,7 @@ class Dispatcher:
         self._liveness = liveness
         self._reports = reports
         self.publisher = AssignmentPublisher(context, liveness)
+        self.identities = IdentityIssuer(context)
 
     async def serve(
         self, requests: AsyncIterator[bytes], caller: ApiCaller, stream: Stream
@@ -142,6 +145,7 @@ class Dispatcher:
             await self._run(session, requests, write)
         finally:
             session.end()
+            self.identities.forget(session)
             self._sessions.remove(session)
             logger.info("worker %s disconnected", session.node_name)
 
@@ -265,8 +269,10 @@ class Dispatcher:
                     await self._store_held_ports(session, message.held_ports)
                 case "conditions" | "host_runtime" | "devices" | "features" as kind:
                     _record_report(session, kind, message)
-                case "edge" | "ca_followed" as kind:
+                case "edge" | "ca_followed" | "identity_report" as kind:
                     _record_report(session, kind, message)
+                case "identity_requests":
+                    self.identities.request(session, message.identity_requests)
                 case "away":
                     session.is_restarting = True
                     self._liveness.grant_grace_period(session.node_id, nodes.RESTART_GRACE_PERIOD)
@@ -332,6 +338,8 @@ def _record_report(session: Session, kind: str, message: warren_pb2.WorkerMessag
             session.edge = convert.from_message(message.edge, EdgeReport)
         case "ca_followed":
             session.ca_followed = message.ca_followed.step
+        case "identity_report":
+            session.identity_report = convert.from_message(message.identity_report, IdentityReport)
 
 
 def _downgrade(

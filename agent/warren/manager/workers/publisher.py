@@ -19,6 +19,7 @@ from warren.api import certificates, convert, warren_pb2
 from warren.core import assignment, assignment_deltas
 from warren.core.assignment import Assignments
 from warren.manager.context import ManagerContext, cluster_of
+from warren.manager.workers import identities
 from warren.manager.workers.encoder import AssignmentEncoder, delta_head
 from warren.manager.workers.liveness import NodeLiveness
 from warren.manager.workers.sessions import Session
@@ -209,7 +210,8 @@ class AssignmentPublisher:
         was_locked, self._was_locked = self._was_locked, self._decryptor.is_locked(state)
         if old.cluster is None or was_locked != self._was_locked:
             return None
-        if old.cluster.ca_step != cluster_of(state).ca_step:
+        cluster = cluster_of(state)
+        if old.cluster.ca_step != cluster.ca_step or old.cluster.identity_ca != cluster.identity_ca:
             return None
         affected = assignment_deltas.affected_nodes(published, newest)
         secrets = frozenset(maps.changed_keys(old.secrets, state.secrets))
@@ -277,6 +279,7 @@ class AssignmentPublisher:
         self.counts.updates += 1
         message = self._encode(session, sent, newest)
         _send_ca(session, newest.state)
+        identities.send_trust(session, newest.state)
         for files in subscriber.files.updates(newest):
             session.send(files)
         subscriber.sent, session.checked_index = newest, newest.index

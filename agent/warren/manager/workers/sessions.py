@@ -16,6 +16,7 @@ from warren.api import convert, warren_pb2
 from warren.model.conditions import NodeCondition
 from warren.model.edges import EdgeReport
 from warren.model.errors import DeadlineExceeded, FailedPrecondition, Unavailable, WarrenError
+from warren.model.identity_ca import IdentityReport
 from warren.model.images import ImageFindings
 from warren.model.nodes import NodeDescription
 from warren.model.pushed_images import HoldAction, HoldOrder, ImageSource
@@ -93,6 +94,9 @@ class Session:
         self.ca_followed = 0
         """The last CA rotation step that the worker has applied."""
         self.ca_step_sent = 0
+        self.identity_step_sent = 0
+        self.identity_report: IdentityReport | None = None
+        """The latest report on the certificates of the node's tasks."""
         self.edge: EdgeReport | None = None
         """The latest report of an ingress node on its routes."""
         self.conditions: tuple[NodeCondition, ...] = ()
@@ -491,6 +495,11 @@ class Sessions:
     def edge_applied_indexes(self) -> dict[str, int]:
         """Returns the applied index of each ingress node that has reported, keyed by node name."""
         return {s.node_name: s.applied_index for s in self._sessions.values() if s.edge is not None}
+
+    def identity_reports(self) -> dict[str, IdentityReport]:
+        """Returns the latest identity report of each connected node, keyed by node ID."""
+        sessions = self._sessions.values()
+        return {s.node_id: s.identity_report for s in sessions if s.identity_report is not None}
 
     def ca_followed(self) -> dict[str, int]:
         """Returns the CA rotation step that each node has applied, keyed by node ID."""
