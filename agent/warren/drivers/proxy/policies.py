@@ -1,0 +1,178 @@
+"""Renders a service's traffic policy as the lines of HAProxy backends. This module is pure.
+
+The caller's proxy enforces the timeout, the retries and the circuit breaker. The callee's proxy
+enforces the concurrency limit, because only it sees all callers. Servers need no health checks.
+docs/design/service-mesh.md explains the rules, which are tested with HAProxy 2.6 and 3.0.
+"""
+
+import math
+from collections.abc import Iterator, Mapping
+from datetime import timedelta
+from functools import cache
+from importlib import resources
+
+from warren.drivers.edge.syntax import quote
+from warren.drivers.proxy import replies, statistics
+from warren.model.proxies import AppProtocol, TrafficPolicy
+from warren.model.units import format_duration
+
+_SCRIPT = "breaker.lua"
+_HTTP_TIMEOUT = timedelta(seconds=60)
+_ENDLESS = timedelta(days=24)
+"""The longest timeout that HAProxy accepts, in whole days."""
+_CONNECT_TIMEOUT = "timeout connect 3s"
+"""It includes the TLS handshake, which waits for the others when many connections open at once."""
+_QUEUE_LENGTH_MIN = 10
+_RETRY_COST = 100
+"""The debt for one failed retry. Each request repays `retry_budget_percent`."""
+_DEBT_MAX = 5 * _RETRY_COST
+_DEBT_SECONDS = 10
+"""The time without a failed retry or a failed request after which the debt is canceled."""
+_GRPC_SERVER_ERRORS = "2 4 13 14 15"
+"""UNKNOWN, DEADLINE_EXCEEDED, INTERNAL, UNAVAILABLE and DATA_LOSS."""
+
+
+def global_lines() -> Iterator[str]:
+    """Returns the directives of the global section. They must follow `default-path config`."""
+    yield f"lua-load {_SCRIPT}"
+
+
+@cache
+def files() -> Mapping[str, str]:
+    """Returns the files that belong next to the configuration, by name."""
+    return {_SCRIPT: resources.files(__package__).joinpath(_SCRIPT).read_text()}
+
+
+def sections() -> str:
+    """Returns the sections that all backends share."""
+    return statistics.table()
+
+
+def outbound(name: str, protocol: AppProtocol, policy: TrafficPolicy) -> Iterator[str]:
+    """Returns the lines of the backend `name`, whose servers are the tasks of a callee."""
+    yield _CONNECT_TIMEOUT
+    yield _timeout("tunnel", _ENDLESS)
+    yield _timeout("server", _silence(protocol, policy))
+    yield f"retries {policy.retries}"
+    yield "option redispatch 1"
+    if protocol is AppProtocol.TCP:
+        yield from _tcp_breaker(policy)
+        return
+    yield from _outbound_errors(protocol, policy)
+    yield from _outcome(protocol)
+    yield from _retries(name, policy)
+    yield from _http_breaker(policy)
+    yield from statistics.rules(name)
+    if protocol is AppProtocol.GRPC:
+        yield from replies.grpc_statuses()
+
+
+def inbound(protocol: AppProtocol, policy: TrafficPolicy) -> Iterator[str]:
+    """Returns the lines of a backend whose only server is the task's own application."""
+    yield _CONNECT_TIMEOUT
+    yield _timeout("tunnel", _ENDLESS)
+    # The caller's timeout comes first. This one only frees what a lost caller left behind.
+    yield _timeout("server", _silence(protocol, policy) + timedelta(seconds=5))
+    yield "timeout queue 1s"
+    yield "retries 0"
+    if protocol is AppProtocol.TCP:
+        return
+    # A request that its caller has given up on must not keep its share of the limit.
+    yield "option abortonclose"
+    unavailable = "The called task does not accept connections on this port."
+    if limit := policy.max_concurrent_requests:
+        queue_is_full = f"if {{ queue ge {max(limit, _QUEUE_LENGTH_MIN)} }}"
+        full = f"The called task is at its traffic_policy.max_concurrent_requests of {limit}."
+        yield f"http-request return {replies.reply(503, full, protocol)} {queue_is_full}"
+        yield f"http-request set-var-fmt(txn.cause) {quote(unavailable)}"
+        yield f"http-request set-var-fmt(txn.cause) {quote(full)} if {{ be_conn gt {limit} }}"
+        unavailable = "%[var(txn.cause)]"
+    invalid = f"The called task closed the connection, or its response is not {protocol.value}."
+    yield f"http-error {replies.reply(502, invalid, protocol)}"
+    yield f"http-error {replies.reply(503, unavailable, protocol)}"
+
+
+def inbound_server(policy: TrafficPolicy) -> str:
+    """Returns the options of the server in an inbound backend. A `maxconn` of 0 is no limit."""
+    return f"maxconn {policy.max_concurrent_requests}"
+
+
+def refusal(text: str) -> str:
+    """Returns a rule that responds with 403. The caller appends the condition."""
+    return f"http-request deny {replies.reply(403, text)}"
+
+
+def _silence(protocol: AppProtocol, policy: TrafficPolicy) -> timedelta:
+    """Returns the time for which a task may be silent. A TCP connection may always be idle."""
+    if protocol is AppProtocol.TCP:
+        return _ENDLESS
+    return policy.timeout or (_HTTP_TIMEOUT if protocol is AppProtocol.HTTP else _ENDLESS)
+
+
+def _timeout(kind: str, duration: timedelta) -> str:
+    return f"timeout {kind} {math.ceil(min(duration, _ENDLESS) / timedelta(milliseconds=1))}ms"
+
+
+def _outbound_errors(protocol: AppProtocol, policy: TrafficPolicy) -> Iterator[str]:
+    timeout = format_duration(_silence(protocol, policy))
+    texts = {
+        502: "The called task closed the connection, or rejected this task's certificate.",
+        503: "The called service has no ready task that accepts the connection.",
+        504: f"The called task was silent for its traffic_policy.timeout of {timeout}.",
+    }
+    return (f"http-error {replies.reply(code, text, protocol)}" for code, text in texts.items())
+
+
+def _outcome(protocol: AppProtocol) -> Iterator[str]:
+    """Declares the ACLs `failed` and `retried`, and sets `txn.retries`, for the other rules."""
+    yield "http-after-response set-var-fmt(txn.retries) %rc"
+    yield "acl retried var(txn.retries) -m int gt 0"
+    yield "acl failed status ge 500"
+    if protocol is not AppProtocol.HTTP:
+        # HAProxy cannot read trailers, but a call that fails before its first message has none.
+        yield (
+            "http-response set-var(txn.grpc_failed) int(1)"
+            f" if {{ status 200 }} {{ res.hdr_val(grpc-status) {_GRPC_SERVER_ERRORS} }}"
+        )
+        yield "acl failed var(txn.grpc_failed) -m found"
+
+
+def _retries(name: str, policy: TrafficPolicy) -> Iterator[str]:
+    """Retries GET and HEAD within the budget. Failed connections are always retried.
+
+    Only the retries of a request that fails anyway are charged to the budget. Those that succeed
+    move load from a failing task to a healthy one, and add nothing to the healthy tasks' total.
+    """
+    if not policy.retries:
+        return
+    debt, until = statistics.variable(name, "debt"), statistics.variable(name, "until")
+    yield "retry-on conn-failure empty-response 502 503"
+    yield f"acl in_debt var({debt}) -m int gt 0"
+    yield f"http-request set-var({debt}) var({debt}),sub({policy.retry_budget_percent}) if in_debt"
+    yield f"http-request set-var({debt}) int(0) if in_debt {{ date,sub({until}) gt 0 }}"
+    yield f"http-request disable-l7-retry if !METH_GET || {{ var({debt}) -m int ge {_DEBT_MAX} }}"
+    yield f"http-after-response set-var({until}) date({_DEBT_SECONDS}) if failed"
+    yield f"http-after-response set-var({debt},ifnotset) int(0) if failed"
+    yield (
+        f"http-after-response set-var({debt}) var(txn.retries),mul({_RETRY_COST}),add({debt})"
+        " if failed retried"
+    )
+
+
+def _http_breaker(policy: TrafficPolicy) -> Iterator[str]:
+    if policy.circuit_breaker.consecutive_failures:
+        yield "http-request set-var(txn.unused) lua.restore_all if { nbsrv eq 0 }"
+        yield f"http-after-response set-var(txn.unused) {_review(policy)} if failed || retried"
+
+
+def _tcp_breaker(policy: TrafficPolicy) -> Iterator[str]:
+    # No rule runs after a connection has failed, so each connection reviews the earlier ones.
+    if policy.circuit_breaker.consecutive_failures:
+        yield f"tcp-request content set-var(txn.unused) {_review(policy)}"
+        yield "tcp-request content set-var(txn.unused) lua.restore_all if { nbsrv eq 0 }"
+
+
+def _review(policy: TrafficPolicy) -> str:
+    breaker = policy.circuit_breaker
+    seconds = math.ceil(breaker.ejection_time.total_seconds())
+    return f"lua.eject_failing({breaker.consecutive_failures},{seconds})"

@@ -1,0 +1,119 @@
+"""Renders the rules that count a proxy's calls, and parses the counters. This module is pure.
+
+HAProxy's own statistics have the calls, the open connections and the state of each server. A stick
+table adds the failures and the latency histogram, and two variables add the sums.
+"""
+
+import csv
+import re
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping
+from itertools import pairwise
+
+from warren.drivers.edge.syntax import section
+from warren.model.proxies import INBOUND_PORT, OUTBOUND_PORTS
+from warren.model.proxy_stats import LATENCY_BOUNDS_MS, CallCounts, OutboundStats, ProxyStats
+
+_TABLE = "calls"
+_BUCKETS = len(LATENCY_BOUNDS_MS) + 1
+_FAILURES = _BUCKETS
+"""The index of the failure counter, which follows the latency buckets."""
+_Row = Mapping[str, str]
+
+
+def table() -> str:
+    """Returns the section of the stick table, which has an entry for each outbound backend."""
+    size = len(OUTBOUND_PORTS)
+    line = f"stick-table type string len 128 size {size} store gpc({_FAILURES + 1})"
+    return section(f"backend {_TABLE}", (line,))
+
+
+def variable(backend: str, name: str) -> str:
+    """Returns the name of a backend's process-wide variable."""
+    return f"proc.{name}.{backend.replace('-', '_').replace(':', '.')}"
+
+
+def rules(backend: str) -> Iterator[str]:
+    """Counts the requests of an outbound HTTP backend that declares `failed` and `retried`."""
+    yield f"http-request track-sc0 be_name table {_TABLE}"
+    yield "http-request set-var(txn.began) date(0,us)"
+    rule = "http-after-response set-var"
+    yield f"{rule}(txn.took) date(0,us),sub(txn.began)"
+    # HAProxy 2.6 has no action that counts here, but this fetch increments as a side effect.
+    limits = ("", *(bound * 1000 for bound in LATENCY_BOUNDS_MS), "")
+    for index, (low, high) in enumerate(pairwise(limits)):
+        took = f"{low and int(low) + 1}:{high}"
+        yield f"{rule}(txn.unused) sc_inc_gpc({index},0) if {{ var(txn.took) -m int {took} }}"
+    yield f"{rule}(txn.unused) sc_inc_gpc({_FAILURES},0) if failed"
+    took, retries = variable(backend, "took"), variable(backend, "retries")
+    yield f"{rule}({took}) var({took},0),add(txn.took)"
+    yield f"{rule}({retries}) var({retries},0),add(txn.retries) if retried"
+
+
+def command(backends: Iterable[str]) -> str:
+    """Returns the runtime API command whose output `parse` reads, for these outbound backends."""
+    sums = (f"get var {variable(each, name)}" for each in backends for name in ("took", "retries"))
+    return "; ".join(("show stat", f"show table {_TABLE}", *sums))
+
+
+def parse(output: str, callees: Mapping[str, tuple[str, int]]) -> ProxyStats:
+    """Parses the output of `command`. `callees` has each outbound backend's service and port."""
+    stat, _, rest = output.partition("\n\n")
+    rows: defaultdict[str, dict[str, _Row]] = defaultdict(dict)
+    for row in csv.DictReader(stat.removeprefix("# ").splitlines()):
+        rows[row["pxname"]][row["svname"]] = row
+    counters = {
+        key: [int(count) for count in re.findall(r"gpc\d+=(\d+)", line)]
+        for key, line in re.findall(r" key=(\S+) (.*)", rest)
+    }
+    sums = {name: int(value) for name, value in re.findall(r"(proc\.\S+): .*<(-?\d+)>", rest)}
+    return ProxyStats(
+        outbound=tuple(
+            _outbound(callee, port, rows[name], _counts(rows[name], counters.get(name), sums))
+            for name, (callee, port) in callees.items()
+            if name in rows
+        ),
+        refused=sum(_refused(each["FRONTEND"]) for each in rows.values() if "FRONTEND" in each),
+    )
+
+
+def _counts(
+    rows: Mapping[str, _Row], counters: list[int] | None, sums: Mapping[str, int]
+) -> CallCounts:
+    backend = rows["BACKEND"]
+    if backend["mode"] == "tcp":
+        return CallCounts(
+            calls=int(backend["stot"]),
+            failures=int(backend["econ"]),
+            retries=int(backend["wretr"]) + int(backend["wredis"]),
+        )
+    *buckets, failures = counters or [0] * (_FAILURES + 1)
+    return CallCounts(
+        calls=int(backend["stot"]),
+        failures=failures,
+        retries=sums.get(variable(backend["pxname"], "retries"), 0),
+        latency_buckets=tuple(buckets),
+        latency_sum_ms=sums.get(variable(backend["pxname"], "took"), 0) // 1000,
+    )
+
+
+def _outbound(
+    callee: str, port: int, rows: Mapping[str, _Row], counts: CallCounts
+) -> OutboundStats:
+    servers = [row for row in rows.values() if row["type"] == "2" and row["status"] != "MAINT"]
+    proxied = sum(row["addr"].endswith(f":{INBOUND_PORT}") for row in servers)
+    ejected = (row["addr"].rpartition(":")[0] for row in servers if row["status"] == "DOWN")
+    return OutboundStats(
+        callee=callee,
+        port=port,
+        counts=counts,
+        active=int(rows["BACKEND"]["scur"]),
+        mtls_endpoints=proxied,
+        plaintext_endpoints=len(servers) - proxied,
+        ejected=tuple(sorted(ejected)),
+    )
+
+
+def _refused(frontend: _Row) -> int:
+    columns = ("ssl_failed_handshake", "dcon", "dses", "dreq")
+    return sum(int(frontend.get(column) or 0) for column in columns)
