@@ -79,6 +79,25 @@ def controller_problems(root: Path = Path("/")) -> list[str]:
     ]
 
 
+def redirect_warnings(root: Path = Path("/")) -> list[str]:
+    """Reports a kernel that cannot redirect a task's calls to its proxy.
+
+    The kernel loads the module when the first proxy uses it. A host that is a container has no list
+    of modules, so nothing is known about it.
+    """
+    directory = root / "lib/modules" / platform.release()
+    loadable, built_in = read(directory / "modules.dep"), read(directory / "modules.builtin")
+    if not loadable or "/nft_redir.ko" in built_in or (root / "sys/module/nft_redir").exists():
+        return []
+    if "/nft_redir.ko" not in loadable:
+        problem = "the kernel lacks the module nft_redir: install it"
+    elif read(root / "proc/sys/kernel/modules_disabled").strip() == "1":
+        problem = "the kernel may not load nft_redir: list it in /etc/modules-load.d and reboot"
+    else:
+        return []
+    return [f"tasks with a proxy will fail, because {problem}, or set warren_node_proxies to false"]
+
+
 def cgroup_version(root: Path) -> str:
     mount = root / "sys/fs/cgroup"
     if os.access(mount / "cgroup.controllers", os.F_OK):

@@ -26,6 +26,14 @@ options:
     type: list
     elements: str
     required: true
+  optional:
+    description:
+      - Packages to install in the same transaction if possible. If that fails, only O(names) are
+        installed, and the module warns.
+      - The keys are the package names. A value tells the user what it means to lack the package.
+    type: dict
+    default: {}
+    version_added: 0.2.0
   source:
     description: Directory that contains C(.deb) files and their C(Packages) index.
     type: path
@@ -54,7 +62,7 @@ EXAMPLES = r"""
 
 RETURN = r"""
 installed:
-  description: The packages in O(names) that were installed or upgraded, or would be in check mode.
+  description: The requested packages that were installed or upgraded, or would be in check mode.
   returned: success
   type: list
   elements: str
@@ -69,7 +77,8 @@ versions:
 import contextlib
 import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator, Mapping
+from functools import partial
 from pathlib import Path
 
 from ansible.module_utils.basic import AnsibleModule
@@ -80,18 +89,20 @@ def main() -> None:
     module = AnsibleModule(
         argument_spec={
             "names": {"type": "list", "elements": "str", "required": True},
+            "optional": {"type": "dict", "default": {}},
             "source": {"type": "path"},
             "lock_timeout": {"type": "int", "default": 600},
         },
         supports_check_mode=True,
     )
-    names = module.params["names"]
+    names, optional = module.params["names"], module.params["optional"]
     source = Path(module.params["source"]) if module.params["source"] else None
     deadline = time.monotonic() + module.params["lock_timeout"]
+    offered = dpkg.available_versions(source) if source else {}
+    attempt = partial(install, source=source, deadline=deadline, act=not module.check_mode)
     try:
-        pending = missing(names, dpkg.packages(), dpkg.available_versions(source) if source else {})
-        if pending:
-            pending = install(pending, source, deadline, act=not module.check_mode)
+        pending = missing([*names, *optional], dpkg.packages(), offered)
+        pending = install_with_fallback(pending, optional, attempt, module.warn)
     except (apt.AptError, apt.RemovalRequired) as error:
         module.fail_json(msg=f"packages {', '.join(names)}: {error}")
     installed_packages = dpkg.find(names, dpkg.packages())
@@ -117,6 +128,26 @@ def missing(
             and found[name].older_than(offered[name])
         )
     ]
+
+
+def install_with_fallback(
+    names: list[str],
+    optional: Mapping[str, str],
+    attempt: Callable[[list[str]], list[str]],
+    warn: Callable[[str], None],
+) -> list[str]:
+    """Installs all packages, or else those that are not optional. Returns the changed ones."""
+    required = [name for name in names if name not in optional]
+    try:
+        return attempt(names) if names else []
+    except (apt.AptError, apt.RemovalRequired) as error:
+        if required == names:
+            raise
+        changed = attempt(required) if required else []
+        for name in names:
+            if name in optional:
+                warn(f"could not install {name} ({error}); {optional[name]}")
+        return changed
 
 
 def install(names: list[str], source: Path | None, deadline: float, *, act: bool) -> list[str]:

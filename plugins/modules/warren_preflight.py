@@ -43,6 +43,12 @@ options:
     type: bool
     default: false
     version_added: 0.2.0
+  proxies:
+    description:
+      - Whether the host will run tasks with a proxy. What prevents that causes only a warning.
+    type: bool
+    default: false
+    version_added: 0.2.0
   networks:
     description:
       - Networks that the cluster will use, by name.
@@ -186,6 +192,7 @@ from ansible_collections.warren.core.plugins.module_utils import (
     apparmor,
     dpkg,
     firewalls,
+    haproxy_package,
     host_files,
     host_hardening,
     host_kernel,
@@ -237,6 +244,7 @@ def main() -> None:
             "tcp_ports": {"type": "list", "elements": "int", "default": []},
             "udp_ports": {"type": "list", "elements": "int", "default": []},
             "edge": {"type": "bool", "default": False},
+            "proxies": {"type": "bool", "default": False},
             "networks": {"type": "dict", "default": {}},
             "extra_task_networks": {"type": "list", "elements": "str", "default": []},
             "releases": {"type": "list", "elements": "str", "default": ["bookworm", "trixie"]},
@@ -294,6 +302,7 @@ def gather_facts(options: dict[str, Any], packages: list[dpkg.InstalledPackage])
         "keepalive_peers": host_files.toml_strings(AGENT_CONFIG).get("mesh_keepalive_peers", "all"),
         "serves": manager_is_running(),
         "edge": EDGE_UNIT.exists(),
+        "own_haproxy": haproxy_package.is_used_by_host(),
         "firewalls": firewalls.detect(),
         "containerd": containerd_directories(Path("/etc/containerd/config.toml")),
     }
@@ -321,6 +330,9 @@ def check_system(
     report.warn("nft", host_system.nft_warnings, host)
     report.warn("AppArmor", apparmor.warnings, host["apparmor"])
     report.warn("SELinux", host_hardening.selinux_warnings, host["selinux"])
+    if options["proxies"]:
+        report.warn("HAProxy", haproxy_package.warnings, host)
+        report.warn("the kernel's modules", host_kernel.redirect_warnings)
 
 
 def check_abilities(report: Report, host: dict[str, Any], options: dict[str, Any]) -> None:

@@ -33,6 +33,8 @@ warren_allow_sysctls: []
 warren_allow_host_network: false
 # The AppArmor profiles that tasks may use in addition to the default one, such as unconfined.
 warren_allow_apparmor_profiles: []
+# Whether to install HAProxy for the service mesh, so that the host can run tasks with a proxy.
+warren_node_proxies: true
 # The disk usage, in percent, at which a host starts and stops pruning unused images. Set
 # warren_image_prune_begin to 0 to disable automatic pruning.
 warren_image_prune_begin: 85

@@ -112,6 +112,10 @@ argument_specs:
         description: The AppArmor profiles that tasks may use in addition to the default one, such as V(unconfined).
         type: raw
         default: []
+      warren_node_proxies:
+        description: Whether to install HAProxy for the service mesh, so that the host can run tasks with a proxy.
+        type: raw
+        default: true
       warren_image_prune_begin:
         description: >-
           The disk usage, in percent, at which the host starts pruning unused images. V(0) disables automatic

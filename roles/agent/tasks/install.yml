@@ -1,11 +1,21 @@
 ---
 # Installs only the programs, without systemd units or configuration.
+# The proxies of tasks need only the program. Installing the package would also start its unit.
+- name: Mask the distribution's HAProxy unit before installing the package for proxies
+  ansible.builtin.command:
+    argv: [ln, --symbolic, /dev/null, /etc/systemd/system/haproxy.service]
+    creates: /etc/systemd/system/haproxy.service
+  when: __agent_installs_haproxy and __agent_runtime.haproxy not in __agent_host.paths
+
 - name: Install the system packages that the agent needs
   warren.core.warren_packages:
     names: "{{ __agent_packages }}"
+    optional: "{{ __agent_optional_packages }}"
     source: >-
       {{ warren_bundle_host_dir ~ '/debs/' ~ __agent_host.release if warren_bundle else omit }}
-  when: __agent_packages | warren.core.missing_packages(__agent_host, warren_bundle) | length > 0
+  when: >-
+    (__agent_packages + __agent_optional_packages | list)
+    | warren.core.missing_packages(__agent_host, warren_bundle) | length > 0
 
 # The portable runtime has no nft, because the sets of a newer nft crash the host's own.
 - name: Install nftables with apt

@@ -3,13 +3,21 @@ __agent_answers: >-
   {{ lookup('warren.core.answers', warren_dns=true, warren_bind_paths=[], warren_agent_config={},
             warren_allow_privileged=false, warren_allow_capabilities=[], warren_allow_devices=[],
             warren_allow_sysctls=[], warren_allow_apparmor_profiles=[],
-            warren_allow_host_network=false, warren_gateway_names=[]) }}
+            warren_allow_host_network=false, warren_gateway_names=[], warren_node_proxies=true) }}
 __agent_host: "{{ ansible_facts.warren_host }}"
 __agent_runtime: "{{ ansible_facts.warren_host.runtime }}"
 __agent_is_portable: "{{ __agent_runtime.name == 'portable' }}"
 __agent_has_wheels: "{{ warren_bundle | length > 0 or __agent_is_portable }}"
 __agent_packages: >-
   {{ ['conntrack', 'iproute2', 'nftables'] + ([] if warren_bundle else ['python3-venv']) }}
+# On an ingress node, the ingress role upgrades the package, because it must also reload its proxy.
+__agent_installs_haproxy: >-
+  {{ __agent_answers.warren_node_proxies
+     and not (__agent_is_portable or __agent_host.edge or __agent_host.own_haproxy) }}
+__agent_optional_packages: "{{ {'haproxy': __agent_without_haproxy} if __agent_installs_haproxy else {} }}"
+__agent_without_haproxy: >-
+  without it, {{ inventory_hostname }} gets no task with a proxy: make the package available, or set
+  warren_node_proxies to false
 # A node keeps its setting, because it may depend on keepalives for a reason that Warren cannot detect.
 __agent_keepalive_peers: >-
   {{ warren_keepalive_peers or

@@ -2,6 +2,8 @@
 # Whether this host serves the routes of services on ports 80 and 443. By default, hosts in the warren_edges
 # group do. Set it to `true` for all hosts to make every node an ingress node.
 warren_ingress: "{{ 'warren_edges' in group_names }}"
+# Whether to install HAProxy for the service mesh, so that the host can run tasks with a proxy.
+warren_node_proxies: true
 
 # The name of the cluster and of its context on the control node.
 warren_cluster_name: warren

@@ -32,6 +32,10 @@ argument_specs:
     author: [The Warren authors]
     options:
       warren_ingress: *ingress
+      warren_node_proxies:
+        description: Whether to install HAProxy for the service mesh, so that the host can run tasks with a proxy.
+        type: raw
+        default: true
       warren_cluster_name:
         description: The name of the cluster and of its context on the control node.
         type: str

@@ -9,20 +9,22 @@
     - __ingress_stopped is failed
     - "'Could not find the requested service' not in __ingress_stopped.msg"
 
-# The unit must also be disabled, or it would start at boot.
+# This role or the agent role has masked the unit. It must also be disabled, or it would start at boot.
 - name: Unmask and disable the distribution's HAProxy unit
   ansible.builtin.shell:
     cmd: |
+      [ -e /etc/systemd/system/warren-edge.service ] || [ -e /opt/warren/venv ] || exit 0
       if [ "$(readlink {{ __ingress_package_unit }})" = /dev/null ]; then
         rm {{ __ingress_package_unit }}
         systemctl daemon-reload
         systemctl --quiet disable haproxy.service
         echo changed
       fi
-    removes: /etc/systemd/system/warren-edge.service
   register: __ingress_package
   changed_when: "'changed' in __ingress_package.stdout | default('')"
-  when: ansible_facts.warren_host.runtime.name | default('system') == 'system'
+  when:
+    - ansible_facts.warren_host.runtime.name | default('system') == 'system'
+    - not __ingress_keeps_mask | default(false)
 
 - name: Remove the ingress files, including certificate keys
   warren.core.warren_files:

@@ -25,4 +25,6 @@
 
 - name: Remove the ingress proxy from a former ingress node
   ansible.builtin.include_tasks: absent.yml
+  vars:
+    __ingress_keeps_mask: "{{ lookup('warren.core.answers', warren_node_proxies=true).warren_node_proxies }}"
   when: ansible_facts.warren_host.edge and not __ingress_enabled

@@ -25,6 +25,8 @@ warren_manage_firewall: true
 warren_firewall_zones: []
 # Whether this host serves the routes of services on ports 80 and 443.
 warren_ingress: "{{ 'warren_edges' in group_names }}"
+# Whether to install HAProxy for the service mesh, so that the host can run tasks with a proxy.
+warren_node_proxies: true
 # The address at which other nodes reach this host: an IPv4 address, or a name that the host can resolve.
 warren_advertise_address: "{{ ansible_host | default(inventory_hostname) }}"
 # The node name of this host. It must be a DNS label.

@@ -64,6 +64,10 @@ argument_specs:
         description: Whether this host serves the routes of services on ports 80 and 443.
         type: raw
         default: "{{ 'warren_edges' in group_names }}"
+      warren_node_proxies:
+        description: Whether to install HAProxy for the service mesh, so that the host can run tasks with a proxy.
+        type: raw
+        default: true
       warren_advertise_address:
         description: >-
           The address at which other nodes reach this host: an IPv4 address, or a name that the host can resolve.

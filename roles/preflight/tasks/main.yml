@@ -13,6 +13,7 @@
     tcp_ports: "{{ __preflight_manager_ports if 'warren_managers' in group_names else [] }}"
     udp_ports: ["{{ warren_cluster_mesh_port }}"]
     edge: "{{ __preflight_options.warren_ingress }}"
+    proxies: "{{ __preflight_options.warren_node_proxies }}"
     networks: "{{ __preflight_networks }}"
     extra_task_networks: "{{ __preflight_options.warren_cluster_extra_task_networks }}"
     packages: "{{ __preflight_packages + (['haproxy'] if __preflight_options.warren_ingress else []) }}"

@@ -2,7 +2,7 @@
 __preflight_options: >-
   {{ lookup('warren.core.answers', warren_preflight_releases=['bookworm', 'trixie'],
             warren_cluster_extra_task_networks=[], warren_manage_firewall=true, warren_firewall_zones=[],
-            warren_ingress='warren_edges' in group_names) }}
+            warren_ingress='warren_edges' in group_names, warren_node_proxies=true) }}
 __preflight_public_ports: >-
   {{ [warren_cluster_api_port, warren_cluster_join_port]
      + ([warren_gateway_port] if warren_gateway_port | int else []) }}

@@ -3,10 +3,12 @@
 The real apt resolves package lists that these tests create. It changes nothing.
 """
 
+import re
 import subprocess
 import sys
 import time
 from collections.abc import Iterator
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -83,6 +85,42 @@ def test_a_package_that_would_remove_others_is_rejected_with_their_names(host: a
 
 def test_a_package_without_conflicts_is_in_the_plan(host: apt.Apt) -> None:
     assert host.plan(["tini"]) == apt.InstallPlan(installs=("tini",), removes=())
+
+
+@pytest.mark.parametrize(
+    ("extra", "reason"), [("haproxy", "Unable to locate package"), ("containerd", "would remove")]
+)
+def test_an_optional_package_that_cannot_be_installed_causes_a_warning(
+    host: apt.Apt, extra: str, reason: str
+) -> None:
+    warnings: list[str] = []
+
+    changed = warren_packages.install_with_fallback(
+        ["tini", extra], {extra: "no proxies"}, partial(planned, host), warnings.append
+    )
+
+    (warning,) = warnings
+    assert changed == ["tini"]
+    assert re.fullmatch(rf"could not install {extra} \(.*{reason}.*\); no proxies", warning)
+
+
+def test_an_optional_package_is_installed_with_the_others(host: apt.Apt) -> None:
+    changed = warren_packages.install_with_fallback(
+        ["tini"], {"tini": ""}, partial(planned, host), pytest.fail
+    )
+
+    assert changed == ["tini"]
+
+
+def test_a_missing_required_package_fails_without_blaming_an_optional_one(host: apt.Apt) -> None:
+    with pytest.raises(apt.AptError, match="nftables"):
+        warren_packages.install_with_fallback(
+            ["nftables", "tini"], {"tini": ""}, partial(planned, host), pytest.fail
+        )
+
+
+def planned(host: apt.Apt, names: list[str]) -> list[str]:
+    return list(host.plan(names).installs)
 
 
 def test_a_held_or_provided_package_counts_as_installed() -> None:
