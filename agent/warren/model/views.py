@@ -180,6 +180,8 @@ class RolloutActed:
     view: RolloutView
     plan: tuple[str, ...] = ()
     """The plan, for a rollback to an earlier revision."""
+    warnings: tuple[str, ...] = ()
+    """The problems that a rollback leaves behind, such as a caller that is locked out."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
