@@ -1,0 +1,101 @@
+"""Reports workload identities as plain data, and waits for a rotation of their CA."""
+
+import time
+from collections.abc import Callable
+from datetime import datetime, timedelta
+from typing import Any
+
+from warren.client.identity_calls import IdentityCalls
+from warren.client.reports import time_text
+from warren.model.errors import DeadlineExceeded, Unavailable, WaitFailed
+from warren.model.identity_ca import IdentityCaPhase, IdentityCaView, IdentityView
+from warren.model.units import format_duration
+
+_POLL_INTERVAL = 0.3
+
+
+def ca_report(view: IdentityCaView) -> dict[str, Any]:
+    """Returns the identity CA's certificates and status, never its key."""
+    rotation = {
+        "phase": view.phase.value,
+        "overlap_until": _time(view.overlap_until),
+        "nodes_left": list(view.nodes_left),
+    }
+    return {
+        "exists": bool(view.certificates),
+        "trust_domain": view.trust_domain,
+        "lifetime": format_duration(view.lifetime),
+        "certificates": view.certificates,
+        "fingerprint": view.fingerprint,
+        "created_at": _time(view.created_at),
+        "expires_at": _time(view.expires_at),
+        "rotation": None if view.phase is IdentityCaPhase.STABLE else rotation,
+        "warnings": list(view.warnings),
+    }
+
+
+def report(view: IdentityView) -> dict[str, Any]:
+    """Returns the identity of a task."""
+    return {
+        "name": view.task,
+        "task_id": view.task_id,
+        "service": view.service,
+        "node": view.node,
+        "spiffe_id": view.spiffe_id,
+        "state": view.state.value,
+        "issued_at": _time(view.issued_at),
+        "expires_at": _time(view.expires_at),
+        "problem": view.problem,
+    }
+
+
+def rotation_status(view: IdentityCaView) -> str:
+    """Returns what a rotation is waiting for, or "" if none is in progress."""
+    nodes = ", ".join(view.nodes_left) or "none"
+    match view.phase:
+        case IdentityCaPhase.STABLE:
+            return ""
+        case IdentityCaPhase.TRUST if view.overlap_until and not view.nodes_left:
+            return f"the new CA starts signing at {view.overlap_until:%Y-%m-%d %H:%M} UTC"
+        case IdentityCaPhase.TRUST:
+            return f"nodes whose tasks do not trust the new CA yet: {nodes}"
+        case IdentityCaPhase.REISSUE:
+            return f"nodes whose tasks have no certificate from the new CA yet: {nodes}"
+        case IdentityCaPhase.RETIRE:
+            return f"nodes whose tasks still trust the old CA: {nodes}"
+
+
+def wait_rotated(
+    client: IdentityCalls,
+    *,
+    overlap: timedelta,
+    timeout: timedelta,
+    on_progress: Callable[[str], None] = lambda _: None,
+) -> IdentityCaView:
+    """Waits until no rotation is in progress, and returns the CA.
+
+    If `overlap` does not fit within `timeout`, this returns once all tasks trust the new CA. Raises
+    WaitFailed with the nodes that are behind. The cluster continues the rotation.
+    """
+    deadline, shown = time.monotonic() + timeout.total_seconds(), ""
+    while True:
+        try:
+            view = client.get_identity_ca()
+        except (Unavailable, DeadlineExceeded) as error:
+            reason = error.message
+        else:
+            is_trusted = view.phase is IdentityCaPhase.TRUST and not view.nodes_left
+            if view.phase is IdentityCaPhase.STABLE or (is_trusted and overlap >= timeout):
+                return view
+            reason = rotation_status(view)
+            if reason != shown and (view.nodes_left or view.overlap_until):
+                on_progress(shown := reason)
+        if time.monotonic() > deadline:
+            raise WaitFailed(
+                f"identity CA rotation not finished after {format_duration(timeout)}: {reason}"
+            )
+        time.sleep(_POLL_INTERVAL)
+
+
+def _time(moment: datetime | None) -> str | None:
+    return time_text(moment) if moment is not None else None
