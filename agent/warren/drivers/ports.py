@@ -5,7 +5,15 @@ idempotent, so a worker that crashed during a call can repeat it.
 """
 
 import socket
-from collections.abc import AsyncGenerator, AsyncIterable, Callable, Collection, Mapping, Sequence
+from collections.abc import (
+    AsyncGenerator,
+    AsyncIterable,
+    Awaitable,
+    Callable,
+    Collection,
+    Mapping,
+    Sequence,
+)
 from contextlib import AbstractAsyncContextManager
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
@@ -26,6 +34,8 @@ from warren.model.ingress import ProxyConfig
 from warren.model.instances import Instance as Instance
 from warren.model.instances import InstanceState as InstanceState
 from warren.model.nodes import HeldPort as HeldPort
+from warren.model.proxy_plans import DesiredProxy
+from warren.model.proxy_stats import ProxyStats
 from warren.model.pushed_images import ImageBlob
 from warren.model.rollouts import Analysis
 from warren.model.secrets import FileKey, TaskFile
@@ -797,6 +807,37 @@ class Ingress(Protocol):
 
     async def figures(self) -> IngressStats:
         """Returns the statistics, which are empty while the proxy is not running."""
+
+
+class Proxies(Protocol):
+    """The sidecar proxies of a node's tasks. They keep running without the agent.
+
+    `apply` and `statistics` raise ProxyUnreachable if the proxy does not run or respond.
+    """
+
+    async def prepare(self, task_id: str, desired: DesiredProxy) -> Mount:
+        """Writes the files from which the proxy starts, and returns their directory.
+
+        It holds the task's key and the proxy's sockets, so no other container may mount it.
+        """
+
+    async def apply(
+        self, task_id: str, desired: DesiredProxy, load_rules: Callable[[], Awaitable[None]]
+    ) -> None:
+        """Serves exactly this state. After it returns, no new call reaches a removed endpoint.
+
+        It updates the files even if it raises. Without a change, it only checks that the proxy
+        responds. `load_rules` runs the driver's `rules_command` in the proxy's container.
+        """
+
+    async def statistics(self, task_id: str) -> ProxyStats:
+        """Returns the counters of the proxy's current process."""
+
+    def remove(self, task_id: str) -> None:
+        """Deletes the files of a proxy that no longer runs."""
+
+    def task_ids(self) -> frozenset[str]:
+        """Returns the IDs of the tasks that have proxy files."""
 
 
 # These names were released and remain as aliases.

@@ -17,6 +17,7 @@
      └─ DriverError             a system behind a driver failed
          ├─ PartlyApplied       some items were rejected; the rest was applied
          ├─ RuntimeUnavailable  the container runtime does not respond        (transient)
+         ├─ ProxyUnreachable    a task's proxy does not run or respond        (transient)
          ├─ AuthorityUnavailable  the ACME CA is down, busy or not done yet   (transient)
          └─ ImageUnavailable    a pull failed: not found, denied, or registry down
              └─ CredentialsRefused  the registry rejected the credentials
@@ -111,6 +112,12 @@ class PartlyApplied(DriverError):
 
 class RuntimeUnavailable(DriverError):
     """The container runtime does not respond."""
+
+    transient: ClassVar[bool] = True
+
+
+class ProxyUnreachable(DriverError):
+    """A task's proxy does not run or does not respond."""
 
     transient: ClassVar[bool] = True
 

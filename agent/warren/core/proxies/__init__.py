@@ -1,0 +1,1 @@
+"""Decides which calls the sidecar proxy of each task accepts and makes."""

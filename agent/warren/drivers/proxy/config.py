@@ -1,0 +1,248 @@
+"""Renders the HAProxy configuration of a task's proxy, for HAProxy 2.6 and 3.0 alike.
+
+Endpoints, weights, callers and the certificate can change at runtime. Everything else is the
+configuration's *structure*, and changes by a reload. A process knows the digest of its structure,
+so that a new agent can adopt it. docs/design/service-mesh.md explains the settings.
+"""
+
+import hashlib
+from collections.abc import Iterator
+from dataclasses import dataclass
+from functools import cache, lru_cache
+
+from warren.drivers.edge.syntax import quote, section
+from warren.drivers.proxy import header_case, policies, servers
+from warren.model.identities import TaskIdentity, proxy_domain
+from warren.model.proxies import CALLER_HEADER, INBOUND_PORT, AppProtocol, TrafficPolicy
+from warren.model.proxy_plans import ANY_CALLER, DesiredProxy, Listener, ProxyLayout, port_label
+from warren.model.services import Port
+
+DIRECTORY = "/run/warren/proxy"
+"""The directory in which the proxy's container finds its files and creates its sockets."""
+CONFIG, CERTIFICATE, CA, CALLERS = "haproxy.cfg", "identity.pem", "ca.pem", "callers.acl"
+ADMIN_SOCKET, MASTER_SOCKET = "admin.sock", "master.sock"
+STRUCTURE_VARIABLE, CERTIFICATE_VARIABLE = "proc.structure", "proc.certificate"
+UID = 65006
+"""The user and group of HAProxy's workers, which can neither read nor write the directory."""
+
+_HEADER_BYTES = 32_768
+_REWRITE_BYTES = 1024
+_CACHED_SECTIONS = 1024
+"""The tasks of a service usually have equal sections, and few change at a time."""
+_HTTP2 = (AppProtocol.HTTP2, AppProtocol.GRPC)
+_TLS_FILES = f"crt {CERTIFICATE} ca-file {CA} verify required"
+_CONNECTIONS = (
+    "timeout connect 3s",
+    # This is HAProxy's longest timeout. TCP keepalives detect a peer that is gone.
+    *(f"timeout {each} 24d" for each in ("client", "server", "tunnel")),
+    "option clitcpka",
+    "option srvtcpka",
+    "retries 0",
+)
+_HTTP_CLIENTS = (
+    "timeout http-keep-alive 1h",
+    # Without this, a reload closes idle connections just as their clients send a request.
+    "option idle-close-on-response",
+    "option h1-case-adjust-bogus-client",
+)
+_HTTP_SERVERS = ("option abortonclose", "option h1-case-adjust-bogus-server", "http-reuse always")
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RenderedConfig:
+    """The text of a configuration, and the digest of its structure."""
+
+    text: str
+    structure: str
+
+
+def render(desired: DesiredProxy, layout: ProxyLayout) -> RenderedConfig:
+    """Renders the configuration that HAProxy reads at each start and reload."""
+    plan, settings = desired.plan, desired.settings
+    sizes = (f"nbthread {settings.threads}", f"maxconn {settings.max_connections}")
+    head = section("global", sizes) + _common() + _inbound(plan.service, plan.ports, plan.policy)
+    outbound = [
+        _outbound(desired.cluster_id, servers.backend_name(name), listener)
+        for name, listener in layout.items()
+        if listener.local_port
+    ]
+    # Replacing the CA through the runtime API crashes HAProxy, so it is part of the structure.
+    fixed = (head, desired.identity.trusted_cas, *policies.files().values())
+    structure = _digest("".join((*fixed, *(each.structure for each in outbound))))
+    variables = (
+        f"set-var {STRUCTURE_VARIABLE} str({structure})",
+        f"set-var {CERTIFICATE_VARIABLE} str({certificate_digest(desired.identity)})",
+    )
+    text = "".join((section("global", variables), head, *(each.text for each in outbound)))
+    return RenderedConfig(text=text, structure=structure)
+
+
+def certificate_digest(identity: TaskIdentity) -> str:
+    """Returns the value of `CERTIFICATE_VARIABLE` in a process that uses this certificate."""
+    return _digest(identity.certificate)
+
+
+def certificate_file(identity: TaskIdentity) -> str:
+    """Returns the certificate and its key without empty lines, which end a runtime command."""
+    lines = (*identity.certificate.splitlines(), *identity.key.splitlines())
+    return "".join(f"{line}\n" for line in lines if line)
+
+
+def _digest(text: str) -> str:
+    return hashlib.sha256(text.encode()).hexdigest()[:16]
+
+
+@cache
+def _common() -> str:
+    lines = (
+        "default-path config",
+        f"uid {UID}",
+        f"gid {UID}",
+        f"stats socket {DIRECTORY}/{ADMIN_SOCKET} mode 600 level admin",
+        f"tune.bufsize {_HEADER_BYTES + _REWRITE_BYTES}",
+        f"tune.maxrewrite {_REWRITE_BYTES}",
+        "tune.http.maxhdr 256",
+        "tune.h2.max-concurrent-streams 1000",
+        # By default, a busy proxy closes idle connections, and pays a handshake for each request.
+        "tune.pool-low-fd-ratio 80",
+        "tune.pool-high-fd-ratio 90",
+        "tune.ssl.cachesize 0",
+        "ssl-default-bind-options ssl-min-ver TLSv1.3 no-tls-tickets",
+        "ssl-default-server-options ssl-min-ver TLSv1.3 no-tls-tickets",
+        *header_case.directives(),
+        *policies.global_lines(),
+    )
+    return (
+        section("global", lines)
+        + section("defaults tcp", ("mode tcp", *_CONNECTIONS))
+        + section("defaults http", ("mode http", *_CONNECTIONS, *_HTTP_CLIENTS, *_HTTP_SERVERS))
+        + policies.sections()
+    )
+
+
+def _is_http(port: Port) -> bool:
+    return port.app_protocol is not AppProtocol.TCP
+
+
+def _defaults(port: Port) -> str:
+    return "from http" if _is_http(port) else "from tcp"
+
+
+def _protocol(port: Port) -> str:
+    return " proto h2" if port.app_protocol in _HTTP2 else ""
+
+
+def _target(port: Port) -> str:
+    """Returns the port of a server's address. Without one, HAProxy uses the called port."""
+    return "" if port.target_end else f":{port.target}"
+
+
+# ---------------------------------------------------------------- inbound
+
+
+@lru_cache(_CACHED_SECTIONS)
+def _inbound(service: str, ports: tuple[Port, ...], policy: TrafficPolicy) -> str:
+    backends = (
+        section(f"backend in.{port_label(port)} {_defaults(port)}", _application(port, policy))
+        for port in ports
+    )
+    frontend = section("frontend inbound from tcp", _inbound_frontend(service, ports))
+    return frontend + "".join(backends)
+
+
+def _inbound_frontend(service: str, ports: tuple[Port, ...]) -> Iterator[str]:
+    yield f"bind :{INBOUND_PORT} ssl {_TLS_FILES}"
+    yield "tcp-request session set-var(sess.caller) ssl_c_s_dn(CN)"
+    yield "tcp-request session set-var(sess.expires) ssl_c_notafter"
+    yield "tcp-request session set-var(sess.port) ssl_fc_sni,field(1,.),field(1,-)"
+    yield f"acl allowed var(sess.caller) -m str -f {CALLERS}"
+    yield f"acl allowed str({ANY_CALLER}) -m str -f {CALLERS}"
+    for port in ports:
+        if _is_http(port):
+            # HAProxy detects HTTP/2, so the caller's idea of the protocol need not be current.
+            yield f"tcp-request content switch-mode http if {_is_called(port)}"
+            yield f"tcp-request content accept if {_is_called(port)}"
+        else:
+            yield f"tcp-request content accept if {_is_called(port)} allowed"
+            yield f"tcp-request content reject if {_is_called(port)}"
+    yield "tcp-request content reject"
+    if any(map(_is_http, ports)):
+        yield from _HTTP_CLIENTS
+        yield from _authorization(service)
+    for port in ports:
+        yield f"use_backend in.{port_label(port)} if {_is_called(port)}"
+
+
+def _is_called(port: Port) -> str:
+    return f"{{ var(sess.port) -m int {port_label(port).replace('-', ':')} }}"
+
+
+def _authorization(service: str) -> Iterator[str]:
+    """Checks each request, because a connection can outlast a permission or a certificate."""
+    denied = policies.refusal(f"%[var(sess.caller)] is not in the allow_from of {service}.")
+    yield f"{denied} unless allowed"
+    expired = policies.refusal("The certificate of %[var(sess.caller)] has expired.")
+    yield f"{expired} if {{ date,utime(%y%m%d%H%M%SZ),strcmp(sess.expires) gt 0 }}"
+    # CGI and WSGI give both spellings the same variable.
+    yield f"http-request del-header {CALLER_HEADER.replace('-', '_')}"
+    yield f"http-request set-header {CALLER_HEADER} %[var(sess.caller)]"
+
+
+def _application(port: Port, policy: TrafficPolicy) -> Iterator[str]:
+    if port.target_end:
+        yield "tcp-request content set-dst-port var(sess.port)"
+    yield from policies.inbound(port.app_protocol, policy)
+    # 0.0.0.0 is the address that the caller connected to. Applications may trust loopback.
+    options = f"{_protocol(port)} {policies.inbound_server(policy)}"
+    yield f"server application 0.0.0.0{_target(port)}{options}"
+
+
+# ---------------------------------------------------------------- outbound
+
+
+@lru_cache(_CACHED_SECTIONS)
+def _outbound(cluster_id: str, name: str, listener: Listener) -> RenderedConfig:
+    port, defaults = listener.port, _defaults(listener.port)
+    head = section(f"frontend {name} {defaults}", _outbound_frontend(name, listener))
+    if _is_http(port):
+        vip = f"server vip {listener.vip}{_target(port)}{_protocol(port)}"
+        head += section(f"backend successor.{name} {defaults}", ("http-reuse never", vip))
+    head += section(f"backend {name} {defaults}", _outbound_backend(name, listener))
+    mtls = f":{INBOUND_PORT} {_mtls_options(cluster_id, listener)}"
+    fixed, lines = [head], [head]
+    for slot in servers.slots(listener):
+        suffix = mtls if slot.is_mtls else _target(port)
+        address, state = "127.0.0.2", "disabled"
+        if slot.server is not None:
+            address, state = slot.server.address, f"weight {slot.server.weight}"
+        fixed.append(f"{slot.name}{suffix}")
+        lines.append(f"    server {slot.name} {address}{suffix} {state}\n")
+    return RenderedConfig(text="".join(lines), structure=_digest("".join(fixed)))
+
+
+def _outbound_frontend(name: str, listener: Listener) -> Iterator[str]:
+    yield f"bind 127.0.0.1:{listener.local_port}"
+    if _is_http(listener.port):
+        # The servers of an old process can no longer be updated, so it calls the virtual IP as the
+        # application does. That reaches the current process, or the kernel's load balancer.
+        yield f"use_backend successor.{name} if {{ stopping }}"
+    yield f"default_backend {name}"
+
+
+def _outbound_backend(name: str, listener: Listener) -> Iterator[str]:
+    by_source = ("balance source", "hash-type consistent")
+    yield from by_source if listener.by_source else ("balance roundrobin",)
+    yield from policies.outbound(name, listener.port.app_protocol, listener.policy)
+    if _is_http(listener.port):
+        yield f"default-server pool-purge-delay 30s{_protocol(listener.port)}"
+
+
+def _mtls_options(cluster_id: str, listener: Listener) -> str:
+    """Returns the TLS options. HAProxy checks the callee's certificate against the server name.
+
+    It reuses a connection only for the same name. The name includes the digest of the task's own
+    certificate, so that a busy connection is replaced before that certificate expires.
+    """
+    port = "dst_port" if listener.port.target_end else f"str({listener.port.target})"
+    name = f"{port},concat(-,{CERTIFICATE_VARIABLE},.{proxy_domain(cluster_id, listener.callee)})"
+    return f"ssl {_TLS_FILES} no-ssl-reuse sni {quote(name)}"
