@@ -1,7 +1,7 @@
 """Simulates workers for an in-memory manager. Tasks have no containers.
 
 A task's image name selects its behavior: `fails` exits immediately, `hangs` never finishes pulling,
-and any other runs and writes log lines periodically.
+and any other runs and writes log lines periodically. Proxies report the calls in `CALLS`.
 """
 
 import asyncio
@@ -13,8 +13,10 @@ from datetime import UTC, datetime
 
 from warren.api import convert, warren_pb2
 from warren.core.assignment_deltas import apply_delta
+from warren.core.traffic import call_counts
 from warren.model.assignments import Assignment, AssignmentDelta
 from warren.model.nodes import NodeRole
+from warren.model.proxy_stats import CallCounts, OutboundStats, ProxyStats
 from warren.model.tasks import DesiredState, Task, TaskState, TaskStatus
 from warren.state import commands
 from warren.testing.builders import a_node
@@ -24,6 +26,12 @@ from tests.unit.manager.manager_kit import RunningManager, ScriptedWorker
 HEARTBEAT = 1.0
 BETWEEN_LINES = 0.2
 BETWEEN_SESSIONS = 0.2
+CALLS = {
+    "storefront": (("catalog", 8080, 120, 0), ("checkout", 9090, 18, 0)),
+    "checkout": (("catalog", 8080, 9, 0), ("payments", 8080, 20, 1), ("postgres", 5432, 0, 0)),
+    "catalog": (("postgres", 5432, 1, 0),),
+}
+"""The callee, port, calls and failures that each proxy of a service counts in one second."""
 
 
 class Host:
@@ -72,6 +80,8 @@ class Host:
                 case "logs":
                     number = message.logs.request_id
                     self._writers[number] = asyncio.create_task(self._write(message.logs))
+                case "measure_calls":
+                    self._worker.say(calls=self._calls(message.measure_calls))
                 case "cancel":
                     if writer := self._writers.pop(message.cancel.request_id, None):
                         writer.cancel()
@@ -88,6 +98,16 @@ class Host:
         if reports:
             self._worker.say(status=warren_pb2.StatusReport(tasks=reports))
         self._worker.say(carried=warren_pb2.Carried(index=assignment.index))
+
+    def _calls(self, command: warren_pb2.CallsCommand) -> warren_pb2.CallsAnswer:
+        assert self._assignment is not None
+        tasks = {t.id: t.service for t in self._assignment.tasks if t.service in command.services}
+        before, after = (
+            {task_id: _stats(service, seconds) for task_id, service in tasks.items()}
+            for seconds in (0, 1)
+        )
+        calls = convert.to_message(call_counts.between(before, after, tasks, 1))
+        return warren_pb2.CallsAnswer(request_id=command.request_id, calls=calls)
 
     def _fate(self, task: Task) -> TaskStatus:
         if task.desired is not DesiredState.RUNNING:
@@ -129,6 +149,25 @@ class Host:
                 return
             if number >= 10:
                 await asyncio.sleep(BETWEEN_LINES)
+
+
+def _stats(service: str, seconds: int) -> ProxyStats:
+    """Returns the counters of a proxy at that time. A callee with failures has an ejected task."""
+    outbound = []
+    for callee, port, rate, failures in CALLS.get(service, ()):
+        calls, failed = rate * seconds, failures * seconds
+        buckets = (0, calls // 2, calls - calls // 2 - 2 * failed, 0, 0, 0, 2 * failed)
+        counts = CallCounts(
+            calls=calls,
+            failures=failed,
+            retries=2 * failed,
+            latency_buckets=() if port == 5432 else buckets,
+        )
+        ejected = ("10.88.1.3",) if failures else ()
+        outbound.append(
+            OutboundStats(callee=callee, port=port, counts=counts, active=2, ejected=ejected)
+        )
+    return ProxyStats(outbound=tuple(outbound))
 
 
 @asynccontextmanager

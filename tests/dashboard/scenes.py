@@ -7,6 +7,7 @@ from contextlib import asynccontextmanager
 from datetime import timedelta
 
 from warren.api import warren_pb2
+from warren.model import manifest
 from warren.model.rollouts import CanaryStep, Strategy, UpdatePolicy
 from warren.model.services import Port
 from warren.testing.builders import a_spec
@@ -40,6 +41,29 @@ async def a_scene(words: str = "") -> AsyncIterator[Site]:
         await until(site, "shop")
         await site.apply(a_spec("web", image="registry.example/web:2"))
         await waiting(site, "web")
+        yield site
+
+
+@asynccontextmanager
+async def a_mesh_scene() -> AsyncIterator[Site]:
+    """Yields a shop whose services call each other, most of them through proxies."""
+    http, grpc = {"target": 8080, "protocol": "http"}, {"target": 9090, "protocol": "grpc"}
+    proxied = {"proxy": True, "replicas": 2}
+    services = {
+        "storefront": proxied,
+        "reports": {},
+        "catalog": proxied | {"ports": [http], "allow_from": ["storefront", "checkout"]},
+        "checkout": proxied | {"ports": [grpc], "allow_from": ["storefront"], "mtls": "strict"},
+        "payments": proxied | {"ports": [http], "allow_from": ["checkout"]},
+        "postgres": {"proxy": True, "ports": [{"target": 5432}]}
+        | {"allow_from": ["catalog", "checkout", "reports"]},
+        "sessions": {"ports": [{"target": 6379}], "allow_from": ["storefront"]},
+    }
+    async with a_site() as site, hosts(site.manager, 2):
+        for name, keys in services.items():
+            spec, fields = manifest.parse_service({"name": name, "image": "shop:1", **keys})
+            await site.apply(spec, *fields)
+        await until(site, *services)
         yield site
 
 

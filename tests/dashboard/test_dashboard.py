@@ -13,12 +13,12 @@ from warren.model.jobs import JobPolicy
 from warren.model.services import ServiceSpec
 from warren.model.stores import StoreEngine
 from warren.state.commands import AddNode
-from warren.testing.builders import a_node, a_portable_runtime
+from warren.testing.builders import a_node, a_portable_runtime, a_spec
 
 from tests.dashboard import journeys
 from tests.dashboard.browser import Tab, picture, tab
 from tests.dashboard.conftest import HOSTILE
-from tests.dashboard.scenes import a_scene, sign_in
+from tests.dashboard.scenes import a_mesh_scene, a_scene, sign_in
 from tests.unit.device_kit import a_gpu_node
 from tests.unit.manager.gateway.gateway_kit import PORT, Site, a_site
 
@@ -44,6 +44,10 @@ WRITTEN = {
     "logs": ".log p",
 }
 """The selector of the element that shows user-provided text on each screen."""
+OVERLAPS = """all => all.map(each => each.getBBox()).flatMap((one, at, boxes) =>
+  boxes.slice(0, at).filter(other => one.x < other.x + other.width && other.x < one.x + one.width &&
+    one.y < other.y + other.height && other.y < one.y + one.height)).length"""
+"""The function that counts the pairs of SVG elements that overlap."""
 
 
 async def test_a_job_whose_last_run_failed_is_shown(chrome: Browser) -> None:
@@ -99,6 +103,54 @@ async def test_the_nodes_screen_shows_devices_and_their_problems(chrome: Browser
         await expect(opened.page.locator("td[data-name=Devices]")).to_have_text(
             ["", "nvidia.com/gpu: 0 of 2", "CDI spec a: bad"]
         )
+
+
+async def test_the_graph_shows_calls_and_leads_to_services_by_keyboard(chrome: Browser) -> None:
+    """This must also run before the first test that uses `site`."""
+    async with a_mesh_scene() as site, tab(chrome, await sign_in(site)) as opened:
+        page = opened.page
+        await page.get_by_role("link", name="Traffic").click()
+        for name in (
+            "checkout calls payments: mTLS · 40/s · 95% ok · 75 ms · 1 ejected",
+            "storefront calls sessions: plaintext · not measured",
+        ):
+            await expect(page.get_by_role("img", name=name, exact=True)).to_be_visible()
+
+        await page.locator(".graph").get_by_role("link", name="reports").focus()
+        await expect(page.locator(".graph .arrow:not(.dimmed)")).to_have_count(1)
+        await page.get_by_text("failing", exact=True).click()
+        await expect(page.locator(".graph a text")).to_have_text(["checkout", "payments"])
+        await to(page, "link", "checkout")
+        await page.keyboard.press("Enter")
+
+        await expect(page.locator("h1")).to_be_focused()
+        await expect(page.locator("td[data-name=Caller]")).to_have_text(["storefront"])
+        callees = ["catalog", "payments", "postgres"]
+        await expect(page.locator("td[data-name=Callee]")).to_have_text(callees)
+        await expect(page.locator("dl")).to_contain_text("strict mTLS")
+        assert opened.complaints == []
+
+
+async def test_a_large_graph_with_cycles_has_no_overlaps_and_can_be_filtered(
+    chrome: Browser,
+) -> None:
+    """This must also run before the first test that uses `site`."""
+    names = [f"s{number}" for number in range(199)] + ["x" * 63]
+    async with a_site() as site, tab(chrome, await sign_in(site), phone=True) as opened:
+        page = opened.page
+        for number, name in enumerate(names):
+            callers = tuple({names[number // 3], names[number * 7 % 200]} - {name})
+            await site.apply(a_spec(name, replicas=0, allow_from=callers), "replicas", "allow_from")
+        await expect(page.locator("header .name")).to_be_attached()
+
+        await page.goto(f"{site.base}/traffic")
+
+        await expect(page.locator(".graph .arrow")).to_have_count(60)
+        assert await page.locator(".graph rect, .graph .arrow text").evaluate_all(OVERLAPS) == 0
+        await page.get_by_label("Service", exact=True).fill("S66")
+        await expect(page.locator(".graph a")).to_have_count(6)
+        assert await page.evaluate("document.documentElement.scrollWidth") == 390
+        assert opened.complaints == []
 
 
 async def test_a_sign_in_link_works_once_and_the_session_survives_a_reload(
@@ -279,6 +331,10 @@ async def test_pictures_for_the_docs(chrome: Browser, pictures: Path | None) -> 
                 await page.locator(WRITTEN[screen]).first.wait_for()
                 await page.wait_for_timeout(500)
                 (pictures / f"{screen}.webp").write_bytes(await picture(page))
+    async with a_mesh_scene() as site, tab(chrome, await sign_in(site)) as opened:
+        await opened.page.get_by_role("link", name="Traffic").click()
+        await opened.page.locator(".graph").wait_for()
+        (pictures / "traffic.webp").write_bytes(await picture(opened.page))
 
 
 async def listen(site: Site, port: int) -> None:

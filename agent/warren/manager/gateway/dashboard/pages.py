@@ -23,6 +23,7 @@ VIEWS = (
     "/services",
     "/services/{name}",
     "/services/{name}/rollout",
+    "/traffic",
     "/events",
     "/logs",
 )

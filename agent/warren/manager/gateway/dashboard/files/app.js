@@ -6,6 +6,7 @@ import {Overview} from "./overview.js";
 import {Services} from "./services.js";
 import {Service} from "./service.js";
 import {Rollout} from "./rollout.js";
+import {Traffic} from "./traffic.js";
 import {Nodes} from "./nodes.js";
 import {EventsView} from "./events.js";
 import {Logs} from "./logs.js";
@@ -15,11 +16,12 @@ const VIEWS = [
   [/^\/services$/, Services],
   [/^\/services\/([^/]+)$/, Service],
   [/^\/services\/([^/]+)\/rollout$/, Rollout],
+  [/^\/traffic$/, Traffic],
   [/^\/nodes$/, Nodes],
   [/^\/events$/, EventsView],
   [/^\/logs$/, Logs],
 ];
-const MENU = [["/", "Overview"], ["/services", "Services"], ["/nodes", "Nodes"],
+const MENU = [["/", "Overview"], ["/services", "Services"], ["/traffic", "Traffic"], ["/nodes", "Nodes"],
   ["/events", "Events"], ["/logs", "Logs"]];
 
 const currentLocation = () => ({path: location.pathname, search: location.search});
@@ -38,11 +40,12 @@ function useLocation() {
 function followLink(event) {
   const link = event.target.closest?.("a[href]");
   const modified = event.button || event.ctrlKey || event.metaKey || event.shiftKey || event.altKey;
-  if (!link || modified || link.target || link.hasAttribute("download")) return;
-  if (link.origin !== location.origin || link.hash) return;
+  if (!link || modified || link.hasAttribute("target") || link.hasAttribute("download")) return;
+  const url = new URL(link.getAttribute("href"), location.href);  // A link in an SVG has no URL properties.
+  if (url.origin !== location.origin || url.hash) return;
   event.preventDefault();
-  const changesPath = link.pathname !== location.pathname;
-  navigate(link.pathname + link.search);
+  const changesPath = url.pathname !== location.pathname;
+  navigate(url.pathname + url.search);
   if (changesPath) {
     scrollTo(0, 0);
     setTimeout(() => document.querySelector("h1")?.focus({preventScroll: true}));

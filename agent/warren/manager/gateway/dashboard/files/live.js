@@ -177,7 +177,8 @@ export function affects(change, kind, name) {
 
 // Fetches `path`, and refetches it after each change that matches `concerns`. The previous data
 // is kept until a newer response arrives. With `interval`, it also refetches periodically.
-export function useRead(path, concerns, interval = 0) {
+// `wait` is the time for which the manager waits on purpose, which is no sign that it is busy.
+export function useRead(path, concerns, interval = 0, wait = 0) {
   const [found, set] = useState({});
   useEffect(() => {
     let disposed = false, busy = false, due = false, timer = null, elapsed = 0;
@@ -193,7 +194,7 @@ export function useRead(path, concerns, interval = 0) {
         if (!disposed) set(before => ({...before, path, error}));
       }
       busy = false;
-      elapsed = performance.now() - startedAt;
+      elapsed = performance.now() - startedAt - wait;
       if (due && !disposed) scheduleRefetch();
     };
     const scheduleRefetch = () => {

@@ -2,6 +2,7 @@
 import {html} from "./preact.js";
 import {affects, useEvents, useRead} from "./live.js";
 import {Actions, Events, Pagination, ErrorNotice, State, Table, Time, Title, parseBytes, count, failureMessage, statusClass, pathSegment, query, serviceUrl, useQuery} from "./parts.js";
+import {ServiceCalls} from "./traffic.js";
 
 const TASKS_PER_PAGE = 200;
 
@@ -34,6 +35,7 @@ export function Service({name}) {
       <${State} of=${rollout.state} /></p>`}
     <p class="facts"><a href=${`/logs${query({service: name})}`}>Logs</a>
       ${rollout?.ended && html`<a href=${`${serviceUrl(name)}/rollout`}>Last rollout</a>`}
+      ${service.proxy && html`<a href=${`/traffic${query({search: name})}`}>Traffic</a>`}
       <a href=${`/events${query({service: name})}`}>Events</a></p>
 
     <section><h2>Tasks</h2>
@@ -42,6 +44,7 @@ export function Service({name}) {
         <${Pagination} total=${tasks.data.total} size=${TASKS_PER_PAGE} />`}
       <${TaskProblems} tasks=${items} /></section>
 
+    <${ServiceCalls} key=${Boolean(service.proxy)} service=${service} />
     <section><h2>Configuration</h2><${ServiceDetails} service=${service} /></section>
     ${history.data && html`<section><h2>Revisions</h2>
       <${Table} label="Revisions" rows=${history.data.revisions} keyOf=${row => row.revision} columns=${REVISIONS} />
@@ -93,6 +96,7 @@ function ServiceDetails({service}) {
     ["Replicas", service.replicas ?? "one per node"],
     ["Ports", service.ports?.map(portText).join(", ")],
     ["Address", service.vip],
+    ["Proxy", service.proxy && `${service.mtls} mTLS`],
     ["Stack", service.stack && html`<a href=${`/services${query({stack: service.stack})}`}>${service.stack}</a>`],
     ["Limits", [limits.cpus && `${limits.cpus} CPUs`, parseBytes(limits.memory) && limits.memory].filter(Boolean).join(", ")],
     ["Labels", labels.length > 0 && html`<ul class="labels">${labels.map(([key, value]) => html`<li key=${key}>${key}=${value}</li>`)}</ul>`],
@@ -126,5 +130,5 @@ function RollbackButton({name, revisions}) {
 function portText(port) {
   const range = first => port.target_end ? `${first}-${first + port.target_end - port.target}` : first;
   const published = port.published ? `${port.address ? `${port.address}:` : ""}${range(port.published)} → ` : "";
-  return `${published}${range(port.target)}${port.protocol === "udp" ? "/udp" : ""}`;
+  return `${published}${range(port.target)}${port.protocol && port.protocol !== "tcp" ? `/${port.protocol}` : ""}`;
 }
