@@ -29,6 +29,8 @@ def execute(module: WarrenModule) -> dict[str, Any]:
     with module.client() as client:
         before = client.get_rollout(params["service"], params["rollout_id"] or "")
         acted = _act(module, client, before)
+        for warning in acted.warnings:
+            module.warn(f"service {params['service']}: {warning}")
         result = {
             "changed": acted.changed,
             "plan": list(acted.plan),

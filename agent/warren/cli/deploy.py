@@ -1,6 +1,7 @@
 """Applies service specs, waits for them, and formats plans. Several commands share this."""
 
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 from warren.cli import common
@@ -8,7 +9,7 @@ from warren.cli.common import Options
 from warren.cli.output import rollout_text, terminal
 from warren.cli.output.progress import ProgressLine
 from warren.model import builds, manifest
-from warren.model.errors import InvalidInput
+from warren.model.errors import InvalidInput, WarrenError
 from warren.model.route_views import RouteApplied
 from warren.model.services import ServiceSpec
 from warren.model.views import Change, ServiceApplied, ServiceView
@@ -84,6 +85,7 @@ def wait_and_report(options: Options, client: "Client", applied: Sequence[Servic
                     on_rollout=progress.report_rollout,
                 )
             except rollouts.RolloutWaitFailed as error:
+                _print_rollback_warnings(client, each)
                 raise rollouts.explained(client, error) from None
             views.append(view)
     print_route_problems(options, client, applied)
@@ -119,6 +121,14 @@ def print_status_warnings(view: ServiceView) -> None:
     """Prints the warnings in a service's status."""
     for warning in view.status.warnings:
         common.print_stderr(f"{view.service.spec.name}: {warning}")
+
+
+def _print_rollback_warnings(client: "Client", applied: ServiceApplied) -> None:
+    """Prints what a failed rollout leaves behind if its rollback adds or removes the proxy."""
+    before = applied.before
+    if before is not None and (before.proxy is None) != (applied.after.proxy is None):
+        with suppress(WarrenError):
+            print_status_warnings(client.get_service(before.name))
 
 
 def _print_warnings(warnings: Sequence[str]) -> None:

@@ -24,9 +24,10 @@ def dry_runs(
 
 
 def planned_services(applied: Iterable[ServiceApplied]) -> tuple[ServiceSpec, ...]:
-    """Returns the specs of services that are new, or whose ports, routes, stack or aliases change.
+    """Returns the specs of services that are new, or whose change concerns other services.
 
-    Later dry runs need them, because these values can move from one service to another.
+    Later dry runs need them, because ports, routes and names can move from one service to another,
+    and because a strict service requires its callers to have proxies.
     """
     return tuple(
         each.after
@@ -36,7 +37,7 @@ def planned_services(applied: Iterable[ServiceApplied]) -> tuple[ServiceSpec, ..
 
 
 def _movable(spec: ServiceSpec) -> tuple[object, ...]:
-    return spec.ports, spec.routes, spec.stack, spec.aliases
+    return spec.ports, spec.routes, spec.stack, spec.aliases, spec.allow_from, spec.proxy, spec.mtls
 
 
 # These names were released and remain as aliases.

@@ -1,17 +1,20 @@
 """Finds the writes that take something which other objects compete for.
 
 The API checks published ports, names in a stack, the TLS options of a host and the writers of a
-volume against all other objects, but the log checks only the version of the object that changes.
-Two such writes must therefore not be decided on the same state.
+volume against all other objects, and a proxy against its callers and callees. The log checks only
+the version of the object that changes, so two such writes must not be decided on the same state.
 """
 
 from collections.abc import Hashable
 
+from warren.core.traffic import call_pairs
 from warren.model import port_spans, stacks
 from warren.model.services import ServiceSpec
 from warren.state import commands as c
 from warren.state import mounts
 from warren.state.cluster import ClusterState
+
+_DECIDE_PAIRS = ("proxy", "mtls", "allow_from", "network_mode")
 
 
 def takes_any(state: ClusterState, command: c.Command | None) -> bool:
@@ -21,11 +24,23 @@ def takes_any(state: ClusterState, command: c.Command | None) -> bool:
             return any(takes_any(state, member) for member in command.commands)
         case c.PutService() | c.StartRollout():
             stored = state.services.get(command.spec.name)
-            return bool(_claims(command.spec) - (_claims(stored.spec) if stored else set()))
+            before = stored.spec if stored else None
+            if _changes_pairs(state, before, command.spec):
+                return True
+            return bool(_claims(command.spec) - (_claims(before) if before else set()))
         case c.PutVolume():
             return command.spec.name in state.volumes  # It may stop being shared.
         case _:
             return isinstance(command, c.PutRoute | c.PutClusterSpec)
+
+
+def _changes_pairs(state: ClusterState, before: ServiceSpec | None, after: ServiceSpec) -> bool:
+    """Returns True if the change may lock a caller out, together with another one."""
+    if before is None:
+        return after.proxy is not None or call_pairs.has_proxies(state)
+    if before.proxy is None and after.proxy is None:
+        return False
+    return any(getattr(before, key) != getattr(after, key) for key in _DECIDE_PAIRS)
 
 
 def _claims(spec: ServiceSpec) -> set[Hashable]:

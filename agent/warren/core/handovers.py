@@ -5,12 +5,13 @@ host name in two commands. An extra command first releases what an object gives 
 state is never visible, because a transaction is applied atomically.
 """
 
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from datetime import datetime
 
+from warren.model.proxies import AppProtocol
 from warren.model.records import replace
 from warren.model.routes import NamedRoute
-from warren.model.services import ServiceSpec
+from warren.model.services import Port, ServiceSpec
 from warren.state import maps, routes
 from warren.state.cluster import ClusterState
 from warren.state.commands import PutRoute, PutService
@@ -32,7 +33,7 @@ def release(
     if stored is None or stored.removing:
         return None
     kept = {
-        key: tuple(item for item in getattr(stored.spec, key) if item in getattr(given, key))
+        key: _kept(getattr(stored.spec, key), getattr(given, key))
         for key in _EXCLUSIVE
         if key in keys
     }
@@ -40,6 +41,18 @@ def release(
     if spec == stored.spec:
         return None
     return PutService(spec=spec, expected_version=stored.version, now=now)
+
+
+def _kept(stored: Sequence[object], given: Sequence[object]) -> tuple[object, ...]:
+    """Returns the stored items that are given too. A port that changes its protocol from `tcp` to
+    `http` stays the same port.
+    """
+
+    def claim(item: object) -> object:
+        return replace(item, app_protocol=AppProtocol.TCP) if isinstance(item, Port) else item
+
+    claims = list(map(claim, given))
+    return tuple(item for item in stored if claim(item) in claims)
 
 
 def release_edge_ports(state: ClusterState, name: str, now: datetime) -> PutService | None:

@@ -14,6 +14,7 @@ from datetime import datetime
 from warren.core import drain_status, names, redaction
 from warren.core.jobs import views as job_views
 from warren.core.placement import device_filters, eligibility, slots
+from warren.core.plans import service_mesh
 from warren.core.rollouts import failures, views
 from warren.core.traffic import drain, network_policy, vips
 from warren.model import containers, port_spans, units
@@ -93,7 +94,9 @@ def service_status(
 ) -> ServiceStatus:
     """Returns a service's status, given all of its tasks. `behind` is as in `service_view`."""
     if service.spec.is_job:
-        return job_views.status(service, tasks)
+        status = job_views.status(service, tasks)
+        warnings = tuple(service_mesh.status_warnings(state, service.spec))
+        return replace(status, warnings=(*status.warnings, *warnings)) if warnings else status
     within = eligibility.slot_numbers(state, service, tasks)
     desired = len(within)
     held = [t for t in tasks if t.slot not in within and eligibility.is_held(state, service, t)]
@@ -121,6 +124,7 @@ def service_status(
             *_warnings(state, service),
             *_unserved_ports(state, service),
             *_unknown_callers(state, service),
+            *service_mesh.status_warnings(state, service.spec),
             *_autoscale_warnings(service),
             *_global_warnings(state, service, desired, _sort_tasks(held)),
         ),

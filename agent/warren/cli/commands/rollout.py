@@ -271,6 +271,8 @@ def _wait_and_report(options: Options, client: "Client", response: RolloutActed)
 def _print_result(options: Options, response: RolloutActed, view: RolloutView) -> int:
     from warren.client import reports
 
+    for warning in response.warnings:
+        common.print_stderr(f"{view.service}: {warning}")
     if options.output != "table":
         data = {"changed": response.changed, "rollout": reports.rollout(view)}
         return common.show_data(options, {**data, "plan": list(response.plan)})

@@ -29,6 +29,7 @@ from warren.core.specs import (
     registry_credentials,
     route_specs,
     security_specs,
+    service_mesh_specs,
     sidecar_specs,
     stack_specs,
     stateful_specs,
@@ -79,7 +80,7 @@ def merge(before: ServiceSpec | None, spec: ServiceSpec, fields: Iterable[str]) 
         raise InvalidInput(message, path=f"{spec.name}.replicas")
     merged = autoscale_specs.with_replicas(before, merged, given)
     merged = replace(merged, stop_signal=_stop_signal(before, merged))
-    merged = _without_empty_update(before, merged)
+    merged = service_mesh_specs.normalized(_without_empty_update(before, merged))
     if merged.registry_secret and "registry_auth" not in given:
         merged = replace(merged, registry_auth=None)
     auth = merged.registry_auth
@@ -154,6 +155,7 @@ def check(spec: ServiceSpec, state: ClusterState) -> None:
         health_specs.check(container)
         file_references.check(container, state)
         security_specs.check(container, state)
+    service_mesh_specs.check(spec, state)
     stateful_specs.check(spec, state)
     mount_specs.check(spec, state)
     placement_specs.check(spec, state)

@@ -26,6 +26,7 @@ from warren.state.cluster import ClusterState
 
 _SHARED_DRIVER = "nfs"
 """A driver that every node has, and whose volumes every node can reach."""
+_SEEN_BY_OTHERS = ("ports", "routes", "stack", "aliases", "allow_from", "proxy", "mtls")
 
 
 def assume_dependencies(
@@ -57,15 +58,15 @@ def assume_dependencies(
 def assume_services(
     state: ClusterState, specs: Iterable[ServiceSpec], now: datetime
 ) -> ClusterState:
-    """Returns the state with the ports, routes and DNS names of services that will be applied
-    first.
+    """Returns the state with the ports, routes, DNS names, callers and proxies of services that
+    will be applied first.
     """
     services = state.services
     for spec in specs:
         stored = services.get(spec.name)
         if stored is None:
             stored = Service(spec=spec, version=1, revision=1, created_at=now, updated_at=now)
-        moved = {name: getattr(spec, name) for name in ("ports", "routes", "stack", "aliases")}
+        moved = {name: getattr(spec, name) for name in _SEEN_BY_OTHERS}
         after = replace(stored.spec, **moved)
         services = maps.put(services, spec.name, replace(stored, spec=after))
     return replace(state, services=services).fork()

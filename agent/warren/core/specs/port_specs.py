@@ -9,6 +9,7 @@ from ipaddress import IPv4Address, IPv4Network
 from warren.model import containers, port_spans
 from warren.model.errors import FailedPrecondition, InvalidInput
 from warren.model.port_spans import EVERY_ADDRESS, EXPANDED_MAX, PortSpan
+from warren.model.proxies import AppProtocol
 from warren.model.services import NetworkMode, Port, PortMode, Protocol, ServiceSpec
 from warren.state.cluster import ClusterState
 
@@ -32,6 +33,7 @@ def check(spec: ServiceSpec) -> None:
             message = f"the name {port.name} is already used by ports[{first}]"
             raise InvalidInput(message, path=f"{path}.name")
     _check_duplicates(spec)
+    _check_app_protocols(spec)
 
 
 def check_reserved(spec: ServiceSpec, state: ClusterState) -> None:
@@ -135,6 +137,23 @@ def _check_duplicates(spec: ServiceSpec) -> None:
                 message = _conflict(span, other, f"ports[{first}]")
                 raise InvalidInput(message, path=_path(spec, index))
         (singles.setdefault(span.first, []) if port.count == 1 else ranges).append((index, span))
+
+
+def _check_app_protocols(spec: ServiceSpec) -> None:
+    first: dict[int, tuple[int, AppProtocol]] = {}
+    for index, port in enumerate(spec.ports):
+        path, protocol = f"{spec.name}.ports[{index}].protocol", port.app_protocol
+        if port.protocol is Protocol.TCP and port.count == 1:
+            other, declared = first.setdefault(port.target, (index, protocol))
+            if declared is not protocol:
+                message = (
+                    f"must be {declared.value}, as in ports[{other}], which has the same target"
+                )
+                raise InvalidInput(message, path=path)
+        elif protocol is not AppProtocol.TCP:
+            kind = "UDP" if port.protocol is Protocol.UDP else "a range"
+            message = f"{protocol.value} requires a single TCP port, and cannot be used with {kind}"
+            raise InvalidInput(message, path=path)
 
 
 def _conflict(span: PortSpan, held: PortSpan, holder: str) -> str:

@@ -12,7 +12,7 @@ from enum import Enum
 
 from warren.core.traffic import network_policy
 from warren.model.proxies import MtlsMode
-from warren.model.services import NetworkMode, Protocol, Service, ServiceSpec
+from warren.model.services import NetworkMode, Port, Protocol, Service, ServiceSpec
 from warren.state import maps
 from warren.state.cluster import ClusterState
 
@@ -66,8 +66,28 @@ def transport(caller: ServiceSpec, callee: ServiceSpec) -> Transport:
         return Transport.PLAINTEXT
     if caller.proxy is None:
         return Transport.LOCKED_OUT if callee.mtls is MtlsMode.STRICT else Transport.PLAINTEXT
-    has_tcp = any(port.protocol is Protocol.TCP for port in callee.ports)
-    return Transport.MTLS if has_tcp else Transport.PLAINTEXT
+    return Transport.MTLS if any(map(is_proxied, callee.ports)) else Transport.PLAINTEXT
+
+
+def is_proxied(port: Port) -> bool:
+    """Returns whether proxies carry the port. UDP stays in the kernel."""
+    return port.protocol is Protocol.TCP
+
+
+def has_proxies(state: ClusterState) -> bool:
+    """Returns whether any service has a proxy. It costs time only for the services that changed."""
+    known = state.cache.newest(_ProxyCount)
+    if known.services is not state.services:
+        count = known.count + sum(
+            _has_proxy(new) - _has_proxy(old)
+            for _, old, new in maps.changes(known.services, state.services)
+        )
+        known = state.cache.keep(_ProxyCount(state.services, count))
+    return known.count > 0
+
+
+def _has_proxy(service: Service | None) -> bool:
+    return service is not None and service.spec.proxy is not None
 
 
 def _pair(caller: ServiceSpec, callee: ServiceSpec) -> CallPair:
@@ -81,6 +101,14 @@ def _spec(state: ClusterState, name: str) -> ServiceSpec | None:
 
 def _caller_names(spec: ServiceSpec) -> set[str]:
     return set(network_policy.services_in(spec.allow_from)) - {spec.name}
+
+
+@dataclass(frozen=True, slots=True)
+class _ProxyCount:
+    """The cached number of services with a proxy."""
+
+    services: Mapping[str, Service] = field(default_factory=dict)
+    count: int = 0
 
 
 @dataclass(frozen=True, slots=True)

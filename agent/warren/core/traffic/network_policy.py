@@ -81,7 +81,7 @@ def services_in(allow_from: Iterable[str]) -> Iterator[str]:
     return (entry for entry in allow_from if "." not in entry and ":" not in entry)
 
 
-def _networks_in(allow_from: Iterable[str]) -> tuple[IPv4Network, ...]:
+def networks_in(allow_from: Iterable[str]) -> tuple[IPv4Network, ...]:
     """Returns the IPv4 networks, without overlaps."""
     return tuple(collapse_addresses(IPv4Network(e) for e in allow_from if "." in e))
 
@@ -145,7 +145,7 @@ def for_node(
             tasks |= set(product(protected, exempt))
             mtls_only |= set(product(protected, others))
         addresses = every - protected
-        allowed = _networks_in(allow_from)
+        allowed = networks_in(allow_from)
         if name not in guarded or _ANY_ADDRESS in allowed:
             open_ |= addresses
             continue
@@ -235,7 +235,7 @@ def _restricted_ports(
     """
     ports, clients = set(), set()
     for traffic in source_filters.found.values():
-        networks = _networks_in(traffic.allow_from)
+        networks = networks_in(traffic.allow_from)
         is_here = any(each.node_id == node_id for each in traffic.endpoints)
         for port in traffic.ports:
             answers = port.published and (port.mode is PortMode.MESH or is_here)

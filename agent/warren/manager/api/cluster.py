@@ -10,7 +10,7 @@ from warren.core import views
 from warren.core.cluster import ca_rotation, capacity, task_networks
 from warren.core.cluster.failure_detector import Silence
 from warren.core.images import views as image_views
-from warren.core.specs import merging, route_specs
+from warren.core.specs import merging, route_specs, service_mesh_specs
 from warren.core.specs.merging import SpecEdit
 from warren.manager.api.members import QueryMember, members_of, query_unavailable
 from warren.manager.api.stores import store_view
@@ -122,6 +122,7 @@ class ClusterApi:
             _check_gateway_port(state, after)
             self._check_task_networks(state, cluster.spec, after)
             route_specs.check_settings(after.ingress)
+            service_mesh_specs.check_reopening(state, after)
             edit = SpecEdit(before=cluster.spec, after=after, version=cluster.version)
             expected = request.expected_version or cluster.version
             put = PutClusterSpec(spec=after, expected_version=expected)

@@ -11,6 +11,7 @@ from typing import Any
 
 from warren.api import convert, warren_pb2
 from warren.core import declarations, declared_keys, handovers
+from warren.core.plans import service_mesh
 from warren.manager.api import fan_out, writes
 from warren.manager.api.cluster import ClusterApi
 from warren.manager.api.configs import ConfigsApi
@@ -136,7 +137,8 @@ class DeclarationsApi:
         routed = {each.spec.service for each in request.routes}
         deciders = iter(
             await fan_out.gather(
-                lambda each: found.services.decider(each, secrets, routed), request.services
+                lambda each: found.services.decider(each, secrets, routed, is_declared=True),
+                request.services,
             )
         )
         parts += await _parts_of(ObjectKind.SERVICE, request.services, lambda _: next(deciders))
@@ -166,6 +168,9 @@ class DeclarationsApi:
                 draft.add(handovers.release_edge_ports(state, each.key.name, now))
             draft.add(declarations.removal_command(each.key, now))
         intents = await draft.decide(parts, options)
+        changed = (part for part, intent in zip(parts, intents, strict=True) if intent.needed)
+        names = [part.name for part in changed if part.kind is ObjectKind.SERVICE]
+        service_mesh.check(state, draft.state, names)
         for key in to_prune:
             if key.kind in _PRUNED_FIRST:
                 continue

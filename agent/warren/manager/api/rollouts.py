@@ -6,7 +6,7 @@ from datetime import datetime
 from functools import partial
 
 from warren.api import convert, warren_pb2
-from warren.core.plans import rollouts
+from warren.core.plans import rollouts, service_mesh
 from warren.core.rollouts import actions, contexts, prepull, starts, views
 from warren.core.rollouts.contexts import RolloutContext
 from warren.core.specs import file_references
@@ -156,14 +156,14 @@ class RolloutsApi:
                 command=command,
                 version=service.version,
                 respond=lambda changed, _: self._response(
-                    after, changing, changing.rollouts[-1], changed
+                    after, changing, changing.rollouts[-1], changed, before=state
                 ),
                 summary=summary,
             )
 
         acted = await execute_write(self._context, options, decide)
         if started is not None:
-            acted.plan.extend(await self._plan(started, request.service, now))
+            acted.plan[:0] = await self._plan(started, request.service, now)
         return acted
 
     async def _plan(self, state: ClusterState, name: str, now: datetime) -> tuple[str, ...]:
@@ -208,7 +208,9 @@ class RolloutsApi:
         return WriteIntent(
             command=command,
             version=before.version,
-            respond=lambda changed, _: self._response(then, then.services[name], after, changed),
+            respond=lambda changed, _: self._response(
+                then, then.services[name], after, changed, before=state
+            ),
             summary=f"rollout {before.id} of {name} {done}",
         )
 
@@ -230,11 +232,17 @@ class RolloutsApi:
         )
 
     def _response(
-        self, state: ClusterState, service: Service, rollout: Rollout, changed: bool
+        self,
+        state: ClusterState,
+        service: Service,
+        rollout: Rollout,
+        changed: bool,
+        before: ClusterState | None = None,
     ) -> warren_pb2.RolloutActed:
         view = self._view(state, service, rollout)
+        plan, warnings = service_mesh.of_rollback(before or state, state, service.spec.name)
         message: warren_pb2.RolloutActed = convert.to_message(
-            RolloutActed(changed=changed, view=view, plan=())
+            RolloutActed(changed=changed, view=view, plan=plan, warnings=warnings)
         )
         return message
 

@@ -9,7 +9,7 @@ from typing import Any
 
 from warren.api import convert, warren_pb2
 from warren.core import redaction, views
-from warren.core.plans import dependencies, services
+from warren.core.plans import dependencies, service_mesh, services
 from warren.core.rollouts import starts
 from warren.core.specs import (
     assumptions,
@@ -100,11 +100,14 @@ class ServicesApi:
         request: warren_pb2.ApplyServiceRequest,
         secrets: Mapping[str, bytes] = NO_SECRETS,
         routed: Collection[str] = (),
+        *,
+        is_declared: bool = False,
     ) -> Decide["ApplyResult"]:
         """Inspects the image, and returns the function that decides the request on a given state.
 
         `secrets` holds the values of secrets that the same declaration stores before the service,
-        and `routed` the services to which its standalone routes lead.
+        and `routed` the services to which its standalone routes lead. A declaration checks the
+        calls between its services itself, on its result.
         """
         given = convert.from_message(request.spec, ServiceSpec)
         inspected = await self._inspect_images(given, request.fields, secrets)
@@ -142,6 +145,9 @@ class ServicesApi:
             known = before.routes if before else ()
             route_certificates.check(self._decryptor, state, routes.of_service(after), known)
             edit = SpecEdit(before=before, after=after, version=version)
+            if not is_declared:
+                now = self._context.now()
+                missing += service_mesh.check_service(seen, after, now, foresee=foresee)
             warnings = (
                 *missing,
                 *pushed_specs.warnings(state, after, before),
@@ -233,6 +239,11 @@ class ServicesApi:
         if edit.needed and (edit.after.depends_on or edit.after.is_job):
             after = after or apply(state.fork(), applied.change)[0]
             plan = dependencies.annotate(plan, after, edit.after.name)
+        warnings = applied.warnings
+        if edit.needed and (edit.after.proxy or (edit.before and edit.before.proxy)):
+            after = after or apply(state.fork(), applied.change)[0]
+            plan += service_mesh.lines(after, edit.after.name)
+            warnings += service_mesh.warnings(after, edit.after.name, edit.before)
         response = ServiceApplied(
             changed=applied.changed,
             before=redaction.redact(edit.before) if edit.before is not None else None,
@@ -243,7 +254,7 @@ class ServicesApi:
             revision=_next_revision(state.services.get(edit.after.name), applied),
             rollout=_rollout_id(state.services.get(edit.after.name), applied),
             rollout_plan=rollout_plan,
-            warnings=applied.warnings,
+            warnings=warnings,
         )
         message: warren_pb2.ServiceApplied = convert.to_message(response)
         return message
