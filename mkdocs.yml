@@ -37,6 +37,7 @@ nav:
       - Start order: start-order.md
       - Sidecars and init containers: sidecars.md
       - Service mesh: service-mesh.md
+      - Traffic between services: service-traffic.md
       - Container security: container-security.md
       - Placement: placement.md
       - GPUs: gpus.md

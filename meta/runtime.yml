@@ -36,6 +36,7 @@ action_groups:
     - warren_service
     - warren_service_info
     - warren_store
+    - warren_traffic_info
     - warren_volume
     - warren_volume_hold
     - warren_volume_info

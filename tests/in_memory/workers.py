@@ -22,6 +22,7 @@ from warren.model.identity_ca import IdentityReport, ServedIdentity
 from warren.model.images import ImageFindings
 from warren.model.nodes import Node, NodeMesh
 from warren.model.pushed_images import HoldOrder
+from warren.model.service_graph import NodeCalls, PairCalls
 from warren.model.tasks import DesiredState, Task, TaskState, TaskStatus
 from warren.model.usages import NodeUsage
 from warren.model.views import MeshLink, NodeImages
@@ -51,6 +52,8 @@ class Hosts:
     """The registry's metadata for each image."""
     usages: dict[str, list[NodeUsage]] = field(default_factory=dict)
     """The next measurements, by node."""
+    calls: list[PairCalls] = field(default_factory=list)
+    """The calls that every node with a task of the caller reports."""
     cut_links: set[tuple[str, str]] = field(default_factory=set)
     """The pairs of source and target between which the mesh drops all traffic."""
     transfers: ScriptedTransfers = field(default_factory=ScriptedTransfers)
@@ -244,7 +247,14 @@ class SimulatedWorker:
                 scripted = self._hosts.usages.get(self._node.id)
                 usage = scripted.pop(0) if scripted else NodeUsage(node="")
                 return "usage", warren_pb2.UsageAnswer(usage=convert.to_message(usage))
+            case "measure_calls":
+                return "calls", warren_pb2.CallsAnswer(calls=self._calls(request.services))
         raise AssertionError(f"the simulated worker does not know the request {kind}")
+
+    def _calls(self, services: Sequence[str]) -> Any:
+        task_ids = tuple(task.id for task in self.assignment.tasks if task.service in services)
+        pairs = tuple(pair for pair in self._hosts.calls if pair.caller in services)
+        return convert.to_message(NodeCalls(task_ids=task_ids, pairs=pairs))
 
     def _logs(self, request: warren_pb2.LogsCommand) -> list[warren_pb2.LogLine]:
         """Returns the log lines, ignoring the time range as workers of the first release do."""

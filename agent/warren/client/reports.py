@@ -146,6 +146,7 @@ def task(value: Task, node: str) -> dict[str, Any]:
         "health": status.health.value,
         "health_output": status.health_output,
         "image_digest": status.image_digest,
+        **({"proxy": True} if value.template.proxy is not None else {}),
     }
 
 

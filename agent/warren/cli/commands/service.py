@@ -155,9 +155,10 @@ def ps(options: Options) -> int:
 
 
 def show_tasks(options: Options, views: Sequence[ServiceView]) -> int:
-    """Prints the tasks of the given services."""
+    """Prints the tasks of the given services, with an MTLS column if any of them has a proxy."""
     from warren.client import reports
 
+    proxies = any(task.template.proxy is not None for view in views for task in view.tasks)
     rows = [
         (
             task.name,
@@ -167,13 +168,15 @@ def show_tasks(options: Options, views: Sequence[ServiceView]) -> int:
             "complete" if task.done else task.desired.value,
             f"{task.status.state.value} {common.age(task.status.since)}",
             "-" if task.status.health is Health.NONE else task.status.health.value,
+            *([view.service.spec.mtls.value if task.template.proxy else ""] if proxies else ()),
             truncate(_message(task)),
         )
         for view in views
         for task, node in zip(view.tasks, view.node_names, strict=True)
     ]
     data = [task for view in views for task in reports.tasks(view)]
-    headers = ("NAME", "ID", "NODE", "REVISION", "DESIRED", "STATE", "HEALTH", "MESSAGE")
+    mtls = ["MTLS"] if proxies else []
+    headers = ("NAME", "ID", "NODE", "REVISION", "DESIRED", "STATE", "HEALTH", *mtls, "MESSAGE")
     for view in views:
         deploy.print_status_warnings(view)
     return listing.show(options, data, headers, rows)

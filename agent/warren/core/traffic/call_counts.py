@@ -70,8 +70,10 @@ def merge(calls: Sequence[PairCalls]) -> PairCalls:
 
 def success_percent(counts: CallCounts) -> float | None:
     """Returns the share of calls that did not fail, or None if there were none."""
-    # A call may start before a window and fail within it.
-    calls = max(counts.calls, counts.failures)
+    # A request counts only when it is answered, or a callee that hangs would seem to succeed. A
+    # connection may open before a window and fail within it.
+    ended = sum(counts.latency_buckets) if counts.latency_buckets else counts.calls
+    calls = max(ended, counts.failures)
     return 100 * (calls - counts.failures) / calls if calls else None
 
 

@@ -7,6 +7,7 @@ Unlike `call_pairs.py`, this module describes the tasks that run now, and not th
 
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from functools import cache
 from typing import NamedTuple
 
@@ -14,7 +15,7 @@ from warren.core.traffic import call_counts, call_pairs
 from warren.core.traffic.call_pairs import CallPair, Transport
 from warren.model.proxy_stats import CallCounts
 from warren.model.service_graph import NodeCalls, PairCalls, PairSecurity, PairStats, PairView
-from warren.model.services import Port, Protocol
+from warren.model.services import Port, Protocol, ServiceSpec
 from warren.model.tasks import Task, TaskState
 from warren.state.cluster import ClusterState
 
@@ -64,13 +65,13 @@ def pairs(
         group = calls.get((caller, callee, number), ()) if port.protocol is Protocol.TCP else ()
         found = call_counts.merge(group) if group else None
         ends = summary(caller), summary(callee)
-        transport = call_pairs.transport(state.services[caller].spec, state.services[callee].spec)
+        locked_out = _is_locked_out(state.services[caller].spec, state.services[callee].spec, port)
         yield PairView(
             caller=caller,
             callee=callee,
             port=number,
             protocol=_protocol(port),
-            security=_security(*ends, port, transport, found),
+            security=_security(*ends, port, found, locked_out=locked_out),
             stats=_stats(found, ends[1]) if found is not None else None,
             message=_message(*ends, port, found),
         )
@@ -147,11 +148,18 @@ def _protocol(port: Port) -> str:
     return port.app_protocol.value if port.protocol is Protocol.TCP else port.protocol.value
 
 
+def _is_locked_out(caller: ServiceSpec, callee: ServiceSpec, port: Port) -> bool:
+    """Returns whether strict mode keeps the caller from the port. Only TCP can use its proxy."""
+    if port.protocol is not Protocol.TCP:
+        caller = replace(caller, proxy=None)
+    return call_pairs.transport(caller, callee) is Transport.LOCKED_OUT
+
+
 def _security(
-    caller: _Tasks, callee: _Tasks, port: Port, transport: Transport, calls: PairCalls | None
+    caller: _Tasks, callee: _Tasks, port: Port, calls: PairCalls | None, *, locked_out: bool
 ) -> PairSecurity:
     """Returns the weaker of what the running tasks allow and what the proxies report."""
-    if transport is Transport.LOCKED_OUT and not any(caller.proxied):
+    if locked_out and calls is None and any(callee.proxied):
         return PairSecurity.BLOCKED
     is_tcp = port is not _NO_PORT and port.protocol is Protocol.TCP
     if not (is_tcp and any(caller.proxied) and any(callee.proxied)):

@@ -1,0 +1,36 @@
+"""Tests warren_traffic_info."""
+
+from tests.in_memory.manager import InMemoryManager
+from tests.modules.calls import deploy_pairs
+from tests.modules.conftest import Call, task
+
+
+def test_the_pairs_of_a_service_are_returned(call: Call, manager: InMemoryManager) -> None:
+    deploy_pairs(manager)
+
+    found = call(task("warren_traffic_info", {"services": ["web"], "window": "10s"})).result
+
+    assert (found["changed"], found["window_seconds"], found["problems"]) == (False, 10, [])
+    assert found["pairs"] == [
+        {
+            "caller": "web",
+            "callee": "api",
+            "port": 8080,
+            "protocol": "http",
+            "security": "mtls",
+            "measured": True,
+            "calls_per_second": 150.0,
+            "success_percent": 99.66,
+            "retries_per_second": 1.5,
+            "p50_ms": 2.0,
+            "p95_ms": 4.89,
+            "p99_ms": 8.5,
+            "active": 3,
+            "total_calls": 9000,
+            "total_failures": 4,
+            "total_retries": 12,
+            "reporting_tasks": 1,
+            "ejected": ["api.1"],
+            "message": "",
+        }
+    ]
