@@ -5747,6 +5747,7 @@ class IdentityCa(_message.Message):
     PHASE_FIELD_NUMBER: _builtins.int
     SINCE_FIELD_NUMBER: _builtins.int
     STEP_FIELD_NUMBER: _builtins.int
+    OVERLAP_UNTIL_FIELD_NUMBER: _builtins.int
     certificates: _builtins.str
     key: _builtins.str
     next_key: _builtins.str
@@ -5754,6 +5755,8 @@ class IdentityCa(_message.Message):
     step: _builtins.int
     @_builtins.property
     def since(self) -> _timestamp_pb2.Timestamp: ...
+    @_builtins.property
+    def overlap_until(self) -> _timestamp_pb2.Timestamp: ...
     def __init__(
         self,
         *,
@@ -5763,12 +5766,15 @@ class IdentityCa(_message.Message):
         phase: Global___IdentityCaPhase.ValueType = ...,
         since: _timestamp_pb2.Timestamp | None = ...,
         step: _builtins.int = ...,
+        overlap_until: _timestamp_pb2.Timestamp | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["since", b"since"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_overlap_until", b"_overlap_until", "overlap_until", b"overlap_until", "since", b"since"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["certificates", b"certificates", "key", b"key", "next_key", b"next_key", "phase", b"phase", "since", b"since", "step", b"step"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_overlap_until", b"_overlap_until", "certificates", b"certificates", "key", b"key", "next_key", b"next_key", "overlap_until", b"overlap_until", "phase", b"phase", "since", b"since", "step", b"step"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    def WhichOneof(self, oneof_group: _Never) -> None: ...
+    _WhichOneofReturnType__overlap_until: _TypeAlias = _typing.Literal["overlap_until"]  # noqa: Y015
+    _WhichOneofArgType__overlap_until: _TypeAlias = _typing.Literal["_overlap_until", b"_overlap_until"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__overlap_until) -> _WhichOneofReturnType__overlap_until | None: ...
 
 Global___IdentityCa: _TypeAlias = IdentityCa  # noqa: Y015
 
@@ -13553,6 +13559,7 @@ class IdentityCaView(_message.Message):
     PHASE_FIELD_NUMBER: _builtins.int
     NODES_LEFT_FIELD_NUMBER: _builtins.int
     WARNINGS_FIELD_NUMBER: _builtins.int
+    OVERLAP_UNTIL_FIELD_NUMBER: _builtins.int
     trust_domain: _builtins.str
     certificates: _builtins.str
     fingerprint: _builtins.str
@@ -13567,6 +13574,8 @@ class IdentityCaView(_message.Message):
     def nodes_left(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
     def warnings(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def overlap_until(self) -> _timestamp_pb2.Timestamp: ...
     def __init__(
         self,
         *,
@@ -13579,44 +13588,53 @@ class IdentityCaView(_message.Message):
         phase: Global___IdentityCaPhase.ValueType = ...,
         nodes_left: _abc.Iterable[_builtins.str] | None = ...,
         warnings: _abc.Iterable[_builtins.str] | None = ...,
+        overlap_until: _timestamp_pb2.Timestamp | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_created_at", b"_created_at", "_expires_at", b"_expires_at", "created_at", b"created_at", "expires_at", b"expires_at", "lifetime", b"lifetime"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_created_at", b"_created_at", "_expires_at", b"_expires_at", "_overlap_until", b"_overlap_until", "created_at", b"created_at", "expires_at", b"expires_at", "lifetime", b"lifetime", "overlap_until", b"overlap_until"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_created_at", b"_created_at", "_expires_at", b"_expires_at", "certificates", b"certificates", "created_at", b"created_at", "expires_at", b"expires_at", "fingerprint", b"fingerprint", "lifetime", b"lifetime", "nodes_left", b"nodes_left", "phase", b"phase", "trust_domain", b"trust_domain", "warnings", b"warnings"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_created_at", b"_created_at", "_expires_at", b"_expires_at", "_overlap_until", b"_overlap_until", "certificates", b"certificates", "created_at", b"created_at", "expires_at", b"expires_at", "fingerprint", b"fingerprint", "lifetime", b"lifetime", "nodes_left", b"nodes_left", "overlap_until", b"overlap_until", "phase", b"phase", "trust_domain", b"trust_domain", "warnings", b"warnings"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__created_at: _TypeAlias = _typing.Literal["created_at"]  # noqa: Y015
     _WhichOneofArgType__created_at: _TypeAlias = _typing.Literal["_created_at", b"_created_at"]  # noqa: Y015
     _WhichOneofReturnType__expires_at: _TypeAlias = _typing.Literal["expires_at"]  # noqa: Y015
     _WhichOneofArgType__expires_at: _TypeAlias = _typing.Literal["_expires_at", b"_expires_at"]  # noqa: Y015
+    _WhichOneofReturnType__overlap_until: _TypeAlias = _typing.Literal["overlap_until"]  # noqa: Y015
+    _WhichOneofArgType__overlap_until: _TypeAlias = _typing.Literal["_overlap_until", b"_overlap_until"]  # noqa: Y015
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__created_at) -> _WhichOneofReturnType__created_at | None: ...
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__expires_at) -> _WhichOneofReturnType__expires_at | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__overlap_until) -> _WhichOneofReturnType__overlap_until | None: ...
 
 Global___IdentityCaView: _TypeAlias = IdentityCaView  # noqa: Y015
 
 @_typing.final
 class RotateIdentityCaRequest(_message.Message):
-    """Starts a rotation, unless there is no identity CA, it is newer than `older_than`, or a rotation
-    is in progress.
+    """Starts a rotation, unless there is no identity CA or it is newer than `older_than`. The old CA
+    keeps signing for `overlap`. For a rotation in progress, this can only shorten the overlap.
     """
 
     DESCRIPTOR: _descriptor.Descriptor
 
     OLDER_THAN_FIELD_NUMBER: _builtins.int
     DRY_RUN_FIELD_NUMBER: _builtins.int
+    OVERLAP_FIELD_NUMBER: _builtins.int
     dry_run: _builtins.bool
     @_builtins.property
     def older_than(self) -> _duration_pb2.Duration: ...
+    @_builtins.property
+    def overlap(self) -> _duration_pb2.Duration: ...
     def __init__(
         self,
         *,
         older_than: _duration_pb2.Duration | None = ...,
         dry_run: _builtins.bool = ...,
+        overlap: _duration_pb2.Duration | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["older_than", b"older_than"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["older_than", b"older_than", "overlap", b"overlap"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "older_than", b"older_than"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "older_than", b"older_than", "overlap", b"overlap"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

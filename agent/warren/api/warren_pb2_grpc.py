@@ -329,6 +329,21 @@ class ControlStub:
                 request_serializer=warren_dot_api_dot_warren__pb2.RotateCaRequest.SerializeToString,
                 response_deserializer=warren_dot_api_dot_warren__pb2.RotateCaResponse.FromString,
                 _registered_method=True)
+        self.GetIdentityCa = channel.unary_unary(
+                '/warren.v1.Control/GetIdentityCa',
+                request_serializer=warren_dot_api_dot_warren__pb2.GetIdentityCaRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.IdentityCaView.FromString,
+                _registered_method=True)
+        self.RotateIdentityCa = channel.unary_unary(
+                '/warren.v1.Control/RotateIdentityCa',
+                request_serializer=warren_dot_api_dot_warren__pb2.RotateIdentityCaRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.RotateCaResponse.FromString,
+                _registered_method=True)
+        self.ListIdentities = channel.unary_unary(
+                '/warren.v1.Control/ListIdentities',
+                request_serializer=warren_dot_api_dot_warren__pb2.ListIdentitiesRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.ListIdentitiesResponse.FromString,
+                _registered_method=True)
         self.GetStore = channel.unary_unary(
                 '/warren.v1.Control/GetStore',
                 request_serializer=warren_dot_api_dot_warren__pb2.GetStoreRequest.SerializeToString,
@@ -852,6 +867,24 @@ class ControlServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def GetIdentityCa(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def RotateIdentityCa(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ListIdentities(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def GetStore(self, request, context):
         """Any manager serves this, even if its engine is unavailable.
         """
@@ -1343,6 +1376,21 @@ def add_ControlServicer_to_server(servicer, server):
                     servicer.RotateCa,
                     request_deserializer=warren_dot_api_dot_warren__pb2.RotateCaRequest.FromString,
                     response_serializer=warren_dot_api_dot_warren__pb2.RotateCaResponse.SerializeToString,
+            ),
+            'GetIdentityCa': grpc.unary_unary_rpc_method_handler(
+                    servicer.GetIdentityCa,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.GetIdentityCaRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.IdentityCaView.SerializeToString,
+            ),
+            'RotateIdentityCa': grpc.unary_unary_rpc_method_handler(
+                    servicer.RotateIdentityCa,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.RotateIdentityCaRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.RotateCaResponse.SerializeToString,
+            ),
+            'ListIdentities': grpc.unary_unary_rpc_method_handler(
+                    servicer.ListIdentities,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.ListIdentitiesRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.ListIdentitiesResponse.SerializeToString,
             ),
             'GetStore': grpc.unary_unary_rpc_method_handler(
                     servicer.GetStore,
@@ -3093,6 +3141,87 @@ class Control:
             '/warren.v1.Control/RotateCa',
             warren_dot_api_dot_warren__pb2.RotateCaRequest.SerializeToString,
             warren_dot_api_dot_warren__pb2.RotateCaResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def GetIdentityCa(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/GetIdentityCa',
+            warren_dot_api_dot_warren__pb2.GetIdentityCaRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.IdentityCaView.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def RotateIdentityCa(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/RotateIdentityCa',
+            warren_dot_api_dot_warren__pb2.RotateIdentityCaRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.RotateCaResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ListIdentities(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/ListIdentities',
+            warren_dot_api_dot_warren__pb2.ListIdentitiesRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.ListIdentitiesResponse.FromString,
             options,
             channel_credentials,
             insecure,

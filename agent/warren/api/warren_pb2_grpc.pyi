@@ -104,6 +104,9 @@ class ControlStub:
     RotateKeys: _grpc.UnaryUnaryMultiCallable[_warren_pb2.RotateKeysRequest, _warren_pb2.RotateKeysResponse]
     """Returns the nodes whose rotation is starting or in progress."""
     RotateCa: _grpc.UnaryUnaryMultiCallable[_warren_pb2.RotateCaRequest, _warren_pb2.RotateCaResponse]
+    GetIdentityCa: _grpc.UnaryUnaryMultiCallable[_warren_pb2.GetIdentityCaRequest, _warren_pb2.IdentityCaView]
+    RotateIdentityCa: _grpc.UnaryUnaryMultiCallable[_warren_pb2.RotateIdentityCaRequest, _warren_pb2.RotateCaResponse]
+    ListIdentities: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ListIdentitiesRequest, _warren_pb2.ListIdentitiesResponse]
     GetStore: _grpc.UnaryUnaryMultiCallable[_warren_pb2.GetStoreRequest, _warren_pb2.StoreView]
     """Any manager serves this, even if its engine is unavailable."""
     MoveStore: _grpc.UnaryUnaryMultiCallable[_warren_pb2.MoveStoreRequest, _warren_pb2.StoreMoved]
@@ -219,6 +222,9 @@ class ControlAsyncStub(ControlStub):
     RotateKeys: _aio.UnaryUnaryMultiCallable[_warren_pb2.RotateKeysRequest, _warren_pb2.RotateKeysResponse]  # type: ignore[assignment]
     """Returns the nodes whose rotation is starting or in progress."""
     RotateCa: _aio.UnaryUnaryMultiCallable[_warren_pb2.RotateCaRequest, _warren_pb2.RotateCaResponse]  # type: ignore[assignment]
+    GetIdentityCa: _aio.UnaryUnaryMultiCallable[_warren_pb2.GetIdentityCaRequest, _warren_pb2.IdentityCaView]  # type: ignore[assignment]
+    RotateIdentityCa: _aio.UnaryUnaryMultiCallable[_warren_pb2.RotateIdentityCaRequest, _warren_pb2.RotateCaResponse]  # type: ignore[assignment]
+    ListIdentities: _aio.UnaryUnaryMultiCallable[_warren_pb2.ListIdentitiesRequest, _warren_pb2.ListIdentitiesResponse]  # type: ignore[assignment]
     GetStore: _aio.UnaryUnaryMultiCallable[_warren_pb2.GetStoreRequest, _warren_pb2.StoreView]  # type: ignore[assignment]
     """Any manager serves this, even if its engine is unavailable."""
     MoveStore: _aio.UnaryUnaryMultiCallable[_warren_pb2.MoveStoreRequest, _warren_pb2.StoreMoved]  # type: ignore[assignment]
@@ -685,6 +691,27 @@ class ControlServicer(metaclass=_abc_1.ABCMeta):
         request: _warren_pb2.RotateCaRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_warren_pb2.RotateCaResponse, _abc.Awaitable[_warren_pb2.RotateCaResponse]]: ...
+
+    @_abc_1.abstractmethod
+    def GetIdentityCa(
+        self,
+        request: _warren_pb2.GetIdentityCaRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.IdentityCaView, _abc.Awaitable[_warren_pb2.IdentityCaView]]: ...
+
+    @_abc_1.abstractmethod
+    def RotateIdentityCa(
+        self,
+        request: _warren_pb2.RotateIdentityCaRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.RotateCaResponse, _abc.Awaitable[_warren_pb2.RotateCaResponse]]: ...
+
+    @_abc_1.abstractmethod
+    def ListIdentities(
+        self,
+        request: _warren_pb2.ListIdentitiesRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.ListIdentitiesResponse, _abc.Awaitable[_warren_pb2.ListIdentitiesResponse]]: ...
 
     @_abc_1.abstractmethod
     def GetStore(

@@ -23,6 +23,7 @@ from warren.client.bookmarks import START, Bookmark
 from warren.client.commands import RunningCommand
 from warren.client.connection import Connection, ConnectionOptions, resolve
 from warren.client.declaration_calls import DeclarationCalls
+from warren.client.identity_calls import IdentityCalls
 from warren.client.image_calls import ImageCalls
 from warren.client.job_calls import JobCalls
 from warren.client.lease_calls import LeaseCalls
@@ -96,6 +97,7 @@ class Client(
     ImageCalls,
     PushedImageCalls,
     AccessCalls,
+    IdentityCalls,
     TaskCalls,
     NodeCalls,
     LeaseCalls,

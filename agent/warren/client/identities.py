@@ -51,18 +51,21 @@ def report(view: IdentityView) -> dict[str, Any]:
 
 def rotation_status(view: IdentityCaView) -> str:
     """Returns what a rotation is waiting for, or "" if none is in progress."""
-    nodes = ", ".join(view.nodes_left) or "none"
+    nodes = ", ".join(view.nodes_left)
     match view.phase:
         case IdentityCaPhase.STABLE:
             return ""
         case IdentityCaPhase.TRUST if view.overlap_until and not view.nodes_left:
             return f"the new CA starts signing at {view.overlap_until:%Y-%m-%d %H:%M} UTC"
+        case IdentityCaPhase.TRUST | IdentityCaPhase.REISSUE if not nodes:
+            what = "CA" if view.phase is IdentityCaPhase.TRUST else "certificates"
+            return f"programs get up to a minute to load the new {what}"
         case IdentityCaPhase.TRUST:
             return f"nodes whose tasks do not trust the new CA yet: {nodes}"
         case IdentityCaPhase.REISSUE:
             return f"nodes whose tasks have no certificate from the new CA yet: {nodes}"
         case IdentityCaPhase.RETIRE:
-            return f"nodes whose tasks still trust the old CA: {nodes}"
+            return f"nodes whose tasks still trust the old CA: {nodes or 'none'}"
 
 
 def wait_rotated(
@@ -88,7 +91,7 @@ def wait_rotated(
             if view.phase is IdentityCaPhase.STABLE or (is_trusted and overlap >= timeout):
                 return view
             reason = rotation_status(view)
-            if reason != shown and (view.nodes_left or view.overlap_until):
+            if reason != shown:
                 on_progress(shown := reason)
         if time.monotonic() > deadline:
             raise WaitFailed(

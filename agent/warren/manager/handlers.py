@@ -23,6 +23,7 @@ from warren.manager.api.command_streams import StreamRelays
 from warren.manager.api.configs import ConfigsApi
 from warren.manager.api.declarations import DeclarationsApi, ResourceApis
 from warren.manager.api.events import EventsApi
+from warren.manager.api.identities import IdentitiesApi
 from warren.manager.api.images import ImagesApi
 from warren.manager.api.jobs import JobsApi
 from warren.manager.api.leases import LeasesApi
@@ -86,7 +87,9 @@ def api_handlers(
         configs=ConfigsApi(context),
         volumes=VolumesApi(context, sessions),
         nodes=NodesApi(context, sessions),
-        cluster=ClusterApi(context, query_member, sessions.ca_followed, silence),
+        cluster=ClusterApi(
+            context, query_member, sessions.ca_followed, silence, sessions.identity_reports
+        ),
         services=ServicesApi(
             context, convergence, ImageInspector(sessions, context.now), autoscale_status
         ),
@@ -108,6 +111,7 @@ def api_handlers(
         CertificatesApi(context),
         DeclarationsApi(context, parts),
         EventsApi(context, event_log or EventLog(context)),
+        IdentitiesApi(context, sessions),
         ImagesApi(context, sessions),
         JobsApi(context),
         LeasesApi(context),

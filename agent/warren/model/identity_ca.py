@@ -4,13 +4,14 @@ The log stores the CA and nothing else. A worker sends the public key of a task 
 the certificate back, and reports which certificates its tasks are using.
 """
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from enum import Enum
 
 from warren.model.services import Secret
 
 DEFAULT_LIFETIME = timedelta(days=7)
+LIFETIME_MIN, LIFETIME_MAX = timedelta(seconds=30), timedelta(days=365)
 BACKDATED = timedelta(minutes=10)
 """The time by which a certificate is valid before it is issued, for clocks that are behind."""
 REQUESTS_MAX = 100
@@ -36,13 +37,15 @@ class IdentityCa:
 
     certificates: str
     """The PEM certificates of the trusted CAs. The first one signs."""
-    key: Secret
+    key: Secret = field(repr=False)
     """The PEM key of the first CA."""
-    next_key: Secret = Secret("")
+    next_key: Secret = field(default=Secret(""), repr=False)
     """The PEM key of the second CA, during the `trust` phase."""
     phase: IdentityCaPhase = IdentityCaPhase.STABLE
     since: datetime
     """The time at which the phase started."""
+    overlap_until: datetime | None = None
+    """The time before which the `trust` phase does not end, if the operator has chosen one."""
     step: int
     """The counter of changes, from 1."""
 
@@ -117,6 +120,7 @@ class IdentityCaView:
     created_at: datetime | None = None
     expires_at: datetime | None = None
     phase: IdentityCaPhase = IdentityCaPhase.STABLE
+    overlap_until: datetime | None = None
     nodes_left: tuple[str, ...] = ()
     """The names of the nodes that a rotation is waiting for."""
     warnings: tuple[str, ...] = ()
@@ -126,7 +130,7 @@ class IdentityState(Enum):
     """The state of a task's certificate."""
 
     UNKNOWN = "unknown"
-    """The task's node is not connected."""
+    """The task's node has not reported to this leader, for example because it is not connected."""
     PENDING = "pending"
     """The task has no certificate yet."""
     VALID = "valid"

@@ -8,7 +8,7 @@ nodes need not: a node receives the current CAs before any certificate.
 
 from collections.abc import Mapping
 from dataclasses import replace
-from datetime import datetime
+from datetime import datetime, timedelta
 
 from warren.core.cluster import identity_names
 from warren.model.identity_ca import IdentityCa, IdentityCaPhase, IdentityReport
@@ -16,6 +16,8 @@ from warren.model.pem import certificates_in
 from warren.model.services import Secret
 from warren.state.cluster import ClusterState
 from warren.state.commands import SetIdentityCa
+
+RELOAD_TIME_MAX = timedelta(minutes=1)
 
 Reports = Mapping[str, IdentityReport]
 """The latest report of each connected node, by node ID."""
@@ -36,24 +38,43 @@ def create(certificate: str, key: Secret, now: datetime) -> SetIdentityCa:
     return SetIdentityCa(ca=IdentityCa(certificates=certificate, key=key, since=now, step=1))
 
 
-def start(ca: IdentityCa, certificate: str, key: Secret, now: datetime) -> SetIdentityCa:
-    """Starts a rotation to a new CA."""
+def start(
+    ca: IdentityCa, certificate: str, key: Secret, *, now: datetime, overlap: timedelta
+) -> SetIdentityCa:
+    """Starts a rotation to a new CA. The `trust` phase lasts for at least `overlap`."""
     assert ca.phase is IdentityCaPhase.STABLE
-    both = replace(ca, certificates=ca.certificates + certificate, next_key=key)
+    both = replace(
+        ca,
+        certificates=ca.certificates + certificate,
+        next_key=key,
+        overlap_until=now + overlap if overlap else None,
+    )
     return _enter(IdentityCaPhase.TRUST, both, now)
 
 
-def advance(state: ClusterState, reports: Reports, now: datetime) -> SetIdentityCa | None:
-    """Returns the next step of the rotation, or None if there is none or a node is behind."""
+def shorten_overlap(ca: IdentityCa, until: datetime) -> SetIdentityCa | None:
+    """Shortens the `trust` phase. Returns None if that would not end it earlier."""
+    if ca.overlap_until is None or until >= ca.overlap_until:
+        return None
+    return _enter(ca.phase, replace(ca, overlap_until=until), ca.since)
+
+
+def advance(state: ClusterState, applied_at: datetime, now: datetime) -> SetIdentityCa | None:
+    """Returns the next step of the rotation, or None if it is not due.
+
+    `applied_at` is the time since which no node has been pending.
+    """
     ca = ca_of(state)
-    if ca is None or pending_nodes(state, reports):
+    if ca is None or now < max(ca.overlap_until or now, applied_at + _reload_time(state, ca)):
         return None
     match ca.phase:
         case IdentityCaPhase.STABLE:
             return None
         case IdentityCaPhase.TRUST:
             old, new = certificates_in(ca.certificates)
-            signing = replace(ca, certificates=new + old, key=ca.next_key, next_key=Secret(""))
+            signing = replace(
+                ca, certificates=new + old, key=ca.next_key, next_key=Secret(""), overlap_until=None
+            )
             return _enter(IdentityCaPhase.REISSUE, signing, now)
         case IdentityCaPhase.REISSUE:
             new, _ = certificates_in(ca.certificates)
@@ -78,6 +99,20 @@ def pending_nodes(state: ClusterState, reports: Reports) -> tuple[str, ...]:
             if any(map(identity_names.needs_identity, state.tasks_on(node.id)))
         )
     )
+
+
+def _reload_time(state: ClusterState, ca: IdentityCa) -> timedelta:
+    """Returns the time that programs get to read their new files.
+
+    A node's acknowledgment covers its proxies, but it cannot tell when a program has reloaded.
+    """
+    assert state.cluster is not None
+    is_read_by_programs = ca.phase is not IdentityCaPhase.RETIRE and any(
+        task.template.identity is not None and identity_names.needs_identity(task)
+        for task in state.tasks.values()
+    )
+    lifetime = state.cluster.spec.effective_identity_lifetime
+    return min(RELOAD_TIME_MAX, lifetime / 10) if is_read_by_programs else timedelta()
 
 
 def _enter(phase: IdentityCaPhase, ca: IdentityCa, now: datetime) -> SetIdentityCa:

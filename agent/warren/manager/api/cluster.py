@@ -7,11 +7,12 @@ from datetime import timedelta
 import warren
 from warren.api import convert, warren_pb2
 from warren.core import views
-from warren.core.cluster import ca_rotation, capacity, task_networks
+from warren.core.cluster import ca_rotation, capacity, identity_rotation, task_networks
 from warren.core.cluster.failure_detector import Silence
 from warren.core.images import views as image_views
 from warren.core.specs import merging, route_specs, service_mesh_specs
 from warren.core.specs.merging import SpecEdit
+from warren.manager.api import identities
 from warren.manager.api.members import QueryMember, members_of, query_unavailable
 from warren.manager.api.stores import store_view
 from warren.manager.api.writes import (
@@ -45,6 +46,7 @@ MUTABLE_FIELDS = (
     "ingress",
     "gateway_port",
     "extra_task_networks",
+    "identity_lifetime",
 )
 """The fields of `ClusterSpec` that can change, including everything nested in them. The others are
 part of every node's files and network, so they are fixed when the cluster is created.
@@ -62,9 +64,11 @@ class ClusterApi:
         query_member: QueryMember = query_unavailable,
         ca_followed: Callable[[], ca_rotation.AckedSteps] = dict,
         silence: Callable[[], Silence] = Silence,
+        identity_reports: Callable[[], identity_rotation.Reports] = dict,
     ) -> None:
         self._context = context
         self._silence = silence
+        self._identity_reports = identity_reports
         self._ca_followed = ca_followed
         self._query_member = query_member
 
@@ -92,6 +96,9 @@ class ClusterApi:
         )
         if self._context.is_leader() and (silence := self._silence()).count:
             view = replace(view, nodes_silent=silence.count, silence=silence.summary)
+        if self._context.is_leader():  # Only the leader has the nodes' reports.
+            ca = identities.ca_view(state, self._identity_reports(), self._context.now())
+            view = replace(view, identity_warnings=ca.warnings)
         if request.members:
             found = await members_of(self._context, self._query_member)
             managers = (replace(each, member=found.get(each.node.id)) for each in view.managers)

@@ -18,13 +18,14 @@ from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext, cluster_of
 from warren.manager.time_slices import map_sliced
 from warren.manager.workers.sessions import Sessions
-from warren.model.errors import WarrenError
+from warren.model.errors import InvalidInput, WarrenError
 from warren.model.identity_ca import IdentityCaView
 from warren.retrying import RetryBackoff
 from warren.state.cluster import ClusterState
 
 logger = logging.getLogger(__name__)
 
+OVERLAP_MAX = timedelta(days=365)
 POLL_INTERVAL = timedelta(seconds=0.2)
 """The interval between checks of the nodes' progress, which does not change the state."""
 
@@ -60,25 +61,32 @@ class IdentitiesApi:
     async def rotate_identity_ca(
         self, request: warren_pb2.RotateIdentityCaRequest, caller: ApiCaller
     ) -> warren_pb2.RotateCaResponse:
-        """Starts a rotation if there is a CA that is old enough and is not being rotated."""
+        """Starts a rotation, or shortens the overlap of the one that is in progress."""
         now, older_than = self._context.now(), request.older_than.ToTimedelta()
+        overlap = request.overlap.ToTimedelta()
+        if not timedelta() <= overlap <= OVERLAP_MAX:
+            raise InvalidInput(f"must be between 0s and {OVERLAP_MAX.days}d", path="overlap")
 
         def decide(
             state: ClusterState, _: WriteOptions
         ) -> WriteIntent[warren_pb2.RotateCaResponse]:
             cluster, command = cluster_of(state), None
             ca = cluster.identity_ca
-            if ca is not None and not identity_rotation.is_rotating(state):
+            if ca is not None and identity_rotation.is_rotating(state):
+                command = identity_rotation.shorten_overlap(ca, now + overlap)
+            elif ca is not None:
                 created_at, _end = identity_certificates.validity(ca.certificates)
                 # The CA's time may come from another leader, whose clock was ahead.
                 if max(now - created_at, timedelta()) >= older_than:
                     new = identity_certificates.create_ca(cluster.id, now)
-                    command = identity_rotation.start(ca, new.certificate, new.key, now)
+                    command = identity_rotation.start(
+                        ca, new.certificate, new.key, now=now, overlap=overlap
+                    )
             return WriteIntent(
                 command=command,
                 version=state.index,
                 respond=lambda changed, _: warren_pb2.RotateCaResponse(changed=changed),
-                summary="identity CA rotation started",
+                summary="identity CA rotation started or shortened",
             )
 
         options = WriteOptions(caller=caller, dry_run=request.dry_run)
@@ -102,6 +110,7 @@ def ca_view(state: ClusterState, reports: Reports, now: datetime) -> IdentityCaV
         created_at=created_at,
         expires_at=expires_at,
         phase=ca.phase,
+        overlap_until=ca.overlap_until,
         nodes_left=identity_rotation.pending_nodes(state, reports),
         warnings=identity_views.warnings(state, reports, expires_at, now),
     )
@@ -110,12 +119,17 @@ def ca_view(state: ClusterState, reports: Reports, now: datetime) -> IdentityCaV
 async def run_rotation(context: ManagerContext, sessions: Sessions) -> None:
     """Advances rotations of the identity CA until canceled."""
     store, retrying = context.store, RetryBackoff()
+    applied_at: datetime | None = None
     while True:
         count = store.changes.count
         if not identity_rotation.is_rotating(store.state):
             await store.changes.wait_newer(count)
             continue
-        command = identity_rotation.advance(store.state, sessions.identity_reports(), context.now())
+        if identity_rotation.pending_nodes(store.state, sessions.identity_reports()):
+            applied_at, command = None, None
+        else:
+            applied_at = applied_at or context.now()
+            command = identity_rotation.advance(store.state, applied_at, context.now())
         if command is None:
             with suppress(TimeoutError):
                 async with asyncio.timeout(POLL_INTERVAL.total_seconds()):
@@ -128,4 +142,5 @@ async def run_rotation(context: ManagerContext, sessions: Sessions) -> None:
             await retrying.wait()
             continue
         retrying.succeeded()
+        applied_at = None
         logger.info("identity CA rotation: phase %s", command.ca.phase.value)
