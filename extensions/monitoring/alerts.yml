@@ -200,6 +200,25 @@ groups:
           summary: "Processes of {{ $labels.task }} were OOM-killed at the memory limit."
           description: "Raise resources.limits.memory of {{ $labels.service }}, or reduce its memory usage."
           runbook_url: https://github.com/cuemby/warren-ansible/blob/HEAD/docs/services.md
+      - alert: WarrenCallsFailing
+        expr: >-
+          sum by (service, callee) (rate(warren_proxy_call_failures_total[5m]))
+          > 0.05 * sum by (service, callee) (rate(warren_proxy_calls_total[5m]))
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "More than 5% of the calls from {{ $labels.service }} to {{ $labels.callee }} fail."
+          description: "To see the rates and the ejected tasks, run: warren service traffic {{ $labels.callee }}."
+          runbook_url: https://github.com/cuemby/warren-ansible/blob/HEAD/docs/service-traffic.md
+      - alert: WarrenTasksEjected
+        # An ejected task is tried again from time to time, so single scrapes may miss it.
+        expr: max by (callee) (max_over_time(warren_proxy_ejected_endpoints[2m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Circuit breakers keep ejecting tasks of {{ $labels.callee }}."
+          description: "To see which ones, run: warren service traffic {{ $labels.callee }}."
+          runbook_url: https://github.com/cuemby/warren-ansible/blob/HEAD/docs/service-traffic.md
       - alert: WarrenImageDegraded
         expr: max(warren_pushed_images_degraded) > 0
         for: 15m

@@ -15,6 +15,8 @@ from warren.model.assignments import Peer
 from warren.model.autoscaling import AutoscaleMetric, AutoscalePolicy, AutoscaleStatus
 from warren.model.images import DiskSpace
 from warren.model.jobs import RunState
+from warren.model.proxies import ProxySettings
+from warren.model.proxy_stats import LATENCY_BOUNDS_MS, CallCounts, OutboundStats, ProxyStats
 from warren.model.rollouts import RolloutState
 from warren.model.stores import EtcdEndpointView, EtcdView
 from warren.model.tasks import TaskState
@@ -23,7 +25,7 @@ from warren.model.volumes import VolumeUsage
 from warren.store.log import LogMetrics, LogStatus, MemberMetrics
 from warren.testing import builders
 from warren.worker.metrics import node_metrics as of_workers
-from warren.worker.metrics import task_metrics
+from warren.worker.metrics import proxy_metrics, task_metrics
 from warren.worker.tasks.pruner import PrunerMetrics
 
 NOW = datetime(2026, 1, 1, tzinfo=UTC)
@@ -103,6 +105,9 @@ def all_worker_metrics() -> tuple[Metric, ...]:
     progress = TaskProgress(status=task.status, out_of_memory_at=NOW)
     dropped = DropCounts(reasons={"outside": 1}, tasks={task.status.address: 1})
     routes = {"web.routes[0]": RouteStats(sessions=1, responses={"2xx": 1})}
+    proxied = builders.a_task(2, "w1", spec=builders.a_spec(proxy=ProxySettings()))
+    counts = CallCounts(latency_buckets=(1,) * (len(LATENCY_BOUNDS_MS) + 1))
+    proxy = ProxyStats(outbound=(OutboundStats(callee="api", port=80, counts=counts),))
     return of_workers.of_worker(
         (a_peer("w2"),),
         (a_status("w2", seconds=5),),
@@ -117,6 +122,7 @@ def all_worker_metrics() -> tuple[Metric, ...]:
         guard=of_workers.of_guard(dropped, (task,)),
         ingress=of_workers.of_ingress(IngressStats(routes=routes, old_processes=0)),
         tasks=task_metrics.of_tasks((usage,), (task,), {task.id: progress}),
+        proxies=proxy_metrics.of_proxies({proxied.id: proxy}, (proxied,)),
         certificate=exposition.certificate_expiry(NOW),
     )
 

@@ -144,6 +144,23 @@ CASES: list[tuple[str, dict[str, str], int, int, dict[str, str]]] = [
         6,
         TASK,
     ),
+    (
+        "WarrenCallsFailing",
+        {
+            'warren_proxy_calls_total{service="web",callee="api"}': "0+100x40",
+            'warren_proxy_call_failures_total{service="web",callee="api"}': "0+4x20 90+10x19",
+        },
+        24,
+        30,
+        {**SERVICE, "callee": "api"},
+    ),
+    (
+        "WarrenTasksEjected",
+        {'warren_proxy_ejected_endpoints{callee="api"}': "0 1x5 0 1x20"},
+        15,
+        16,
+        {"callee": "api"},
+    ),
     ("WarrenImageDegraded", {"warren_pushed_images_degraded": "1x30"}, 14, 16, {}),
     (
         "WarrenCertificateExpires",

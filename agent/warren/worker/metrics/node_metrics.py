@@ -35,6 +35,7 @@ def of_worker(
     guard: tuple[Metric, ...] = (),
     ingress: tuple[Metric, ...] = (),
     tasks: tuple[Metric, ...] = (),
+    proxies: tuple[Metric, ...] = (),
     certificate: tuple[Metric, ...] = (),
     each_peer: bool = False,
 ) -> tuple[Metric, ...]:
@@ -49,6 +50,7 @@ def of_worker(
         ),
         *certificate,
         *tasks,
+        *proxies,
         *guard,
         *ingress,
         metric_family(
