@@ -49,6 +49,7 @@ nav:
       - Compose files: compose.md
       - Reverse proxies in Compose files: compose-proxies.md
       - Secrets and configs: secrets.md
+      - Workload identities: identities.md
       - Private registries: registries.md
       - Volumes: volumes.md
       - Moving volumes: moving-volumes.md

@@ -9,8 +9,11 @@ import pytest
 from warren.drivers.ports import Mount, PlacedFile, TaskFiles
 from warren.drivers.task_files import HostTaskFiles
 from warren.model.errors import DriverError
+from warren.model.identities import DIRECTORY
 from warren.model.secrets import FileKey, FileKind, TaskFile
 from warren.testing.fake_task_files import FakeTaskFiles
+
+from tests.contract.support.identities import a_stored_identity
 
 SECRET = TaskFile(key=FileKey(kind=FileKind.SECRET, name="db", number=2), data=b"marker-51")
 CONFIG = TaskFile(key=FileKey(kind=FileKind.CONFIG, name="nginx", number=1), data=b"\0\xff")
@@ -124,3 +127,47 @@ def test_a_directory_that_is_on_a_disk_is_refused(memory: Path) -> None:
         files.keep(SECRET)
     with pytest.raises(DriverError, match="secrets must be stored only in memory"):
         files.place("web-1-a", (PlacedFile(path="/run/secrets/db", data=b"one"),))
+
+
+def test_an_identity_outlasts_the_worker_and_ends_with_the_tasks_files(
+    open_files: Callable[[], TaskFiles],
+) -> None:
+    open_files().keep_identity("web-1-a", a_stored_identity(1))
+    open_files().keep_identity("web-1-a", a_stored_identity(2))
+    mount = open_files().place_identity("web-1-a", "", a_stored_identity(2).identity, None)
+
+    assert (mount.target, mount.read_only, mount.private_key) == (DIRECTORY, True, "key.pem")
+    assert open_files().kept_identities() == {"web-1-a": a_stored_identity(2)}
+    assert open_files().task_ids() == {"web-1-a"}
+    open_files().remove("web-1-a")
+    assert open_files().kept_identities() == {}
+
+
+def test_a_renewal_replaces_the_files_of_all_containers_and_keeps_one_older_set(
+    memory: Path, tmp_path: Path
+) -> None:
+    files, first = HostTaskFiles(memory, tmp_path), a_stored_identity(1).identity
+    mounts = [files.place_identity("web-1-a", name, first, None) for name in ("", "main")]
+
+    for number in (2, 3, 4):
+        files.keep_identity("web-1-a", a_stored_identity(number))
+
+    for directory in (each.source for each in mounts):
+        texts = [(directory / name).read_text() for name in ("cert.pem", "key.pem", "ca.pem")]
+        sets = (each for each in directory.iterdir() if not each.is_symlink())
+        assert texts == ["cert4", "key4", "ca4"]
+        assert {(each / "cert.pem").read_text() for each in sets} == {"cert3", "cert4"}
+
+
+def test_a_corrupt_identity_is_ignored(memory: Path, tmp_path: Path) -> None:
+    files = HostTaskFiles(memory, tmp_path)
+    files.keep_identity("web-1-a", a_stored_identity())
+
+    (memory / "tasks/web-1-a/identity/state.json").write_text("[]")
+
+    assert files.kept_identities() == {}
+
+
+def test_a_key_is_never_written_to_disk(memory: Path) -> None:
+    with pytest.raises(DriverError, match="only in memory"):
+        HostTaskFiles(Path("/proc/warren"), memory).keep_identity("web-1-a", a_stored_identity())

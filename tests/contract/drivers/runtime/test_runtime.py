@@ -8,6 +8,7 @@ import pytest
 from warren.drivers.ports import ExecOutput, Instance, InstanceState, Runtime, StartRequest
 from warren.model.errors import DeadlineExceeded, DriverError, ImageUnavailable
 from warren.model.services import PullPolicy
+from warren.testing.fake_runtime import FakeRuntime
 
 from tests.contract.support.images import BUSYBOX
 from tests.contract.support.start_requests import (
@@ -396,3 +397,17 @@ async def test_no_command_runs_in_a_task_that_has_ended(runtime: Runtime, log_di
         await runtime.execute(ended, ["true"], _SOON)
 
     assert str(refused.value) == "task web-1-aaaaa is not running"
+
+
+async def test_a_signal_reaches_a_running_process_and_is_dropped_for_an_ended_one(
+    runtime: Runtime, log_dir: Path
+) -> None:
+    started = await start_ready(runtime, a_start_request(log_dir, command=TAKES_USR1))
+
+    await runtime.send_signal(started, "USR1")
+
+    if isinstance(runtime, FakeRuntime):  # Its programs do not react to signals.
+        assert runtime.signals == [(started.task_id, "", "USR1")]
+        runtime.exit(started.task_id, 7)
+    assert (await wait_exited(runtime, started.task_id)).exit_code == 7
+    await runtime.send_signal(started, "USR1")
