@@ -111,7 +111,7 @@ class _Tasks(NamedTuple):
     """The running tasks of a service."""
 
     service: str
-    count: int
+    running: int
     proxied: frozenset[bool]
     """Whether they have a proxy. Without running tasks, it is taken from the spec."""
     names: Mapping[str, str]
@@ -171,8 +171,8 @@ def _security(
 
 def _message(caller: _Tasks, callee: _Tasks, port: Port, calls: PairCalls | None) -> str:
     if calls is not None:
-        if calls.proxies < caller.count:
-            return f"measured at {calls.proxies} of {caller.count} tasks of {caller.service}"
+        if calls.proxies < caller.running:
+            return f"measured at {calls.proxies} of {caller.running} tasks of {caller.service}"
         return "" if calls.recent is not None else "the counters have just restarted"
     if lacking := [each.service for each in (caller, callee) if not any(each.proxied)]:
         reason = f"{lacking[0]} has no proxy" if len(lacking) == 1 else "neither has a proxy"
@@ -180,7 +180,7 @@ def _message(caller: _Tasks, callee: _Tasks, port: Port, calls: PairCalls | None
         reason = f"{callee.service} declares no ports"
     elif port.protocol is not Protocol.TCP:
         reason = "UDP does not pass through proxies"
-    elif not caller.count:
+    elif not caller.running:
         reason = f"{caller.service} has no running tasks"
     else:
         reason = f"no proxy of {caller.service} reported it"
