@@ -32,6 +32,8 @@ POLLING_MODULES = (
     "mesh",
     "plain_mesh",
     "health_checks",
+    "features",
+    "proxy_loop",
     "pruner",
     "publisher",
     "unbound",

@@ -17,10 +17,12 @@ from warren import config as configuration
 from warren import crashes, daemon_log
 from warren.api import debugging
 from warren.config import Config
+from warren.core.proxies import layout
 from warren.crashes import EX_CONFIG
 from warren.drivers import systemd
 from warren.model.errors import WarrenError
 from warren.worker.network import node_network, traffic
+from warren.worker.network.proxies import ProxyDrivers
 from warren.worker.session import certificates, membership
 from warren.worker.session.membership import NodeMembership
 from warren.worker.worker import Drivers, Worker
@@ -81,7 +83,7 @@ async def _serve(config: Config, member: NodeMembership) -> None:
 
 def _drivers(config: Config, member: NodeMembership) -> Drivers:
     """Creates the drivers. They are imported here, so that other code paths do not load them."""
-    from warren.drivers import cdi
+    from warren.drivers import cdi, proxy_programs
     from warren.drivers.balancer.ipv6 import RelayedPorts
     from warren.drivers.balancer.nftables import Nftables
     from warren.drivers.dns.unbound import Unbound
@@ -91,6 +93,7 @@ def _drivers(config: Config, member: NodeMembership) -> Drivers:
     from warren.drivers.image_peers import MeshImagePeers
     from warren.drivers.ports import MountDrivers
     from warren.drivers.probes import HealthProber
+    from warren.drivers.proxy.haproxy import HAProxySidecars
     from warren.drivers.runtime.cni import CniNetwork
     from warren.drivers.runtime.containerd import Containerd
     from warren.drivers.runtime.containerd_commands import ContainerdCommands
@@ -138,6 +141,10 @@ def _drivers(config: Config, member: NodeMembership) -> Drivers:
             guard=NftablesGuard(),
             ingress=HAProxy(config.state_dir / "edge", EDGE_RUN_DIR, user=config.edge_user),
             ipv6=RelayedPorts(config.published_ipv6),
+        ),
+        proxies=ProxyDrivers(
+            proxies=HAProxySidecars(config.run_dir, layout.arrange),
+            find_programs=lambda: proxy_programs.find(config.runtime_dir),
         ),
         files=HostTaskFiles(config.run_dir, config.state_dir),
         mounts=MountDrivers(

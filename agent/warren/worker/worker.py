@@ -52,10 +52,12 @@ from warren.worker.metrics.usages import UsageCollector
 from warren.worker.network import mesh_probe, node_network, traffic
 from warren.worker.network.edge import IngressController
 from warren.worker.network.node_network import NetworkDrivers
+from warren.worker.network.proxies import ProxyController, ProxyDrivers
 from warren.worker.notify import LatestValue
 from warren.worker.session import certificates, describe, manager_session, membership, requests
 from warren.worker.session.assignment_store import AssignmentStore
 from warren.worker.session.command_streams import ExecStreamServer
+from warren.worker.session.features import FeatureMonitor
 from warren.worker.tasks import executor
 from warren.worker.tasks.admission import Admission
 from warren.worker.tasks.devices import DeviceManager
@@ -99,6 +101,8 @@ class Drivers:
     """The sandbox pool. With None, each task waits for its sandbox to be created."""
     read_cdi_specs: Callable[[], CdiSpecs] | None = None
     """Reads the host's CDI specs. With None, the node has no counted devices."""
+    proxies: ProxyDrivers | None = None
+    """The drivers for the proxies of tasks. With None, the node gets no such task."""
 
 
 class Worker:
@@ -149,6 +153,8 @@ class Worker:
         self._identities = IdentityStore(drivers.files, drivers.runtime, _now)
         self._edge_report = LatestValue[EdgeReport]()
         self._edge = self._new_edge(drivers.traffic.ingress)
+        self._proxies = self._new_proxies(drivers.proxies) if drivers.proxies else None
+        self._features = FeatureMonitor(self._proxies.can_run if self._proxies else lambda: False)
         self._traffic = traffic.TrafficController(
             drivers.traffic,
             node_id=member.node_id,
@@ -157,6 +163,7 @@ class Worker:
             on_applied=self._applied_index.put,
             held=self._held_ports.put,
             edge=self._edge,
+            proxies=self._proxies,
             new_check=self._conditions.new_check,
         )
         self._volumes = VolumeManager(
@@ -180,6 +187,7 @@ class Worker:
                 node_name=member.name,
                 admission=self._admission,
                 devices=self._devices,
+                proxies=self._proxies,
                 log_dir=config.log_dir,
                 runtime=drivers.runtime,
                 prober=drivers.prober,
@@ -239,6 +247,7 @@ class Worker:
                 conditions=self._conditions.updates,
                 host_runtime=self._host_runtime.updates,
                 devices=self._devices.updates,
+                features=self._features.updates,
                 requests=requests.RequestServer(
                     requests.RequestContext(
                         logs=LogFileReader(config.log_dir),
@@ -288,6 +297,7 @@ class Worker:
                 group.create_task(self._disk_check.run()),
                 group.create_task(self._host_runtime.run()),
                 group.create_task(self._devices.run()),
+                group.create_task(self._features.run()),
                 group.create_task(self._volumes.run()),
                 group.create_task(self._command_streams.run()),
                 group.create_task(self._remove_leftovers()),
@@ -303,6 +313,8 @@ class Worker:
             await asyncio.wait([session_task], timeout=_CLOSE_TIMEOUT_SECONDS)
             for task in (session_task, *others):
                 task.cancel()
+        if self._proxies is not None:
+            await self._proxies.close()
         await self._transfers.close()
         await self._metrics.stop()
         self._save_assignment()
@@ -315,9 +327,19 @@ class Worker:
         return IngressController(
             ingress,
             secret=self._files.secret,
-            on_applied=lambda: self._traffic.on_ingress_applied(),
+            on_applied=lambda: self._traffic.on_proxy_applied(),
             on_report=self._edge_report.put,
             checked=self._conditions.new_check(Subsystem.INGRESS),
+        )
+
+    def _new_proxies(self, drivers: ProxyDrivers) -> ProxyController:
+        return ProxyController(
+            drivers,
+            self._drivers.runtime,
+            self._identities,
+            cluster_id=self._member.cluster_id,
+            now=_now,
+            on_applied=lambda: self._traffic.on_proxy_applied(),
         )
 
     def _handle_files(self, message: warren_pb2.TaskFiles) -> None:
@@ -429,6 +451,7 @@ class Worker:
             allows=self._admission.allows,
             host_runtime=self._host_runtime.read(),
             devices=await self._devices.scan(),
+            features=self._features.read(),
         )
         keys = await self._network.mesh.keys()
         return warren_pb2.Hello(

@@ -26,8 +26,6 @@ _SECURITY = Security(
 """NET_ADMIN loads the redirect rules. The others let HAProxy's master process run and signal the
 processes that handle traffic, which have a user of their own and no capabilities.
 """
-_SOFT_STOP = "SIGUSR1"
-"""The signal on which HAProxy finishes the requests in progress, and then exits."""
 
 
 def add(task: Task) -> Task:
@@ -35,9 +33,7 @@ def add(task: Task) -> Task:
     template = task.template
     if template.proxy is None:
         return task
-    proxy = Sidecar(
-        name=proxies.CONTAINER, image=template.image, health=_HEALTH, stop_signal=_SOFT_STOP
-    )
+    proxy = Sidecar(name=proxies.CONTAINER, image=template.image, health=_HEALTH)
     return replace(task, template=replace(template, sidecars=(proxy, *template.sidecars)))
 
 
@@ -66,6 +62,8 @@ def with_problem(task: Task, status: TaskStatus, problem: str) -> TaskStatus:
 
     The task stays ready, because its proxy still serves the previous configuration.
     """
+    if problem and status.state is TaskState.STARTING:
+        return replace(status, message=f"{task.name}/{proxies.CONTAINER}: {problem}")
     if not problem or status.message or status.state is not TaskState.RUNNING:
         return status
     return replace(status, message=f"{task.name}/{proxies.CONTAINER}: {problem}", last_log="")

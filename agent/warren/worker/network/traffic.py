@@ -31,6 +31,7 @@ from warren.model.nodes import HeldPort
 from warren.model.tasks import Task
 from warren.worker.conditions import CheckFactory, ignore, unchecked
 from warren.worker.network.edge import IngressController
+from warren.worker.network.proxies import ProxyController
 from warren.worker.notify import Notifier
 from warren.worker.sync_loop import SyncLoop
 from warren.worker.tasks.reporter import StatusReporter
@@ -103,10 +104,13 @@ class TrafficController:
         on_applied: Callable[[int], None],
         held: Callable[[tuple[HeldPort, ...]], None],
         edge: IngressController | None = None,
+        proxies: ProxyController | None = None,
         new_check: CheckFactory = unchecked,
     ) -> None:
-        """`edge` is the ingress controller, if the host can have one."""
+        """`edge` and `proxies` control the ingress and the tasks' proxies, if there can be any."""
         self._edge = edge
+        self._followers = tuple(each for each in (edge, proxies) if each is not None)
+        """The controllers that choose endpoints themselves, as the kernel rules do."""
         self._drivers = drivers
         self._node_id = node_id
         self._mesh_interface = mesh_interface
@@ -196,8 +200,8 @@ class TrafficController:
         self._guard.set_desired(self._desired_firewall(assignment))
         desired = _DesiredTraffic(assignment=assignment, services=self._services)
         self._balancer.set_desired(desired)
-        if self._edge is not None:
-            self._edge.set_desired(assignment, self._services)
+        for each in self._followers:
+            each.set_desired(assignment, self._services)
         if self._drivers.resolver is not None:
             self._resolver.set_desired(self._desired_dns(assignment))
 
@@ -219,13 +223,13 @@ class TrafficController:
             ),
         )
 
-    def on_ingress_applied(self) -> None:
-        """Handles the ingress having applied a new assignment."""
+    def on_proxy_applied(self) -> None:
+        """Handles the ingress or a task's proxy having applied a new assignment."""
         self._applied.notify_all()
         self._report_applied_index()
 
     def _sends_to(self, task: Task) -> bool:
-        if self._edge is not None and self._edge.sends_to(task):
+        if any(each.sends_to(task) for each in self._followers):
             return True
         if self._in_kernel is None:
             return True
@@ -239,9 +243,9 @@ class TrafficController:
         self._report_applied_index()
 
     def _report_applied_index(self) -> None:
-        """Reports the index that both the kernel rules and the ingress, if any, have applied."""
-        served = self._edge.index if self._edge is not None else None
-        self._on_applied(self._rules_index if served is None else min(self._rules_index, served))
+        """Reports the index that the kernel rules, the ingress and all proxies have applied."""
+        indexes = (self._rules_index, *(each.index for each in self._followers))
+        self._on_applied(min(each for each in indexes if each is not None))
 
     async def _apply_rules(self, desired: _DesiredTraffic) -> None:
         spec = desired.assignment.spec

@@ -79,6 +79,7 @@ class SessionContext:
     conditions: LatestValue[tuple[NodeCondition, ...]]
     host_runtime: LatestValue[HostRuntime]
     devices: LatestValue[NodeDevices]
+    features: LatestValue[tuple[str, ...]]
     requests: RequestServer
     several_starting: Callable[[], bool] = lambda: False
     """Returns True if several tasks are starting on this node."""
@@ -283,6 +284,7 @@ class ManagerSession:
                 group.create_task(self._send_conditions(sender)),
                 group.create_task(self._send_host_runtime(sender)),
                 group.create_task(self._send_devices(sender)),
+                group.create_task(self._send_features(sender)),
                 group.create_task(self._request_identities(sender)),
                 group.create_task(self._send_identity_report(sender)),
                 group.create_task(self._close_gracefully(sender)),
@@ -454,6 +456,12 @@ class ManagerSession:
         while True:
             runtime = await self._context.host_runtime.wait_update()
             await sender.send(warren_pb2.WorkerMessage(host_runtime=convert.to_message(runtime)))
+
+    async def _send_features(self, sender: "_Sender") -> None:
+        """Sends changed features. If they are lost with the session, the next Hello has them."""
+        while True:
+            features = warren_pb2.NodeFeatures(features=await self._context.features.wait_update())
+            await sender.send(warren_pb2.WorkerMessage(features=features))
 
     async def _send_devices(self, sender: "_Sender") -> None:
         """Sends changed devices. If they are lost with the session, the next Hello has them."""

@@ -25,6 +25,7 @@ from warren.model.tasks import Task
 from warren.retrying import RetryBackoff
 from warren.worker.conditions import Check, ignore
 from warren.worker.logs import task_logs
+from warren.worker.network.proxies import ProxyController
 from warren.worker.tasks.admission import Admission
 from warren.worker.tasks.devices import DeviceManager
 from warren.worker.tasks.identities import IdentityStore
@@ -69,6 +70,8 @@ class ExecutorContext:
     """The admission check. None rejects every task that needs the owner's permission."""
     devices: DeviceManager | None = None
     """The node's counted devices. With None, it has none."""
+    proxies: ProxyController | None = None
+    """The controller of the tasks' proxies. With None, tasks with a proxy cannot start."""
     max_concurrent_pulls: int = MAX_CONCURRENT_PULLS
     runtime_checked: Check = ignore
     """Receives the result of each attempt to list the containers."""
@@ -104,6 +107,7 @@ class Executor:
             volumes=context.volumes,
             admission=context.admission or Admission(context.node_name, Allowances()),
             devices=context.devices or DeviceManager(context.runtime),
+            proxies=context.proxies,
         )
         self._tasks: dict[str, Task] = {}
         self._services: Mapping[str, ServiceTraffic] = {}
@@ -180,6 +184,8 @@ class Executor:
         context = self._context
         found = context.progress_file.task_ids() | task_logs.task_ids(context.log_dir)
         found |= context.devices.task_ids()
+        if context.proxies is not None:
+            found |= context.proxies.task_ids()
         for task_id in sorted(found | context.files.task_ids() | context.volumes.task_ids()):
             self._ensure_runner(task_id)
 

@@ -16,18 +16,20 @@ from functools import partial
 from pathlib import Path
 from typing import assert_never
 
-from warren.core.tasks import identities, lifecycle, sidecars
+from warren.core.tasks import identities, lifecycle, proxy_sidecar, sidecars
 from warren.core.traffic import dns
 from warren.drivers.ports import Mount, Prober, Runtime, StartRequest
-from warren.model import containers, hardening, placeholders
+from warren.model import containers, hardening, placeholders, proxies
 from warren.model.backoff import Backoff
 from warren.model.checks import HealthCheck
-from warren.model.errors import WarrenError
+from warren.model.errors import FailedPrecondition, WarrenError
 from warren.model.instances import Instance, InstanceState
 from warren.model.services import Port, Protocol
 from warren.model.tasks import DesiredState, Task
 from warren.retrying import RetryBackoff
 from warren.worker.logs import task_logs
+from warren.worker.network.proxies import ProxyController
+from warren.worker.network.proxy_loop import ProxyOwner
 from warren.worker.tasks.admission import Admission
 from warren.worker.tasks.devices import DeviceManager
 from warren.worker.tasks.health_checks import HealthCheckLoop, ProbeTarget
@@ -80,6 +82,7 @@ class RunnerContext:
     volumes: VolumeManager
     admission: Admission
     devices: DeviceManager
+    proxies: ProxyController | None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -106,7 +109,7 @@ class TaskRunner:
     ) -> None:
         self._context = context
         self._task_id = task_id
-        self._task = task
+        self._task = proxy_sidecar.add(task) if task is not None else None
         self._ports = ports
         self._assigned = task is not None
         stored = context.progress_file.get(task_id)
@@ -123,7 +126,7 @@ class TaskRunner:
     def assign(self, task: Task | None, ports: ServicePorts = ServicePorts()) -> None:
         """Updates the task and its service's ports. None means that it is no longer assigned."""
         if task is not None:
-            self._assigned = True
+            self._assigned, task = True, proxy_sidecar.add(task)
             if (task, ports) == (self._task, self._ports):
                 return
             self._task, self._ports = task, ports
@@ -176,6 +179,7 @@ class TaskRunner:
                 )
             )
             self._track_identity(step.progress)
+            self._track_proxy(step)
             self._advance(step.progress)
             for container, check in self._health_checks().items():
                 if container not in health_checks:
@@ -202,12 +206,28 @@ class TaskRunner:
         else:
             store.track(task, self.running, self._changed.set)
 
+    def _track_proxy(self, step: lifecycle.TaskStep) -> None:
+        """Hands the running proxy to its controller until it is about to stop."""
+        task, controller = self._task, self._context.proxies
+        if controller is None or (task is not None and task.template.proxy is None):
+            return
+        instance = self.running.get(proxies.CONTAINER)
+        has_ended = step.progress.status.state.terminal and not self.running
+        if has_ended or isinstance(step.action, lifecycle.Purge):
+            controller.remove(self._task_id)
+        elif task is not None:
+            stops = isinstance(step.action, lifecycle.Stop) and step.action.instance == instance
+            on_checked = partial(self._on_check_result, proxies.CONTAINER)
+            owner = ProxyOwner(task=task, on_checked=on_checked, on_problem=self._changed.set)
+            controller.track(owner, None if stops else instance)
+
     def _health_checks(self) -> Mapping[str, HealthCheck]:
         """Returns the health check of each container that has one, by its name."""
         if self._task is None:
             return {}
         template = self._task.template
         found = {containers.MAIN: template.health, **{s.name: s.health for s in template.sidecars}}
+        found.pop(proxies.CONTAINER, None)  # Its controller reports the results.
         return {name: check for name, check in found.items() if check is not None}
 
     def _health_check_loop(self, group: asyncio.TaskGroup, container: str) -> HealthCheckLoop:
@@ -278,6 +298,9 @@ class TaskRunner:
         self._context.progress_file.keep(self._task_id, progress)
         status = sidecars.status_of(self._task, progress, self._instances)
         status = identities.status_of(status, self._context.identities.expiry(self._task_id))
+        if self._task.template.proxy is not None and self._context.proxies is not None:
+            problem = self._context.proxies.problem(self._task_id)
+            status = proxy_sidecar.with_problem(self._task, status, problem)
         before, self._reported = self._reported, status
         self._context.reporter.put(self._task_id, status)
         if (status.state, status.message) != (before.state, before.message):
@@ -429,7 +452,10 @@ class TaskRunner:
                 # A mount may hang, so it must not hold one of the few start slots.
                 if template.sidecars and not action.sandbox_id:
                     await volumes.reset_shared(task, report)
-                placed = await volumes.place(task, action.attempt, report, container)
+                if container == proxies.CONTAINER:
+                    view, placed = await self._require_proxies().prepare(task)
+                else:
+                    placed = await volumes.place(task, action.attempt, report, container)
                 await self._context.starts.acquire()
         except TimeoutError:
             if self._should_run:
@@ -463,6 +489,11 @@ class TaskRunner:
         finally:
             self._context.starts.release()
         self._record_action((*self._instances, instance))
+
+    def _require_proxies(self) -> ProxyController:
+        if self._context.proxies is None:
+            raise FailedPrecondition("this node cannot run proxies")
+        return self._context.proxies
 
 
 def _view(task: Task, container: str) -> Task:

@@ -48,7 +48,7 @@ class Host(test_traffic.Host):
         self.edge = IngressController(
             self.ingress,
             secret=lambda name, number: self.secrets.get((name, number)),
-            on_applied=lambda: self.traffic.on_ingress_applied(),
+            on_applied=lambda: self.traffic.on_proxy_applied(),
             on_report=self.reports.append,
         )
         super().__init__(self.edge)
