@@ -27,7 +27,7 @@ from typing import Any
 from ansible_collections.warren.core.plugins.module_utils import security_facts
 from ansible_collections.warren.core.plugins.module_utils.host_files import read
 
-PROBES_MAX = 128
+PROBES_MAX = 160
 TIMEOUT = 2.5
 """The seconds to wait for a connection, which include the first retransmission."""
 _THREADS = 32

@@ -13,6 +13,7 @@ from warren.core.security.checks import Finding, NotRun, Result
 from warren.core.security.facts import ClusterFacts, Probe
 from warren.model.clusters import ClusterSpec, DefaultAccess
 from warren.model.nodes import Node, NodeRole, NodeState
+from warren.model.proxies import MtlsMode
 from warren.model.services import NetworkMode, Protocol, ServiceSpec
 from warren.model.tasks import Task
 
@@ -86,25 +87,36 @@ def _services(
     count = 0
     for spec in facts.services:
         is_closed = bool(spec.allow_from) or cluster.default_access is DefaultAccess.CLOSED
-        if not is_closed or "0.0.0.0/0" in spec.allow_from or not spec.ports:
+        target, name = first.get(spec.name), f"service {spec.name}"
+        is_closed = is_closed and "0.0.0.0/0" not in spec.allow_from
+        if not (is_closed or _is_strict(spec, target)) or not spec.ports:
             continue
         port = next((each.target for each in spec.ports if each.protocol is Protocol.TCP), 0)
-        target, name = first.get(spec.name), f"service {spec.name}"
         if count == SERVICES_MAX:
             reason = f"only {SERVICES_MAX} services are tested"
         elif target is None or not port:
             reason = "it has no ready task with a TCP port on the cluster network"
         else:
             count += 1
-            source = _outsider(spec, target, first.values())
+            outsider = _outsider(spec, target, first.values())
             reason = "no task runs that it should refuse"
-            if source is not None:
-                addresses = {"task": target.status.address, "vip": facts.vips.get(spec.name, "")}
-                probes = tuple(
-                    _probe(("ISO-02", name, item), source, nodes[source.node_id], address, port)
-                    for item, address in addresses.items()
-                    if _is_in(address, (*cluster.task_networks, cluster.vip_network))
+            # During a rollout, the virtual IP also leads to tasks that are not strict yet.
+            is_uniform = (
+                len({t.template.proxy is None for t in tasks if t.service == spec.name}) == 1
+            )
+            is_vip_closed = is_uniform or spec.mtls is not MtlsMode.STRICT
+            vip = facts.vips.get(spec.name, "") if is_vip_closed else ""
+            probes = tuple(
+                _probe(("ISO-02", name, item), source, nodes[source.node_id], address, port)
+                for item, source, address in (
+                    ("task", outsider, target.status.address),
+                    ("vip", outsider, vip),
+                    ("plaintext", _proxied_caller(spec, target, first), target.status.address),
                 )
+                if source is not None
+                if _is_in(address, (*cluster.task_networks, cluster.vip_network))
+            )
+            if probes:
                 yield Subject(check="ISO-02", object=name, probes=probes)
                 continue
         yield Subject(check="ISO-02", object=name, reason=reason)
@@ -112,7 +124,7 @@ def _services(
 
 def _outsider(spec: ServiceSpec, target: Task, tasks: Iterable[Task]) -> Task | None:
     """Returns a task that the service does not allow, from another node if there is one."""
-    networks = [each for each in spec.allow_from if "." in each]
+    networks = [] if _is_strict(spec, target) else [e for e in spec.allow_from if "." in e]
     refused = (
         task
         for task in tasks
@@ -120,6 +132,19 @@ def _outsider(spec: ServiceSpec, target: Task, tasks: Iterable[Task]) -> Task | 
         if not _is_in(task.status.address, networks)
     )
     return min(refused, key=lambda task: task.node_id == target.node_id, default=None)
+
+
+def _proxied_caller(spec: ServiceSpec, target: Task, tasks: Mapping[str, Task]) -> Task | None:
+    """Returns an allowed task that may reach a strict task only through the proxies."""
+    if not _is_strict(spec, target):
+        return None
+    callers = (tasks.get(name) for name in spec.allow_from if name != spec.name)
+    return next((task for task in callers if task and task.template.proxy is not None), None)
+
+
+def _is_strict(spec: ServiceSpec, target: Task | None) -> bool:
+    is_proxied = target is not None and target.template.proxy is not None
+    return is_proxied and spec.mtls is MtlsMode.STRICT
 
 
 def _nodes(facts: ClusterFacts, cluster: ClusterSpec, tasks: Sequence[Task]) -> Iterator[Subject]:

@@ -14,6 +14,7 @@ from warren.core.security.checks import Finding
 from warren.model import capabilities, containers, hardening, image_names
 from warren.model.certificates import CertificateState
 from warren.model.clusters import DefaultAccess
+from warren.model.proxies import AppProtocol, MtlsMode
 from warren.model.route_views import RouteView
 from warren.model.routes import NamedRoute, RouteTls
 from warren.model.security import UNCONFINED
@@ -55,6 +56,8 @@ def service_findings(spec: ServiceSpec, access: DefaultAccess) -> Iterator[Findi
         for rule in (_privileges, _identity, _node_access, _environment, _image):
             yield from rule(subject, view)
     yield from _network(f"service {spec.name}", spec, access)
+    if spec.proxy is not None:
+        yield from _proxy(f"service {spec.name}", spec)
 
 
 def route_findings(
@@ -184,10 +187,23 @@ def _network(subject: str, spec: ServiceSpec, access: DefaultAccess) -> Iterator
     is_open = _EVERYONE[0] in spec.allow_from or (
         not spec.allow_from and access is DefaultAccess.OPEN
     )
-    if spec.receives and is_open and not any(_open_ports(spec)):
+    is_strict = spec.proxy is not None and spec.mtls is MtlsMode.STRICT
+    if spec.receives and is_open and not is_strict and not any(_open_ports(spec)):
         fix = f"Set `allow_from: [{spec.name}]`, and add the services that call it."
         message = "allow_from has 0.0.0.0/0" if spec.allow_from else "allow_from is not set"
         yield Finding("SVC-19", subject, message, fix)
+
+
+def _proxy(subject: str, spec: ServiceSpec) -> Iterator[Finding]:
+    has_tcp = any(port.protocol is Protocol.TCP for port in spec.ports)
+    if has_tcp and spec.mtls is MtlsMode.PERMISSIVE:
+        fix = "Set `mtls: strict`, once each caller has a proxy."
+        yield Finding("SVC-20", subject, "mtls is permissive", fix)
+    for port in spec.ports:
+        if port.published and port.app_protocol is not AppProtocol.TCP:
+            message = f"publishes {port.app_protocol.value} port {port.target} as {port.published}"
+            fix = "Remove `published` from the port, and use a route, which removes the header."
+            yield Finding("SVC-21", subject, message, fix, _port_name(port))
 
 
 def _open_ports(spec: ServiceSpec) -> Iterator[Port]:

@@ -8,6 +8,7 @@ from warren.core.security import isolation
 from warren.core.security.checks import Finding, NotRun
 from warren.core.security.facts import ClusterFacts, Probe
 from warren.model.clusters import ClusterSpec, DefaultAccess
+from warren.model.proxies import MtlsMode, ProxySettings
 from warren.model.services import NetworkMode, Port
 from warren.model.tasks import Task, TaskState, TaskStatus
 from warren.model.views import ClusterView
@@ -104,3 +105,23 @@ def test_only_a_refused_connection_with_working_controls_passes() -> None:
         NotRun(checks=("ISO-02",), object="service db", reason="no control", error=True),
         NotRun(checks=("ISO-03",), object="node w2", reason=absent),
     ]
+
+
+@pytest.mark.parametrize(
+    ("proxy", "expected"),
+    [
+        (ProxySettings(), [("task", "blog.1"), ("vip", "blog.1"), ("plaintext", "shop.1")]),
+        (None, []),
+    ],
+)
+def test_a_strict_task_must_refuse_listed_networks_and_its_callers_plaintext(
+    proxy: ProxySettings | None, expected: list[tuple[str, str]]
+) -> None:
+    db = a_running_task("db", 1, proxy=proxy)
+    shop = a_running_task("shop", 2, proxy=ProxySettings())
+    facts = facts_of(db, shop, BLOG, allow_from=("shop", "0.0.0.0/0"))
+    strict = replace(facts.services[0], proxy=ProxySettings(), mtls=MtlsMode.STRICT)
+
+    found = probes(replace(facts, services=(strict,)), "ISO-02")
+
+    assert [(each.item, each.task) for each in found] == expected

@@ -92,6 +92,7 @@ def fixed(declared: dict[str, Any], fix: str) -> dict[str, Any]:
         ({**PUBLISHED, "allow_from": ["0.0.0.0/0"]}, "SVC-17 80/tcp"),
         ({**PUBLISHED, "ports": [{"target": 5432, "published": 15432}]}, "SVC-18 15432/tcp"),
         ({"allow_from": []}, "SVC-19"),
+        ({"proxy": True}, "SVC-20"),
     ],
 )
 def test_an_unsafe_setting_has_one_finding_that_its_fix_clears(
@@ -178,3 +179,11 @@ def test_a_certificate_is_found_if_it_will_expire(
     found = route_findings({}, SOUND, certificate=CertificateState(state), expires_at=expiry)
 
     assert names(found) == expected
+
+
+def test_a_strict_service_is_closed_to_networks_but_not_on_a_published_port() -> None:
+    strict = {**SOUND, "proxy": True, "mtls": "strict"}
+    published = [{"target": 8080, "published": 80, "protocol": "http"}]
+
+    assert findings({**strict, "allow_from": ["0.0.0.0/0"]}) == []
+    assert names(findings({**strict, "ports": published})) == ["SVC-21 80/tcp"]
