@@ -8,8 +8,10 @@ from warren.compose.converting import containers, names, port_ranges
 from warren.compose.converting.diagnostics import Diagnostics
 from warren.compose.converting.scopes import ComposeService, Manifest, Rule
 from warren.compose.project import Project, network_owner
-from warren.model import port_spans
+from warren.model import manifest as manifests
+from warren.model import port_forms, port_spans
 from warren.model.constraints import HOST_NAME, Alias
+from warren.model.errors import InvalidInput
 
 _WILDCARD_ADDRESSES = ("", "0.0.0.0", "::")
 _ANY_CLIENT = "0.0.0.0/0"
@@ -26,7 +28,12 @@ def _ports(value: Any, path: str, service: ComposeService) -> Manifest:
         text = "are declared but not published: tasks listen on their node's ports directly"
         service.diagnostics.converted(path, text)
         value = [{key: port.get(key) for key in ("target", "protocol", "name")} for port in value]
-    found = (_port(port, f"{path}[{index}]", service) for index, port in enumerate(value))
+    found = [_port(port, f"{path}[{index}]", service) for index, port in enumerate(value)]
+    # A target that is published twice has one protocol, whichever entry names it.
+    protocols = {port["target"]: port["app_protocol"] for port in found if "app_protocol" in port}
+    for port in found:
+        if port["target"] in protocols and "protocol" not in port:
+            port.setdefault("app_protocol", protocols[port["target"]])
     unique = {tuple(port.items()): port for port in found}
     return {"ports": port_ranges.joined(list(unique.values()), longer_than=_RANGE_MAX)}
 
@@ -48,6 +55,8 @@ def _port(port: Mapping[str, Any], path: str, service: ComposeService) -> Manife
             )
     if port.get("protocol") not in (None, "", "tcp"):
         result["protocol"] = port["protocol"]
+    elif (app := port_forms.app_protocol(port.get("app_protocol"))) not in (None, "tcp"):
+        result["app_protocol"] = app  # In Compose it is free text, so other values mean tcp.
     if port.get("mode") == "host" and "published" in result:
         result["mode"] = "host"
     if port.get("name"):
@@ -179,6 +188,17 @@ def _network_mode(value: Any, path: str, service: ComposeService) -> Manifest:
     return {}
 
 
+def has_proxy(found: Mapping[str, Any]) -> bool:
+    """Returns True if a manifest, or the value of `x-warren`, turns the sidecar proxy on."""
+    if found.get("proxy") is None:
+        return False
+    try:
+        spec, _ = manifests.parse_service({"name": "a", "proxy": found["proxy"]}, partial=True)
+    except InvalidInput:
+        return False  # The validation of the whole manifest reports it.
+    return spec.proxy is not None
+
+
 def uses_host_network(compose: Mapping[str, Any]) -> bool:
     """Returns True if the Compose service runs in the network of its node."""
     return compose.get("network_mode") == "host"
@@ -210,21 +230,24 @@ def with_allow_from(project: Project, services: Iterable[tuple[str, Manifest]]) 
 
     `services` pairs each Compose key with its manifest. A service with a published port accepts any
     client, including tasks, unless the port is on loopback. Warren cannot restrict the clients of
-    a service in the host network.
+    a service in the host network. A service with a sidecar proxy always lists its callers by name,
+    because only those use mutual TLS.
     """
     result = dict(services)
     found = []
     for key, manifest in result.items():
         own = _networks_of(project, key)
         is_published = any(map(_is_reachable_from_outside, manifest.get("ports") or ()))
-        if is_published or any(_is_shared_network(project, network) for network in own):
-            callers = [_ANY_CLIENT]
-        else:
-            callers = [
+        is_open = is_published or any(_is_shared_network(project, network) for network in own)
+        callers, is_proxied = [_ANY_CLIENT] if is_open else [], has_proxy(manifest)
+        if is_proxied or not is_open:
+            callers += (
                 other["name"]
                 for name, other in result.items()
                 if name != key and own & _networks_of(project, name)
-            ]
+            )
+        if is_proxied and not callers:
+            callers = [manifest["name"]]
         leave_unchanged = (
             "allow_from" in manifest or not callers or manifest.get("network_mode") == "host"
         )

@@ -38,7 +38,8 @@ def joined(ports: Sequence[Manifest], *, longer_than: int) -> list[Manifest]:
 
 
 def _is_joinable(port: Manifest) -> bool:
-    return "name" not in port and port.get("published", port["target"]) == port["target"]
+    is_plain = "name" not in port and "app_protocol" not in port
+    return is_plain and port.get("published", port["target"]) == port["target"]
 
 
 def _kind(port: Manifest) -> tuple[tuple[str, str], ...]:

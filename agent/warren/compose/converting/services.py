@@ -91,6 +91,7 @@ def convert_service(service: ComposeService, aliases: Sequence[str]) -> Manifest
     found = volumes.with_slot_owners(found)
     overrides = compose.get(EXTENSION_KEY)
     if isinstance(overrides, Mapping):
+        found = _closed_for_proxy(found, overrides, service)
         found = overlay(modes.adapt(found, overrides, service), overrides)
         if found.get("replicas", 0) is None:
             del found["replicas"]
@@ -103,6 +104,17 @@ def convert_service(service: ComposeService, aliases: Sequence[str]) -> Manifest
     elif not compose.get("provider"):
         service.diagnostics.rejected(path, "has no image: specify one")
     return found
+
+
+def _closed_for_proxy(
+    found: Manifest, overrides: Mapping[str, Any], service: ComposeService
+) -> Manifest:
+    """Turns off `open_ports` if the service has a sidecar proxy, which must know each port."""
+    if not found.get("open_ports") or not networks.has_proxy(overrides):
+        return found
+    text = "other services reach only the ports that are listed in ports or expose"
+    service.diagnostics.converted(f"services.{service.key}.{EXTENSION_KEY}.proxy", text)
+    return {**found, "open_ports": False}
 
 
 def _with_route_ports(compose: Mapping[str, Any]) -> Mapping[str, Any]:

@@ -184,3 +184,39 @@ def test_two_services_that_would_have_one_name_are_rejected() -> None:
     assert [str(each) for each in converted.refusals] == [
         "services.my-db: would be named shop-my-db, like my_db: rename one of them"
     ]
+
+
+def test_a_known_app_protocol_applies_to_every_entry_of_its_tcp_port() -> None:
+    manifest, notes = convert_web(
+        ports=[
+            {"target": 80, "app_protocol": "HTTP"},
+            {"target": 80, "published": "8080"},
+            {"target": 80, "protocol": "udp", "app_protocol": "http"},
+            {"target": 5432, "app_protocol": "postgresql"},
+        ]
+    )
+
+    assert (manifest["ports"], notes) == (
+        [
+            {"target": 80, "app_protocol": "http"},
+            {"target": 80, "published": 8080, "app_protocol": "http"},
+            {"target": 80, "protocol": "udp"},
+            {"target": 5432},
+        ],
+        [],
+    )
+
+
+@pytest.mark.parametrize(
+    ("proxy", "expected"),
+    [("yes", (False, ["0.0.0.0/0", "shop-web"])), ("false", (True, ["0.0.0.0/0"]))],
+)
+def test_a_service_with_a_proxy_names_its_callers_and_opens_only_its_ports(
+    proxy: str, expected: tuple[bool, list[str]]
+) -> None:
+    api = {"image": "api:1", "ports": [PUBLISHED], "x-warren": {"proxy": proxy}}
+
+    converted = convert_services({"api": api, "web": {"image": "web:1"}})
+
+    manifest = converted.sections["services"][0]
+    assert (manifest["open_ports"], manifest["allow_from"]) == expected
