@@ -50,6 +50,8 @@ gpus groups withheld
 features depends_on
 groups host_ipc host_network host_pid network_mode target_end
 sidecars once
+circuit_breaker consecutive_failures ejection_time identity max_concurrent_requests max_connections
+mtls proxy retry_budget_percent signal threads traffic_policy
 image_warnings pushed
 autoscale cpu_percent from_replicas last_step max memory_percent metrics min problem recommended
 requests_per_second scale_down_window scale_up_window to_replicas tolerance

@@ -13,6 +13,7 @@ from warren.cli.output import listing
 from warren.cli.output.progress import ProgressLine
 from warren.model import manifest, port_spans
 from warren.model.errors import AlreadyExists, InvalidInput, NotFound
+from warren.model.proxies import AppProtocol
 from warren.model.services import NetworkMode, Port, PortMode, ServiceSpec
 from warren.model.tasks import Health, Task, TaskState
 from warren.model.views import RevisionView, ServiceView
@@ -323,7 +324,8 @@ def _ports(spec: ServiceSpec) -> str:
 
 
 def _port(port: Port) -> str:
-    target = str(port_spans.bound(port))
+    is_plain = port.app_protocol is AppProtocol.TCP
+    target = str(port_spans.bound(port)) if is_plain else f"{port.target}/{port.app_protocol.value}"
     if not port.published:
         return target
     mode = " (host)" if port.mode is PortMode.HOST else ""

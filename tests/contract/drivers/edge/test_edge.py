@@ -213,6 +213,7 @@ async def test_forwarded_headers_identify_the_client_and_protocol(edge: Edge) ->
     await edge.serve(route, a_service(FIRST))
 
     given = {"X-Forwarded-For": "1.2.3.4", "X-Secret": "a", "Forwarded": "for=1.2.3.4"}
+    given |= {"warren-caller": "admin", "Warren_Caller": "admin"}
     answer = await ask(path="/api/items?a=%2F", headers=given, source="127.0.0.9")
 
     assert answer.heard["path"] == "/items?a=%2F"
