@@ -10,8 +10,9 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
 from warren.model.identities import StoredIdentity
-from warren.model.identity_ca import IdentityTrust
+from warren.model.identity_ca import BACKDATED, IdentityTrust
 from warren.model.tasks import Health, TaskState, TaskStatus
+from warren.model.units import format_duration
 
 _RENEWALS_PER_LIFETIME = 7
 _SPREAD = 0.25
@@ -68,6 +69,15 @@ def explain_expiry(stored: StoredIdentity, expires_at: datetime, cause: str) -> 
         cause = "its proxy has not loaded the new one"
     message = f"its identity certificate expired at {expires_at:%Y-%m-%d %H:%M:%S} UTC"
     return f"{message}: {cause}" if cause else message
+
+
+def explain_clock(stored: StoredIdentity) -> str:
+    """Returns a message if new certificates are not valid yet by this node's clock, or ""."""
+    behind = stored.issued_at - stored.received_at
+    if behind <= BACKDATED:
+        return ""
+    rounded = format_duration(timedelta(minutes=behind // timedelta(minutes=1)))
+    return f"the node's clock was {rounded} behind at the last renewal, so TLS connections may fail"
 
 
 def status_of(status: TaskStatus, expiry: str) -> TaskStatus:

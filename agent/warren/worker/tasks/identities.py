@@ -274,6 +274,7 @@ class IdentityStore:
             await self._runtime.send_signal(entry.running[containers.MAIN], signal)
             if entry.stored is stored and task_id in self._entries:
                 self._store(task_id, entry, replace(stored, needs_signal=False))
+                entry.error = ""
         except WarrenError as error:
             self._fail(task_id, entry, str(error))
             return False
@@ -372,8 +373,9 @@ class IdentityStore:
         issued_at, expires_at = entry.stored.issued_at, entry.stored.identity.expires_at
         if entry.has_proxy and entry.confirmed and entry.confirmed_issued_at:
             issued_at, expires_at = entry.confirmed_issued_at, entry.confirmed.expires_at
+        problem = entry.error or identities.explain_clock(entry.stored)
         return ServedIdentity(
-            task_id=task_id, issued_at=issued_at, expires_at=expires_at, problem=entry.error
+            task_id=task_id, issued_at=issued_at, expires_at=expires_at, problem=problem
         )
 
     def _cause(self, entry: _Entry) -> str:

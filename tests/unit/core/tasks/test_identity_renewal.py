@@ -51,3 +51,10 @@ def test_a_certificate_that_arrives_expired_blames_the_clock() -> None:
     message = identities.explain_expiry(stored, stored.identity.expires_at, "")
 
     assert message.endswith("this node's clock is ahead")
+
+
+@pytest.mark.parametrize(("minutes", "expected"), [(5, ""), (60.5, "the node's clock was 1h")])
+def test_a_clock_is_reported_if_it_is_too_far_behind(minutes: float, expected: str) -> None:
+    stored = replace(STORED, received_at=ISSUED_AT - timedelta(minutes=minutes))
+
+    assert identities.explain_clock(stored).partition(" behind")[0] == expected
