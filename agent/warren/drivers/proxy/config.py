@@ -114,9 +114,9 @@ def _common() -> str:
     )
     return (
         section("global", lines)
+        + policies.sections()
         + section("defaults tcp", ("mode tcp", *_CONNECTIONS))
         + section("defaults http", ("mode http", *_CONNECTIONS, *_HTTP_CLIENTS, *_HTTP_SERVERS))
-        + policies.sections()
     )
 
 

@@ -1,0 +1,1 @@
+"""Tests of the sidecar proxy's driver against HAProxy."""
