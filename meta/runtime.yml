@@ -17,6 +17,8 @@ action_groups:
     - warren_copy
     - warren_exec
     - warren_lease
+    - warren_identity_ca
+    - warren_identity_info
     - warren_image
     - warren_job
     - warren_logs

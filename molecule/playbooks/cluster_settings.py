@@ -29,6 +29,7 @@ CHANGED = {
     "warren_cluster_dns_domain": "playbooks.internal",
     "warren_cluster_dns_forwarders": [f"{SUBNET}.1"],
     "warren_cluster_drain_timeout": "10s",
+    "warren_cluster_identity_lifetime": "3d",
     "warren_cluster_default_access": "closed",
     "warren_cluster_mesh_mtu": 1380,
     "warren_gateway_port": 7542,

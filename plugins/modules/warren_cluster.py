@@ -95,6 +95,12 @@ options:
         send it new connections. It also limits the wait at the end of a rollout for the nodes to
         update their traffic rules. Defaults to V(3s).
     type: str
+  identity_lifetime:
+    description:
+      - Lifetime of the certificates of tasks that have an identity or a proxy, from V(30s) to
+        V(365d). Nodes renew them after a seventh of it. The default, V(0s), means seven days.
+    type: str
+    version_added: 0.2.0
   default_access:
     description:
       - Default network policy for services without O(warren.core.warren_service#module:allow_from).
@@ -377,6 +383,7 @@ SETTINGS = (
     "dns_domain",
     "dns_forwarders",
     "drain_timeout",
+    "identity_lifetime",
     "default_access",
     "acme",
     "trusted_proxies",
@@ -412,6 +419,7 @@ def main() -> None:
             "dns_domain": {"type": "str"},
             "dns_forwarders": {"type": "list", "elements": "str"},
             "drain_timeout": {"type": "str"},
+            "identity_lifetime": {"type": "str"},
             "default_access": {"type": "str", "choices": ["open", "closed"]},
             "acme": {
                 "type": "dict",

@@ -52,6 +52,8 @@ cluster:
     - C(networks) has the usage and capacity of the mesh, task and virtual IP networks, and
       C(network_warnings) says what to do about one that is nearly full.
     - C(image_warnings) names the pushed images that have too few copies.
+    - C(identity_warnings) reports tasks whose certificates were not renewed, and an identity CA
+      that expires soon.
     - C(store) has the storage C(engine), with its C(error) and C(warnings). On etcd, C(store.etcd)
       has C(prefix), C(endpoints), C(size_bytes), C(quota_bytes) and C(alarms). Use O(stale=true) to
       read it while the engine is down.
@@ -71,6 +73,7 @@ cluster:
     networks: [{network: task, used: 3, capacity: 1024}]
     network_warnings: []
     image_warnings: []
+    identity_warnings: []
     store: {engine: raft, manager: m1, error: "", warnings: [], etcd: null}
     ca_digest: ""
 membership:

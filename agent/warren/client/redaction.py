@@ -53,6 +53,7 @@ sidecars once
 circuit_breaker consecutive_failures ejection_time identity max_concurrent_requests max_connections
 mtls proxy retry_budget_percent signal threads traffic_policy
 image_warnings pushed
+identity_lifetime identity_warnings
 autoscale cpu_percent from_replicas last_step max memory_percent metrics min problem recommended
 requests_per_second scale_down_window scale_up_window to_replicas tolerance
 """

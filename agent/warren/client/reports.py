@@ -551,6 +551,7 @@ def cluster(view: ClusterView) -> dict[str, Any]:
         ],
         "network_warnings": list(view.network_warnings),
         "image_warnings": list(view.image_warnings),
+        "identity_warnings": list(view.identity_warnings),
         "store": store(view.store or StoreView()),
         "term": view.term,
         "index": view.index,

@@ -13,7 +13,7 @@ from warren.api.metrics_server import MetricsServer
 from warren.bootstrap import demotion, node_files
 from warren.drivers.analysis import HttpAnalysisRunner
 from warren.drivers.ports import AnalysisRunner
-from warren.manager import metrics
+from warren.manager import identity_metrics, metrics
 from warren.manager.api import ca, identities
 from warren.manager.api.command_streams import StreamRelays
 from warren.manager.context import ManagerContext
@@ -200,8 +200,11 @@ class Manager:
             loop_lag=self._loop_monitor.metric(),
             autoscale=self._autoscaler.statuses(),
         )
+        identity = identity_metrics.of_cluster(
+            store.state, self._sessions.identity_reports(), self._context.now()
+        )
         # The metrics go over all tasks, which takes too long for the event loop of a large cluster.
-        return sessions + await asyncio.to_thread(measure)
+        return sessions + identity + await asyncio.to_thread(measure)
 
     async def _wait_first_leader(self, stop: asyncio.Event) -> None:
         """Waits for a leader before reporting ready, which rolling restarts of managers rely on.

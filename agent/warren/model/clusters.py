@@ -7,12 +7,14 @@ from ipaddress import IPv4Network
 from typing import Annotated
 
 from warren.model.certificates import AcmeSettings
-from warren.model.constraints import DNS_LABEL, DNS_NAME, NameServer, Network, Range
+from warren.model.constraints import DNS_LABEL, DNS_NAME, DurationRange, NameServer, Network, Range
 from warren.model.identity_ca import DEFAULT_LIFETIME, IdentityCa
 from warren.model.ingress_settings import IngressSettings
 from warren.model.nodes import NodeRole
 from warren.model.provenance import Provenance
 from warren.model.services import Secret
+
+_IDENTITY_LIFETIMES = DurationRange(timedelta(seconds=30), timedelta(days=365))
 
 
 class DefaultAccess(Enum):
@@ -76,7 +78,7 @@ class ClusterSpec:
     Only their `X-Forwarded-For` and `X-Forwarded-Proto` headers are trusted.
     """
     ingress: IngressSettings = IngressSettings()
-    identity_lifetime: timedelta = timedelta()
+    identity_lifetime: Annotated[timedelta, _IDENTITY_LIFETIMES] = timedelta()
     """The lifetime of the certificates of tasks, or 0 for 7 days."""
 
     @property

@@ -7,9 +7,11 @@ API requests.
 
 import re
 from dataclasses import dataclass
+from datetime import timedelta
 from ipaddress import IPv4Address, IPv4Network, ip_address, ip_network
 
 from warren.model import capabilities, image_names, signals, sysctls, web_addresses
+from warren.model.units import format_duration
 
 _ACCOUNT_MAX = 2**32 - 2
 _ALIAS = r"[a-z0-9]([a-z0-9_-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9_-]*[a-z0-9])?)*"
@@ -28,6 +30,21 @@ class Range:
         if self.low <= value <= self.high:
             return None
         return f"{value} is not between {self.low} and {self.high}"
+
+
+@dataclass(frozen=True, slots=True)
+class DurationRange:
+    """Requires a duration between `low` and `high`, inclusive, or 0 for the default."""
+
+    low: timedelta
+    high: timedelta
+
+    def check(self, value: object) -> str | None:
+        assert isinstance(value, timedelta)
+        if not value or self.low <= value <= self.high:
+            return None
+        given, low, high = map(format_duration, (value, self.low, self.high))
+        return f"{given} is not between {low} and {high}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -378,6 +395,7 @@ MESH_KEY = Pattern(
 
 Constraint = (
     Range
+    | DurationRange
     | Pattern
     | NotEmpty
     | Network

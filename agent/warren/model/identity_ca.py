@@ -11,7 +11,6 @@ from enum import Enum
 from warren.model.services import Secret
 
 DEFAULT_LIFETIME = timedelta(days=7)
-LIFETIME_MIN, LIFETIME_MAX = timedelta(seconds=30), timedelta(days=365)
 BACKDATED = timedelta(minutes=10)
 """The time by which a certificate is valid before it is issued, for clocks that are behind."""
 REQUESTS_MAX = 100

@@ -29,6 +29,8 @@ warren_cluster_dns_domain: warren.internal
 warren_cluster_dns_forwarders: []
 # How long a stopping task waits for all nodes to confirm that they no longer send it connections.
 warren_cluster_drain_timeout: 3s
+# The lifetime of the certificates of tasks with an identity or a proxy, from 30s to 365d. 0s means seven days.
+warren_cluster_identity_lifetime: 0s
 # Which tasks may connect to a service without allow_from: all tasks (open), or only its own (closed).
 warren_cluster_default_access: open
 # The port of the REST API and the dashboard on managers, such as 7442. 0 disables both.

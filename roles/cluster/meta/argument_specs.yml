@@ -89,6 +89,12 @@ argument_specs:
           limits how long a finishing rollout waits for the nodes to apply it.
         type: str
         default: 3s
+      warren_cluster_identity_lifetime:
+        description: >-
+          The lifetime of the certificates of tasks with an identity or a proxy, from V(30s) to V(365d). V(0s) means
+          seven days.
+        type: str
+        default: 0s
       warren_cluster_default_access:
         description: >-
           Which tasks may connect to a service without C(allow_from). V(open) allows all tasks, and V(closed)

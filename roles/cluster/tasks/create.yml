@@ -19,6 +19,7 @@
     dns_domain: "{{ warren_cluster_dns_domain }}"
     dns_forwarders: "{{ __cluster_options.warren_cluster_dns_forwarders }}"
     drain_timeout: "{{ warren_cluster_drain_timeout }}"
+    identity_lifetime: "{{ warren_cluster_identity_lifetime }}"
     default_access: "{{ warren_cluster_default_access }}"
     acme: "{{ __cluster_acme }}"
     trusted_proxies: "{{ __cluster_options.warren_trusted_proxies }}"

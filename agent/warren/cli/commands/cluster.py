@@ -152,7 +152,7 @@ def info(options: Options) -> int:
     common.print_table(headers, [_member_row(each) for each in view.managers])
     store.print_endpoints(storage)
     warnings = (storage.error, *storage.warnings, *view.network_warnings, *view.image_warnings)
-    for warning in filter(None, warnings):
+    for warning in filter(None, (*warnings, *view.identity_warnings)):
         common.print_stderr(f"warning: {warning}")
     return 0
 

@@ -1,4 +1,4 @@
-"""`warren cluster update`: changes the task networks, trusted proxies and ingress settings."""
+"""`warren cluster update`: changes the task networks, identity lifetime and ingress settings."""
 
 import argparse
 from typing import Any
@@ -13,7 +13,11 @@ from warren.model.manifest import parse_cluster, to_dict
 def register(commands: Subparsers, shared: argparse.ArgumentParser) -> None:
     """Registers `update` under `warren cluster`."""
     parser = common.add_command(
-        commands, shared, "update", "update the cluster's task networks or ingress settings", update
+        commands,
+        shared,
+        "update",
+        "update the cluster's task networks, identity lifetime or ingress settings",
+        update,
     )
     parser.add_argument(
         "--extra-task-networks",
@@ -28,6 +32,11 @@ def register(commands: Subparsers, shared: argparse.ArgumentParser) -> None:
         default=[],
         metavar="CIDR",
         help="networks of proxies whose X-Forwarded headers are trusted; '' for none",
+    )
+    parser.add_argument(
+        "--identity-lifetime",
+        metavar="DURATION",
+        help="lifetime of the certificates of tasks, from 30s to 365d; 0s for the default of 7d",
     )
     field_options.add_options(parser, IngressSettings, "ingress options")
     parser.add_argument(
@@ -47,6 +56,8 @@ def update(options: Options) -> int:
             settings["trusted_proxies"] = _drop_empty(options.trusted_proxies)
         if options.extra_task_networks:
             settings["extra_task_networks"] = _drop_empty(options.extra_task_networks)
+        if options.identity_lifetime is not None:
+            settings["identity_lifetime"] = options.identity_lifetime or "0s"
         spec, fields = parse_cluster(settings)
         applied = client.apply_cluster(
             spec, fields, expected_version=cluster.version, dry_run=options.dry_run

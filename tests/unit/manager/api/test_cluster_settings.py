@@ -28,6 +28,7 @@ CHANGED: dict[str, Any] = {
     "dns_domain": "shop.internal",
     "dns_forwarders": ["192.0.2.53"],
     "drain_timeout": "9s",
+    "identity_lifetime": "2m",
     "mesh_mtu": 1300,
     "task_history": 7,
     "default_access": "closed",
