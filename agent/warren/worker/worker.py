@@ -7,7 +7,7 @@ and interfaces in place.
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Collection, Sequence
+from collections.abc import Awaitable, Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 
@@ -39,6 +39,7 @@ from warren.model.conditions import Subsystem
 from warren.model.edges import EdgeReport
 from warren.model.errors import WarrenError
 from warren.model.nodes import HeldPort
+from warren.model.proxy_stats import ProxyStats
 from warren.model.tasks import Task
 from warren.model.views import MeshLink
 from warren.worker.conditions import ConditionTracker
@@ -47,7 +48,8 @@ from warren.worker.host_runtime import HostRuntimeMonitor
 from warren.worker.logs.log_rotation import LogRotator
 from warren.worker.logs.metadata import MetadataWriter
 from warren.worker.logs.reader import LogFileReader
-from warren.worker.metrics import node_metrics, task_metrics
+from warren.worker.metrics import node_metrics, proxy_metrics, task_metrics
+from warren.worker.metrics.calls import CallCollector
 from warren.worker.metrics.usages import UsageCollector
 from warren.worker.network import mesh_probe, node_network, traffic
 from warren.worker.network.edge import IngressController
@@ -260,6 +262,7 @@ class Worker:
                         image_store=drivers.images,
                         pushed_images=self._pushed_images,
                         usages=self._usages,
+                        calls=CallCollector(self._proxy_stats, self._tasks),
                         begin_stream=self._command_streams.begin,
                     )
                 ),
@@ -512,6 +515,7 @@ class Worker:
             guard=await self._guard_metrics(),
             ingress=await self._ingress_metrics(),
             tasks=await self._task_metrics(),
+            proxies=proxy_metrics.of_proxies(await self._proxy_stats(), self._active_tasks()),
             certificate=exposition.certificate_expiry(
                 certificates.expiry_of(self._identity.certificate)
             ),
@@ -536,10 +540,16 @@ class Worker:
             dropped = await guard.dropped()
         except WarrenError:
             return ()
+        return node_metrics.of_guard(dropped, self._active_tasks())
+
+    def _active_tasks(self) -> Iterator[Task]:
+        """Yields the assigned tasks that have not ended, with their local status."""
         statuses = self._reporter.latest
-        active = (task for task in assignment.tasks if not task.status.state.terminal)
-        known = (replace(task, status=statuses.get(task.id, task.status)) for task in active)
-        return node_metrics.of_guard(dropped, known)
+        active = (task for task in self._tasks() if not task.status.state.terminal)
+        return (replace(task, status=statuses.get(task.id, task.status)) for task in active)
+
+    async def _proxy_stats(self) -> Mapping[str, ProxyStats]:
+        return await self._proxies.stats() if self._proxies is not None else {}
 
     async def _ingress_metrics(self) -> tuple[exposition.Metric, ...]:
         ingress, assignment = self._drivers.traffic.ingress, self._assignment

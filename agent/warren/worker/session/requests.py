@@ -21,6 +21,7 @@ from warren.model.volumes import Volume
 from warren.worker import failures
 from warren.worker.logs.log_times import Period
 from warren.worker.logs.reader import LogFileReader
+from warren.worker.metrics.calls import CallCollector
 from warren.worker.metrics.usages import UsageCollector
 from warren.worker.tasks.images import ImagePuller
 from warren.worker.tasks.pruner import Pruner
@@ -62,6 +63,7 @@ class RequestContext:
     image_store: ImageStore | None
     pushed_images: PushedImages | None
     usages: UsageCollector
+    calls: CallCollector
     begin_stream: Callable[[str], None]
     """Opens an exec stream, which has its own connection."""
 
@@ -97,6 +99,7 @@ class SessionRequests:
             "fetch_image": ("image_fetched", self._fetch_image),
             "hold": ("hold", self._hold_image),
             "measure_usage": ("usage", self._measure_usage),
+            "measure_calls": ("calls", self._measure_calls),
         }
         """Maps each `ManagerMessage` field to its `WorkerMessage` response field and handler."""
 
@@ -234,6 +237,13 @@ class SessionRequests:
     ) -> None:
         usage = await self._context.usages.measure(frozenset(command.services), command.routes)
         response.usage.CopyFrom(convert.to_message(usage))
+
+    async def _measure_calls(
+        self, command: warren_pb2.CallsCommand, response: warren_pb2.CallsAnswer
+    ) -> None:
+        window = command.window.ToTimedelta()
+        calls = await self._context.calls.measure(frozenset(command.services), window)
+        response.calls.CopyFrom(convert.to_message(calls))
 
 
 def _auth_of(
