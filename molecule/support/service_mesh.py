@@ -9,16 +9,17 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from datetime import timedelta
 from functools import cache
+from pathlib import Path
 from typing import Any
 
-from conftest import REGISTRY, ROOT, run
+from conftest import REGISTRY, run
 from warren.client.client import Client
 from warren.client.waits import wait_service, wait_service_gone
 from warren.model import manifest
 from warren.model.errors import NotFound
 from warren.model.tasks import Task
 
-APPLICATION = ROOT / "molecule" / "mesh_app"
+APPLICATION = Path(__file__).resolve().parents[1] / "mesh_app"
 TIMEOUT = timedelta(minutes=3)
 HTTP = {"name": "http", "target": 8080, "protocol": "http"}
 TCP = {"name": "tcp", "target": 7000}
