@@ -37,7 +37,7 @@ class PairCalls:
     callee: str
     port: int
     proxies: int = 0
-    """The number of proxies that were read."""
+    """The number of proxies that counted throughout the window."""
     total: CallCounts = field(default_factory=CallCounts)
     """The calls since each proxy's counters started."""
     recent: CallCounts | None = None
@@ -67,7 +67,7 @@ class PairStats:
     """The measured traffic of a pair. A value is None if the window has no data for it."""
 
     reporting_tasks: int = 0
-    """The number of the caller's tasks whose calls are included."""
+    """The number of the caller's tasks whose calls are included in the rates."""
     calls_per_second: float | None = None
     retries_per_second: float | None = None
     success_percent: float | None = None

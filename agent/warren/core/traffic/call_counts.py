@@ -101,7 +101,7 @@ def _of_proxy(
         caller=caller,
         callee=stats.callee,
         port=stats.port,
-        proxies=1,
+        proxies=int(recent is not None),
         total=stats.counts,
         recent=recent,
         calls_per_second=recent.calls / seconds if recent else 0.0,

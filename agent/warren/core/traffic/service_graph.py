@@ -171,9 +171,11 @@ def _security(
 
 def _message(caller: _Tasks, callee: _Tasks, port: Port, calls: PairCalls | None) -> str:
     if calls is not None:
+        if calls.recent is None:
+            return "the counters have just restarted"
         if calls.proxies < caller.running:
             return f"measured at {calls.proxies} of {caller.running} tasks of {caller.service}"
-        return "" if calls.recent is not None else "the counters have just restarted"
+        return ""
     if lacking := [each.service for each in (caller, callee) if not any(each.proxied)]:
         reason = f"{lacking[0]} has no proxy" if len(lacking) == 1 else "neither has a proxy"
     elif port is _NO_PORT:

@@ -47,7 +47,7 @@ def test_a_proxy_without_a_comparable_reading_adds_no_rate(before: dict[str, Pro
     both = call_counts.between({**before, "b": stats(1)}, {**after, "b": stats(8)}, WEB, 1)
 
     assert (alone.pairs[0].recent, alone.refused) == (None, {})
-    assert both.pairs[0].calls_per_second == 7
+    assert (both.pairs[0].calls_per_second, both.pairs[0].proxies) == (7, 1)
 
 
 @pytest.mark.parametrize(

@@ -1,17 +1,29 @@
 """Tests what a worker reports about its proxies, to scrapers and to managers."""
 
-from collections.abc import Mapping
+from collections.abc import AsyncIterator, Mapping
 from datetime import timedelta
+from pathlib import Path
 
-from warren.api import exposition
+import pytest
+from warren.api import exposition, warren_pb2
 from warren.model.proxies import ProxySettings
 from warren.model.proxy_stats import CallCounts, OutboundStats, ProxyStats
 from warren.testing.builders import NOON, a_spec, a_task
 from warren.worker.metrics import proxy_metrics
 from warren.worker.metrics.calls import CallCollector
 
+from tests.unit.worker.worker_kit import FakeManager, RunningWorker, an_assignment
+
 WEB = a_spec("web", proxy=ProxySettings())
 FIRST, SECOND = a_task(1, "w1", spec=WEB), a_task(2, "w1", spec=WEB)
+
+
+@pytest.fixture
+async def manager() -> AsyncIterator[FakeManager]:
+    manager = FakeManager()
+    await manager.start()
+    yield manager
+    await manager.stop()
 
 
 def stats(calls: int) -> ProxyStats:
@@ -53,3 +65,18 @@ async def test_the_collector_reports_the_calls_between_two_readings() -> None:
 
     assert found.task_ids == (FIRST.id,)
     assert found.pairs[0].recent == CallCounts(calls=15, latency_buckets=(0, 15, *[0] * 11))
+
+
+async def test_a_worker_responds_to_the_command(manager: FakeManager, tmp_path: Path) -> None:
+    manager.assignment = an_assignment(managers=(manager.address,))
+
+    def answers() -> list[warren_pb2.CallsAnswer]:
+        return [message.calls for message in manager.received if message.HasField("calls")]
+
+    async with RunningWorker(tmp_path, manager.address):
+        await manager.wait(lambda _: bool(manager.received))
+        command = warren_pb2.CallsCommand(request_id=7, services=["web"])
+        await manager.send(warren_pb2.ManagerMessage(measure_calls=command))
+        await manager.wait(lambda _: bool(answers()))
+
+    assert answers() == [warren_pb2.CallsAnswer(request_id=7, calls=warren_pb2.NodeCalls())]
