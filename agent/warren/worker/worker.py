@@ -343,6 +343,7 @@ class Worker:
             cluster_id=self._member.cluster_id,
             now=_now,
             on_applied=lambda: self._traffic.on_proxy_applied(),
+            wait_guarded=lambda task: self._traffic.wait_guarded(task),
         )
 
     def _handle_files(self, message: warren_pb2.TaskFiles) -> None:

@@ -10,7 +10,7 @@ import asyncio
 import logging
 import math
 import shlex
-from collections.abc import Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime
 
@@ -59,8 +59,12 @@ class ProxyController:
         cluster_id: str,
         now: Callable[[], datetime],
         on_applied: Callable[[], None],
+        wait_guarded: Callable[[Task], Awaitable[None]] | None = None,
     ) -> None:
-        """`on_applied` is called when `index` or `sends_to` may have changed."""
+        """`on_applied` is called when `index` or `sends_to` may have changed. A proxy, and so its
+        task, starts only after `wait_guarded` has returned.
+        """
+        self._wait_guarded = wait_guarded
         self._drivers = drivers
         self._identities = identities
         self._cluster_id = cluster_id
@@ -95,6 +99,8 @@ class ProxyController:
             raise FailedPrecondition(_NO_HAPROXY)
         while self._latest is None or all(each.id != task.id for each in self._latest[0].tasks):
             await self._assigned.wait()
+        if self._wait_guarded is not None:
+            await self._wait_guarded(task)
         assignment, identity = self._assignment(), self._identities.get(task.id)
         assert identity is not None, "the runner has waited for the identity"
         desired = self._plan(task, assignment, identity, task.status.address)

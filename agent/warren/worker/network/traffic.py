@@ -26,8 +26,9 @@ from warren.drivers.ports import (
 from warren.model.assignments import Assignment, ServiceTraffic
 from warren.model.callers import Callers
 from warren.model.conditions import Subsystem
-from warren.model.errors import WarrenError
+from warren.model.errors import DriverError, WarrenError
 from warren.model.nodes import HeldPort
+from warren.model.proxies import MtlsMode
 from warren.model.tasks import Task
 from warren.worker.conditions import CheckFactory, ignore, unchecked
 from warren.worker.network.edge import IngressController
@@ -40,6 +41,8 @@ log = logging.getLogger(__name__)
 
 WITHDRAW_TIMEOUT_SECONDS = 5.0
 """The longest time that the stop of a task waits for rules that cannot be updated."""
+GUARD_TIMEOUT_SECONDS = 30.0
+"""The longest time that the start of a task with strict mutual TLS waits for the firewall."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -142,9 +145,12 @@ class TrafficController:
         self._guard = SyncLoop(
             "callers",
             self._apply_firewall,
+            applied=self._on_firewall_applied,
             same=_DesiredFirewall.__eq__,
             checked=new_check(Subsystem.BALANCER) if drivers.guard is not None else ignore,
         )
+        self._denies_by_default = False
+        """True if the firewall in the kernel protects tasks whose addresses it does not know."""
         self._source_filters = network_policy.SourceFilters()
         self._published = ipv6_ports.PublishedPorts()
         self._held_on_ipv4: tuple[HeldPort, ...] = ()
@@ -172,6 +178,21 @@ class TrafficController:
             log.warning(
                 "stopping task %s although this host may still send connections to it", task.name
             )
+
+    async def wait_guarded(self, task: Task) -> None:
+        """Waits until the firewall protects a task with strict mutual TLS, so that it never starts
+        unprotected. Raises DriverError after a timeout.
+        """
+        traffic = self._services.get(task.service)
+        if self._drivers.guard is None or traffic is None or traffic.mtls is not MtlsMode.STRICT:
+            return
+        try:
+            async with asyncio.timeout(GUARD_TIMEOUT_SECONDS):
+                while not self._denies_by_default:
+                    await self._applied.wait()
+        except TimeoutError:
+            message = "the node cannot load the firewall rules for mtls: strict; see its conditions"
+            raise DriverError(message) from None
 
     async def run(self) -> None:
         """Keeps the traffic configuration in sync until canceled."""
@@ -241,6 +262,10 @@ class TrafficController:
         self._rules_index = desired.assignment.index
         self._applied.notify_all()
         self._report_applied_index()
+
+    def _on_firewall_applied(self, desired: _DesiredFirewall) -> None:
+        self._denies_by_default = bool(desired.callers.guarded)
+        self._applied.notify_all()
 
     def _report_applied_index(self) -> None:
         """Reports the index that the kernel rules, the ingress and all proxies have applied."""

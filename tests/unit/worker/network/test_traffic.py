@@ -11,6 +11,7 @@ from warren.model.assignments import Assignment, Endpoint, ServiceTraffic
 from warren.model.callers import Callers, Ipv6Port
 from warren.model.errors import DriverError
 from warren.model.nodes import HeldPort
+from warren.model.proxies import MtlsMode
 from warren.model.services import Port, Protocol
 from warren.model.tasks import Health, TaskState, TaskStatus
 from warren.testing.fake_balancer import FakeBalancer
@@ -404,3 +405,22 @@ async def test_only_its_own_extra_network_changes_the_dns_settings_of_a_node(
         assert host.balancer.configs[-1].extra_task_networks == extra
         assert host.guard.config.extra_task_networks == extra
         assert host.resolver.config.allow == ("10.88.0.0/14", "10.86.0.0/16", *extra[:allowed])
+
+
+@in_virtual_time
+async def test_a_strict_task_cannot_start_until_the_firewall_protects_it() -> None:
+    async with a_host() as host:
+        host.guard.failures.extend([DriverError("nft is broken")] * 1000)
+        host.traffic.assign(assigned())
+        await asyncio.sleep(0.001)
+        await host.traffic.wait_guarded(TASK)
+        strict = replace(WEB, mtls=MtlsMode.STRICT)
+        host.traffic.assign(replace(assigned(8), services={"web": strict}))
+        await asyncio.sleep(0.001)
+
+        with pytest.raises(DriverError, match="firewall rules for mtls: strict"):
+            await host.traffic.wait_guarded(TASK)
+        host.guard.failures.clear()
+        await host.traffic.wait_guarded(TASK)
+
+        assert host.guard.callers.guarded == "10.88.1.0/24"
