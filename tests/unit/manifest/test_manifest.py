@@ -96,7 +96,7 @@ NO_VARIABLE = "is not a variable name: it must not be empty or contain = or a li
         ({**WEB, "ports": [{"target": 0}]}, "web.ports[0].target: 0 is not between 1 and 65535"),
         (
             {**WEB, "ports": [{"target": 1, "protocol": "icmp"}]},
-            "web.ports[0].protocol: 'icmp' is not one of tcp, udp",
+            "web.ports[0].protocol: 'icmp' is not one of tcp, udp, http, http2, grpc",
         ),
         ({**WEB, "ports": {"target": 1}}, "web.ports: {'target': 1} is not a list"),
         ({**WEB, "command": "sleep 3600"}, "web.command: 'sleep 3600' is not a list"),
