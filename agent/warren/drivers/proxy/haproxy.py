@@ -16,7 +16,7 @@ from pathlib import Path
 
 from warren.drivers.host_errors import as_driver_error
 from warren.drivers.ports import Mount
-from warren.drivers.proxy import config, policies, redirects, servers, statistics, stored_layout
+from warren.drivers.proxy import config, redirects, servers, statistics, stored_layout
 from warren.drivers.proxy.sockets import ProxySockets
 from warren.files import write_atomic
 from warren.model.errors import ProxyUnreachable
@@ -146,7 +146,7 @@ class _Proxy:
     ) -> _Served:
         """Changes the files and then the process. Without `before`, it sends all runtime state."""
         structure = self._write_config(desired, layout)
-        if before is None:
+        if before is None or before.structure != structure:
             running, certificate = await self._sockets.digests()
         else:
             running = before.structure
@@ -154,7 +154,8 @@ class _Proxy:
         if running != structure:
             await self._sockets.reload()
         else:
-            await self._sockets.execute(servers.commands(before.layout if before else {}, layout))
+            known = before.layout if before is not None and before.structure == structure else {}
+            await self._sockets.execute(servers.commands(known, layout))
             if certificate != config.certificate_digest(desired.identity):
                 await self._sockets.replace_certificate(desired.identity)
         if before is None or before.desired.plan.callers != desired.plan.callers:
@@ -168,7 +169,7 @@ class _Proxy:
         self._layout = layout
         self._write(
             {
-                **policies.files(),
+                **config.static_files(),
                 config.CA: desired.identity.trusted_cas,
                 config.CERTIFICATE: config.certificate_file(desired.identity),
                 config.CALLERS: "".join(f"{name}\n" for name in sorted(desired.plan.callers)),

@@ -17,6 +17,9 @@ def render(layout: ProxyLayout) -> str:
         "add table ip warren_proxy",
         f"add chain {_CHAIN} {{ type nat hook output priority -100; }}",
         f"flush chain {_CHAIN}",
+        # Without a rule that needs it, the kernel stops tracking connections, and those that were
+        # redirected earlier break.
+        f"add rule {_CHAIN} ct state invalid return",
         *(
             f"add rule {_CHAIN} ip daddr {each.vip} tcp dport {port_label(each.port)} "
             f"{_verdict(each)}"

@@ -79,7 +79,8 @@ class ProxySockets:
             reason = " ".join(response.split())[:200]
             raise DriverError(f"the proxy rejected the task's certificate: {reason}")
         digest = config.certificate_digest(identity)
-        await self.execute((f"set var {config.CERTIFICATE_VARIABLE} str({digest})",))
+        variable = f"set var {config.CERTIFICATE_VARIABLE} str({digest})"
+        await self.execute(("experimental-mode on", variable))
 
     async def replace_callers(self, callers: Set[str]) -> None:
         """Sets the allowed callers, also in old workers, which still serve open connections."""
