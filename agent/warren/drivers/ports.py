@@ -812,7 +812,7 @@ class Ingress(Protocol):
 class Proxies(Protocol):
     """The sidecar proxies of a node's tasks. They keep running without the agent.
 
-    `apply` and `statistics` raise ProxyUnreachable if the proxy does not run or respond.
+    The methods that query a proxy raise ProxyUnreachable if it does not run or respond.
     """
 
     async def prepare(self, task_id: str, desired: DesiredProxy) -> Mount:
@@ -832,6 +832,9 @@ class Proxies(Protocol):
 
     async def statistics(self, task_id: str) -> ProxyStats:
         """Returns the counters of the proxy's current process."""
+
+    async def is_busy(self, task_id: str) -> bool:
+        """Returns whether a request or a TCP connection is in progress. Idle HTTP ones are not."""
 
     def remove(self, task_id: str) -> None:
         """Deletes the files of a proxy that no longer runs."""

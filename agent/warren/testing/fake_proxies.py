@@ -22,6 +22,8 @@ class FakeProxies:
         """The error that calls to a task's process raise until the entry is removed."""
         self.stats: dict[str, ProxyStats] = {}
         """The counters to return instead of zeros."""
+        self.busy: set[str] = set()
+        """The IDs of the tasks whose proxies have calls in progress."""
         self.applied = 0
         self._redirected: dict[str, set[object]] = {}
 
@@ -57,6 +59,10 @@ class FakeProxies:
             for port in callee.ports
         )
         return self.stats.get(task_id, ProxyStats(outbound=tuple(outbound)))
+
+    async def is_busy(self, task_id: str) -> bool:
+        self._require_running(task_id)
+        return task_id in self.busy
 
     def remove(self, task_id: str) -> None:
         for known in (self.files, self.served, self._redirected):

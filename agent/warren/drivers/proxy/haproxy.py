@@ -66,6 +66,9 @@ class HAProxySidecars:
     async def statistics(self, task_id: str) -> ProxyStats:
         return await self._proxy(task_id).statistics()
 
+    async def is_busy(self, task_id: str) -> bool:
+        return await ProxySockets(self._directory / task_id).has_streams()
+
     def remove(self, task_id: str) -> None:
         self._proxies.pop(task_id, None)
         with as_driver_error(f"remove the proxy files of {task_id}"), suppress(FileNotFoundError):

@@ -92,6 +92,13 @@ class ProxySockets:
             for command in _caller_commands(shown, callers):
                 await self.query(f"@!{pid} {command}", config.MASTER_SOCKET)
 
+    async def has_streams(self) -> bool:
+        """Returns whether any worker forwards a request or a TCP connection."""
+        for pid in _WORKER.findall(await self._processes()):
+            if " proto=tcp" in await self.query(f"@!{pid} show sess", config.MASTER_SOCKET):
+                return True
+        return False
+
     async def reload(self) -> None:
         """Starts a new worker from the files, and waits until the old one accepts no calls."""
         count, _ = _reloads(await self._processes())

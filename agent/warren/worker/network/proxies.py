@@ -11,8 +11,9 @@ import logging
 import math
 import shlex
 from collections.abc import Awaitable, Callable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, replace
-from datetime import datetime
+from datetime import datetime, timedelta
 
 from warren.core.proxies import plan
 from warren.core.tasks import proxy_sidecar
@@ -20,6 +21,7 @@ from warren.drivers.ports import Mount, Proxies, Runtime
 from warren.drivers.proxy import haproxy
 from warren.drivers.proxy_programs import ProxyPrograms
 from warren.model.assignments import Assignment, ServiceTraffic
+from warren.model.backoff import Backoff
 from warren.model.clusters import DefaultAccess
 from warren.model.errors import FailedPrecondition, WarrenError
 from warren.model.identities import TaskIdentity
@@ -27,6 +29,7 @@ from warren.model.instances import Instance
 from warren.model.proxy_plans import DesiredProxy
 from warren.model.proxy_stats import ProxyStats
 from warren.model.tasks import Task
+from warren.retrying import RetryBackoff
 from warren.worker.network.proxy_loop import ProxyLoop, ProxyLoopContext, ProxyOwner
 from warren.worker.notify import Notifier
 from warren.worker.tasks.identities import IdentityStore
@@ -36,6 +39,9 @@ log = logging.getLogger(__name__)
 RESTART_INTERVAL_SECONDS = 5.0
 """The least time between two restarts of frozen proxies. If many freeze, the host is the cause."""
 STATS_TIMEOUT_SECONDS = 2.0
+IDLE_TIMEOUT_SECONDS = 2.0
+"""The longest delay of a proxy's stop. A connection pool may keep a half-closed connection open."""
+_IDLE_BACKOFF = Backoff(first=timedelta(milliseconds=10), longest=timedelta(milliseconds=200))
 _NO_HAPROXY = "HAProxy is not installed on this node: run site.yml with warren_node_proxies: true"
 
 
@@ -131,6 +137,14 @@ class ProxyController:
         """Returns the reason why a task's running proxy is not up to date, or ""."""
         loop = self._loops.get(task_id)
         return loop.problem if loop is not None else ""
+
+    async def wait_idle(self, task_id: str) -> None:
+        """Waits, with a timeout, until a proxy has forwarded what its ended containers sent."""
+        retrying = RetryBackoff(_IDLE_BACKOFF)
+        with suppress(WarrenError, TimeoutError):
+            async with asyncio.timeout(IDLE_TIMEOUT_SECONDS):
+                while await self._drivers.proxies.is_busy(task_id):
+                    await retrying.wait()
 
     def remove(self, task_id: str) -> None:
         """Removes the files of a proxy that will not run again."""

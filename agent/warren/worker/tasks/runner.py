@@ -348,13 +348,7 @@ class TaskRunner:
             case lifecycle.InspectExit():
                 await self._inspect_exit(action)
             case lifecycle.Stop():
-                # A draining task is already out of the load balancer. A lost one is not, so wait
-                # for that first.
-                if self._task is not None and self._ports:
-                    await self._context.wait_withdrawn(self._task)
-                instance = action.instance
-                await self._context.runtime.stop(instance, signal=action.signal, grace=action.grace)
-                await self._refresh()
+                await self._stop(action)
             case lifecycle.Remove():
                 if not self._assigned and not self.running:
                     # The runtime needs disk space for the removal, and the logs may have taken it.
@@ -368,6 +362,16 @@ class TaskRunner:
                 raise AssertionError("run() returns before this action")
             case _:
                 assert_never(action)
+
+    async def _stop(self, action: lifecycle.Stop) -> None:
+        # A draining task is already out of the load balancer. A lost one is not, so wait for that.
+        if self._task is not None and self._ports:
+            await self._context.wait_withdrawn(self._task)
+        instance, controller = action.instance, self._context.proxies
+        if instance.container == proxies.CONTAINER and action.grace and controller is not None:
+            await controller.wait_idle(self._task_id)
+        await self._context.runtime.stop(instance, signal=action.signal, grace=action.grace)
+        await self._refresh()
 
     async def _inspect_exit(self, action: lifecycle.InspectExit) -> None:
         key = task_logs.key_of(self._task_id, action.container)
