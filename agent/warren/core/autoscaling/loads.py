@@ -113,7 +113,9 @@ def cpu_basis(spec: ServiceSpec) -> float:
 
 def memory_basis(spec: ServiceSpec) -> int:
     """Returns the bytes that are 100 percent for one task, or 0 if there is no such amount."""
-    return sum(each.reservations.memory or each.limits.memory for each in running_resources(spec))
+    own = sum(each.reservations.memory or each.limits.memory for each in running_resources(spec))
+    # The usage includes the proxy, but its reservation alone says nothing about the application.
+    return own + spec.proxy.reserved_memory if own and spec.proxy is not None else own
 
 
 def running_resources(spec: ServiceSpec) -> tuple[Resources, ...]:

@@ -9,6 +9,7 @@ from warren.core.autoscaling import loads
 from warren.core.autoscaling.loads import Load, Readings, UsageQuery
 from warren.model.autoscaling import AutoscalePolicy, PrometheusTarget, QueryResult
 from warren.model.nodes import NodeState
+from warren.model.proxies import ProxySettings
 from warren.model.resources import ResourceLimits, ResourceReservations, Resources
 from warren.model.routes import Route
 from warren.model.services import Bytes, Service
@@ -182,3 +183,12 @@ def test_a_query_must_return_one_load(values: tuple[float, ...], problem: str) -
     assert loads.measure(a_world(web), web.spec, readings, {}, at(0)) == (
         Load(metric="prometheus", target=1, problem=problem),
     )
+
+
+def test_a_proxy_adds_to_the_memory_basis_but_is_none_by_itself() -> None:
+    plain = a_spec(resources=RESOURCES)
+
+    with_proxy = loads.memory_basis(replace(plain, proxy=ProxySettings()))
+
+    assert with_proxy == loads.memory_basis(plain) + 16 * 2**20
+    assert loads.memory_basis(a_spec(proxy=ProxySettings())) == 0
