@@ -16,6 +16,7 @@ from warren.model.volumes import Volume
 from warren.testing.fake_prober import FakeProber
 from warren.testing.fake_task_files import FakeTaskFiles
 from warren.testing.fake_volumes import fake_mount_drivers
+from warren.worker.network.proxies import ProxyController
 from warren.worker.tasks import executor
 from warren.worker.tasks.admission import Admission
 from warren.worker.tasks.executor import Executor, ExecutorContext
@@ -47,8 +48,10 @@ class Agent:
         names: DnsSettings | None = None,
         image_store: ImageStore | None = None,
         allows: Allowances | None = None,
+        reporter: StatusReporter | None = None,
+        new_proxies: Callable[[IdentityStore], ProxyController] | None = None,
     ) -> None:
-        self.reporter = StatusReporter()
+        self.reporter = reporter or StatusReporter()
         files = files or FakeTaskFiles()
         self.identities = IdentityStore(files, runtime, now)
         self.files = TaskFileStore(files, lambda: NodeFacts(id="n1", name="w1"))
@@ -74,6 +77,7 @@ class Agent:
                 identities=self.identities,
                 volumes=self.volumes,
                 image_store=image_store,
+                proxies=new_proxies(self.identities) if new_proxies else None,
                 admission=Admission("w1", allows or Allowances()),
             )
         )
