@@ -235,6 +235,22 @@ groups:
           summary: "The route certificate {{ $labels.secret }} expires soon."
           description: "To see why it was not renewed, run: warren certificate ls."
           runbook_url: https://github.com/cuemby/warren-ansible/blob/HEAD/docs/https.md
+      - alert: WarrenIdentityNotRenewed
+        expr: max by (service) (warren_identities_overdue) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Tasks of {{ $labels.service }} use identity certificates that were not renewed."
+          description: "To see why, run: warren identity ls {{ $labels.service }}."
+          runbook_url: https://github.com/cuemby/warren-ansible/blob/HEAD/docs/identities.md
+      - alert: WarrenIdentityCaExpires
+        expr: max(warren_identity_ca_expires_timestamp_seconds) - time() < 180 * 86400
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The identity CA expires within 180 days."
+          description: "Run: warren identity rotate-ca."
+          runbook_url: https://github.com/cuemby/warren-ansible/blob/HEAD/docs/cluster-ca.md
       - alert: WarrenBackupOld
         expr: time() - max(max_over_time(warren_backup_timestamp_seconds[7d])) > 26 * 3600
         labels: {severity: warning}

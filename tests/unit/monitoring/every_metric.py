@@ -7,12 +7,14 @@ from warren.api import exposition
 from warren.api.exposition import Metric
 from warren.core.tasks.lifecycle import TaskProgress
 from warren.drivers.ports import DropCounts, IngressStats, PeerStatus, RouteStats
+from warren.manager import identity_metrics
 from warren.manager import metrics as of_managers
 from warren.manager.loop_monitor import EventLoopMonitor
 from warren.manager.workers.metrics import session_metrics
 from warren.manager.workers.publisher import PublisherCounts
 from warren.model.assignments import Peer
 from warren.model.autoscaling import AutoscaleMetric, AutoscalePolicy, AutoscaleStatus
+from warren.model.identity_ca import IdentityReport, ServedIdentity
 from warren.model.images import DiskSpace
 from warren.model.jobs import RunState
 from warren.model.proxies import ProxySettings
@@ -27,6 +29,8 @@ from warren.testing import builders
 from warren.worker.metrics import node_metrics as of_workers
 from warren.worker.metrics import proxy_metrics, task_metrics
 from warren.worker.tasks.pruner import PrunerMetrics
+
+from tests.unit.manager.identity_kit import a_task_with_proxy, with_identity_ca
 
 NOW = datetime(2026, 1, 1, tzinfo=UTC)
 LOG = LogMetrics(
@@ -79,17 +83,30 @@ def all_manager_metrics() -> tuple[Metric, ...]:
         certificates=[builders.a_certificate(facts=builders.certificate_facts())],
     )
     status = LogStatus(leader="10.86.0.1:7445", is_leader=True, term=3)
-    return session_metrics(1, PublisherCounts()) + of_managers.manager_metrics(
-        replace(LOG, etcd=ETCD),
-        status,
-        state,
-        version="0.2.0",
-        locked=False,
-        certificate_end=NOW,
-        backup_at=NOW,
-        autoscale={"web": AutoscaleStatus(metrics=(AutoscaleMetric(name="a", target=2, value=1),))},
-        loop_lag=EventLoopMonitor(lambda _: None).metric(),
+    return (
+        session_metrics(1, PublisherCounts())
+        + _identity_metrics()
+        + of_managers.manager_metrics(
+            replace(LOG, etcd=ETCD),
+            status,
+            state,
+            version="0.2.0",
+            locked=False,
+            certificate_end=NOW,
+            backup_at=NOW,
+            autoscale={
+                "web": AutoscaleStatus(metrics=(AutoscaleMetric(name="a", target=2, value=1),))
+            },
+            loop_lag=EventLoopMonitor(lambda _: None).metric(),
+        )
     )
+
+
+def _identity_metrics() -> tuple[Metric, ...]:
+    task = a_task_with_proxy()
+    state = with_identity_ca(builders.a_state(nodes=[builders.a_node()], tasks=[task]))
+    expired = ServedIdentity(task_id=task.id, issued_at=NOW, expires_at=NOW)
+    return identity_metrics.of_cluster(state, {"w1": IdentityReport(identities=(expired,))}, NOW)
 
 
 def all_worker_metrics() -> tuple[Metric, ...]:

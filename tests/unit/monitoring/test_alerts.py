@@ -169,6 +169,20 @@ CASES: list[tuple[str, dict[str, str], int, int, dict[str, str]]] = [
         16,
         {"secret": "tls"},
     ),
+    (
+        "WarrenIdentityNotRenewed",
+        {'warren_identities_overdue{service="web"}': "2x30"},
+        4,
+        6,
+        {"service": "web"},
+    ),
+    (
+        "WarrenIdentityCaExpires",
+        {"warren_identity_ca_expires_timestamp_seconds": f"{180 * 86400 + 600}x30"},
+        14,
+        17,
+        {},
+    ),
     ("WarrenBackupOld", {"warren_backup_timestamp_seconds": "0x200 _x2000"}, DAY, DAY + 121, {}),
 ]
 """The test cases: the alert, the values per minute, a minute in which it does not fire, a minute in

@@ -8,6 +8,7 @@ from warren.api import convert, warren_pb2
 from warren.manager import authorization
 from warren.manager.api.backup import BackupApi
 from warren.manager.authorization import ROOT, ApiCaller
+from warren.manager.context import cluster_of
 from warren.manager.handlers import api_handlers
 from warren.manager.workers.sessions import Sessions
 from warren.model.errors import PermissionDenied, Unavailable
@@ -18,6 +19,7 @@ from warren.state.commands import PutService
 from warren.state.versions import COMMANDS_VERSION
 from warren.testing.builders import NOON, a_node, a_spec
 
+from tests.unit.manager.identity_kit import with_identity_ca
 from tests.unit.manager.manager_kit import BOTH, a_cluster_state, a_kit, running_manager
 
 
@@ -56,6 +58,19 @@ async def test_only_root_on_a_manager_gets_the_ca_key() -> None:
         cluster = kit.state.cluster
         assert cluster is not None
         assert state_in(parts) == replace(kit.state, cluster=replace(cluster, ca_key=Secret("")))
+
+
+async def test_only_root_on_a_manager_gets_the_identity_ca() -> None:
+    state = with_identity_ca(a_cluster_state(nodes=[a_node("m1", roles=BOTH)]))
+    timer = ApiCaller(name="timer", roles=frozenset({"operator"}), access="a1")
+    found = []
+    async with a_kit(state) as kit:
+        for caller in (ROOT, timer):
+            stream = BackupApi(kit.context).backup(warren_pb2.BackupRequest(), caller)
+            _, *parts = [part async for part in stream]
+            found.append(cluster_of(state_in(parts)).identity_ca)
+
+    assert found == [cluster_of(state).identity_ca, None]
 
 
 async def test_holds_no_write_that_came_after_it_began() -> None:
