@@ -13,7 +13,7 @@ local HEALTHY_RATE = 0.3
 -- The largest multiple of the ejection time for a server that keeps failing.
 local BACKOFF_MAX = 8
 -- Reading a server's counters is slow, so a backend with more slots skips some reviews.
-local SLOTS_PER_CALL = 8
+local SLOTS_PER_CALL = 16
 
 -- The backends by name. A slot of a pool has `seconds_left` while its server is ejected.
 local pools = {}

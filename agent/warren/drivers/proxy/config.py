@@ -26,6 +26,10 @@ STRUCTURE_VARIABLE, CERTIFICATE_VARIABLE = "proc.structure", "proc.certificate"
 UID = 65006
 """The user and group of HAProxy's workers, which can neither read nor write the directory."""
 
+_PORT_HEADER = "Warren-Port"
+"""The request header that repeats the port of the TLS server name. HAProxy sends no server name if
+it opens a connection to retry a request that failed on a reused one.
+"""
 _HEADER_BYTES = 32_768
 _REWRITE_BYTES = 1024
 _REQUEST_SECONDS = 60
@@ -186,12 +190,25 @@ def _inbound_frontend(service: str, ports: tuple[Port, ...]) -> Iterator[str]:
         else:
             yield f"tcp-request content accept if {_is_called(port)} allowed"
             yield f"tcp-request content reject if {_is_called(port)}"
+    if any(map(_is_http, ports)):
+        yield "tcp-request content switch-mode http unless { ssl_fc_has_sni }"
+        yield "tcp-request content accept unless { ssl_fc_has_sni }"
     yield "tcp-request content reject"
     if any(map(_is_http, ports)):
         yield from _HTTP_CLIENTS
         yield from _authorization(service)
+        yield from _port_from_header(ports)
     for port in ports:
         yield f"use_backend in.{port_label(port)} if {_is_called(port)}"
+
+
+def _port_from_header(ports: tuple[Port, ...]) -> Iterator[str]:
+    """Takes the port of a connection without a server name from its request. It must be HTTP."""
+    labels = " ".join(port_label(port).replace("-", ":") for port in ports if _is_http(port))
+    unnamed = "if !{ ssl_fc_has_sni }"
+    yield f"http-request set-var(sess.port) req.hdr_val({_PORT_HEADER}) {unnamed}"
+    yield f"http-request reject {unnamed} !{{ var(sess.port) -m int {labels} }}"
+    yield f"http-request del-header {_PORT_HEADER}"
 
 
 def _is_called(port: Port) -> str:
@@ -257,6 +274,8 @@ def _outbound_backend(name: str, listener: Listener) -> Iterator[str]:
     yield from by_source if listener.by_source else ("balance roundrobin",)
     yield from policies.outbound(name, listener.port.app_protocol, listener.policy)
     if _is_http(listener.port):
+        port = "%[dst_port]" if listener.port.target_end else listener.port.target
+        yield f"http-request set-header {_PORT_HEADER} {port}"
         yield f"default-server pool-purge-delay 30s{_protocol(listener.port)}"
 
 
@@ -267,5 +286,7 @@ def _mtls_options(cluster_id: str, listener: Listener) -> str:
     certificate, so that a busy connection is replaced before that certificate expires.
     """
     port = "dst_port" if listener.port.target_end else f"str({listener.port.target})"
-    name = f"{port},concat(-,{CERTIFICATE_VARIABLE},.{proxy_domain(cluster_id, listener.callee)})"
-    return f"ssl {_TLS_FILES} no-ssl-reuse sni {quote(name)}"
+    domain = proxy_domain(cluster_id, listener.callee)
+    name = f"{port},concat(-,{CERTIFICATE_VARIABLE},.{domain})"
+    # `verifyhost` applies to a connection without a server name.
+    return f"ssl {_TLS_FILES} no-ssl-reuse sni {quote(name)} verifyhost any.{domain}"
