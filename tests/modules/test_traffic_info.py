@@ -1,8 +1,11 @@
 """Tests warren_traffic_info."""
 
+from warren.testing.builders import a_spec
+
+from tests.documented import tasks_in
 from tests.in_memory.manager import InMemoryManager
 from tests.modules.calls import deploy_pairs
-from tests.modules.conftest import Call, task
+from tests.modules.conftest import Call, Play, task
 
 
 def test_the_pairs_of_a_service_are_returned(call: Call, manager: InMemoryManager) -> None:
@@ -34,3 +37,13 @@ def test_the_pairs_of_a_service_are_returned(call: Call, manager: InMemoryManage
             "message": "",
         }
     ]
+
+
+def test_the_guides_task_fails_for_plaintext_calls(play: Play, manager: InMemoryManager) -> None:
+    deploy_pairs(manager)
+    documented = tasks_in("service-traffic.md")
+    assert play(blocks=documented).code == 0
+
+    manager.put(a_spec("cache", allow_from=("web",)))
+
+    assert play(blocks=documented).code == 2

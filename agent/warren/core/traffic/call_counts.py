@@ -1,8 +1,8 @@
 """Turns the counters of proxies into rates and latency percentiles.
 
 Two readings are compared for each proxy separately. A proxy that is missing from one of them, or
-whose counters restarted in between, adds nothing to the rates, so a rate can be too low but never
-too high.
+whose counters restarted in between, adds nothing to the rates, so that a restart causes neither
+a negative rate nor a spike.
 """
 
 from collections import Counter, defaultdict
