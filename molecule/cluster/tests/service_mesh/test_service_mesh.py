@@ -1,0 +1,63 @@
+"""Tests the first example of docs/service-mesh.md, with callees on Debian 12 and 13."""
+
+import json
+import subprocess
+
+import pytest
+import yaml
+from conftest import FLEET, run, run_in_task
+from support import service_mesh
+from support.volumes import remove_service
+from warren.client.client import connect
+
+from tests.documented import services_in
+
+URL = "http://mesh-api:8080/"
+
+
+def warren(*arguments: str) -> str:
+    return run("warren", "--context", FLEET, *arguments).stdout
+
+
+@pytest.fixture(scope="module")
+def guide(tmp_path_factory):
+    """Deploys `mesh-api` on w1 and w2, and `mesh-web`. Yields the path of their manifest."""
+    api, web, *_ = services_in("service-mesh.md")
+    quick = {"image": service_mesh.image(), "update": {"monitor": "0s"}, "drain_delay": "0s"}
+    api |= quick | {"replicas": 2, "placement": {"constraints": ["node.role == worker"]}}
+    path = tmp_path_factory.mktemp("guide") / "services.yml"
+    path.write_text(yaml.safe_dump({"services": [api, web | quick]}))
+    try:
+        warren("apply", "-f", str(path))
+        yield str(path)
+    finally:
+        with connect(context=FLEET) as client:
+            for name in ("mesh-web", "mesh-api"):
+                remove_service(client, name)
+
+
+def test_each_callee_gets_requests_of_one_connection_with_the_callers_name(client, guide):
+    report = service_mesh.call(client, "mesh-web.1", URL, "--header=Warren-Caller: db", count=20)
+
+    assert sorted(client.get_service("mesh-api").node_names) == ["w1", "w2"]
+    assert (report["failed"], report["callers"]) == (0, {"mesh-web": 20})
+    assert sorted(report["tasks"]) == ["mesh-api.1", "mesh-api.2"]
+
+
+def test_applying_the_example_again_changes_nothing(guide):
+    again = json.loads(warren("apply", "-f", guide, "--dry-run", "-o", "json"))
+
+    assert [each["changed"] for each in again] == [False, False]
+
+
+def test_the_proxy_has_a_log_and_is_closed_to_commands_and_to_its_task(client, guide):
+    assert "ALERT" not in warren("logs", "--container", "proxy", "mesh-web")
+    with pytest.raises(subprocess.CalledProcessError) as refused:
+        warren("exec", "-n", "--container", "proxy", "mesh-web", "--", "true")
+    assert "cannot use the proxy of mesh-web" in refused.value.stderr
+    visible = run_in_task(client, "mesh-web", "cat /proc/self/mounts /proc/[0-9]*/comm")
+    assert ("python3" in visible, "haproxy" in visible, "/run/warren" in visible) == (
+        True,
+        False,
+        False,
+    )
