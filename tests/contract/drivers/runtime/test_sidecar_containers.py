@@ -86,3 +86,14 @@ async def test_each_container_has_its_own_privileges_and_limits(
 
     assert own == ["300", "mounted"]
     assert ("300" in sidecar, "mounted" in sidecar, "fork:" in sidecar) == (False, False, True)
+
+
+async def test_a_sidecar_without_an_image_uses_the_sandbox_image(
+    runtime: Runtime, log_dir: Path
+) -> None:
+    without_image = replace(TUNNEL, image="", command=())
+
+    own, sidecar = await start_both(runtime, *requests(log_dir, without_image))
+
+    assert sidecar.state is InstanceState.RUNNING
+    assert sidecar.image_digest != own.image_digest

@@ -159,3 +159,15 @@ def test_an_unknown_container_is_refused_with_the_known_ones(
     refused = warren(command[0], "--container", "Tunnel", *command[1:])
 
     assert "has no sidecar Tunnel: its sidecars are tunnel" in refused.err
+
+
+def test_a_proxy_has_logs_but_takes_no_commands_or_copies(warren: Run) -> None:
+    warren("service", "create", "web", "web:1", "--proxy")
+
+    logs = warren("logs", "--container", "proxy", "web")
+    command = warren("exec", "--container", "proxy", "-n", "web", "true")
+    copy = warren("cp", "--container", "proxy", "web:/a", "/b")
+
+    assert (logs.code, logs.err) == (0, "")
+    assert "commands and copies cannot use the proxy of web" in command.err
+    assert copy.err == command.err

@@ -3,6 +3,7 @@
 import pytest
 from warren.core.placement import scheduler
 from warren.model import containers
+from warren.model.proxies import ProxySettings
 from warren.model.resources import ResourceReservations, Resources
 from warren.model.security import Security
 from warren.model.services import TaskTemplate
@@ -31,6 +32,16 @@ def test_an_older_agent_gets_no_task_with_sidecars():
     message = why_pending(a_sidecar(), features=())
 
     assert message == "every node needs an agent upgrade for sidecars (1 of 1)"
+
+
+def test_a_node_without_haproxy_gets_no_task_with_a_proxy():
+    service, node = a_service(proxy=ProxySettings()), a_node("w1", features=())
+    state = a_state(nodes=[node], services=[service], tasks=[a_task(1)])
+
+    (command,) = scheduler.decide(state, NOON).commands
+
+    assert "needs HAProxy" in command.status.message
+    assert "run site.yml with warren_node_proxies: true" in command.status.message
 
 
 @pytest.mark.parametrize(

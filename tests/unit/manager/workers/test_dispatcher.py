@@ -206,6 +206,7 @@ async def test_newer_fields_are_stored_once_all_managers_are_upgraded_and_on_eac
 
         manager.log.known_version = 6
         await wait_runtime(manager, description.host_runtime)
+        worker.say(features=warren_pb2.NodeFeatures(features=("sidecar proxies",)))
         worker.say(host_runtime=convert.to_message(refreshed))
         await wait_runtime(manager, refreshed)
         last = manager.context.store.state.nodes[node_id(manager)].description
@@ -213,7 +214,7 @@ async def test_newer_fields_are_stored_once_all_managers_are_upgraded_and_on_eac
         await worker.session
 
     assert while_mixed == replace(description, host_runtime=HostRuntime(), features=())
-    assert last == replace(description, host_runtime=refreshed)
+    assert last == replace(description, host_runtime=refreshed, features=("sidecar proxies",))
 
 
 async def test_a_new_session_replaces_the_old_one() -> None:

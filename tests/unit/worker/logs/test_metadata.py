@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 from warren.core import assignment
 from warren.model.assignments import Assignment
+from warren.model.proxies import ProxySettings
 from warren.model.sidecars import Sidecar
 from warren.model.tasks import TaskState
 from warren.testing.builders import a_node, a_service, a_state, a_task
@@ -31,7 +32,7 @@ def read(directory: Path) -> Any:
 
 def test_each_container_has_metadata_without_its_environment(tmp_path: Path) -> None:
     private = {"env": {"TOKEN": "hunter2"}, "args": ("--password=hunter2",)}
-    sidecars = (Sidecar(name="proxy", image="proxy:1", **private),)  # type: ignore[arg-type]
+    sidecars = (Sidecar(name="tunnel", image="tunnel:1", **private),)  # type: ignore[arg-type]
 
     MetadataWriter(tmp_path, "w1").assign(assigned(labels={"a": "b"}, sidecars=sidecars, **private))
 
@@ -49,10 +50,17 @@ def test_each_container_has_metadata_without_its_environment(tmp_path: Path) -> 
         "node_labels": {"zone": "north"},
     }
     assert read(tmp_path / TASK.id) == expected
-    assert read(tmp_path / TASK.id / "sidecars/proxy") == expected | {
-        "container": "proxy",
-        "image": "proxy:1",
+    assert read(tmp_path / TASK.id / "sidecars/tunnel") == expected | {
+        "container": "tunnel",
+        "image": "tunnel:1",
     }
+
+
+def test_a_proxy_has_metadata_without_an_image(tmp_path: Path) -> None:
+    MetadataWriter(tmp_path, "w1").assign(assigned(proxy=ProxySettings()))
+
+    metadata = read(tmp_path / TASK.id / "sidecars/proxy")
+    assert (metadata["container"], metadata["image"]) == ("proxy", "")
 
 
 def test_the_file_is_replaced_only_when_labels_change(tmp_path: Path) -> None:
