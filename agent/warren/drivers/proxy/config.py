@@ -6,10 +6,9 @@ so that a new agent can adopt it. docs/design/service-mesh.md explains the setti
 """
 
 import hashlib
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import cache, lru_cache
-from http import HTTPStatus
 
 from warren.drivers.edge.syntax import quote, section
 from warren.drivers.proxy import header_case, policies, servers
@@ -23,6 +22,8 @@ DIRECTORY = "/run/warren/proxy"
 CONFIG, CERTIFICATE, CA, CALLERS = "haproxy.cfg", "identity.pem", "ca.pem", "callers.acl"
 ADMIN_SOCKET, MASTER_SOCKET = "admin.sock", "master.sock"
 STRUCTURE_VARIABLE, CERTIFICATE_VARIABLE = "proc.structure", "proc.certificate"
+INBOUND = "inbound"
+"""The name of the frontend that accepts mutual TLS."""
 UID = 65006
 """The user and group of HAProxy's workers, which can neither read nor write the directory."""
 
@@ -32,14 +33,9 @@ it opens a connection to retry a request that failed on a reused one.
 """
 _HEADER_BYTES = 32_768
 _REWRITE_BYTES = 1024
-_REQUEST_SECONDS = 60
-_NOT_HTTP = {
-    HTTPStatus.BAD_REQUEST: f"The request is invalid, or its headers exceed {_HEADER_BYTES} bytes.",
-    HTTPStatus.REQUEST_TIMEOUT: f"No request arrived within {_REQUEST_SECONDS} seconds.",
-}
 _CACHED_SECTIONS = 1024
 """The tasks of a service usually have equal sections, and few change at a time."""
-_HTTP2 = (AppProtocol.HTTP2, AppProtocol.GRPC)
+HTTP2 = (AppProtocol.HTTP2, AppProtocol.GRPC)
 _TLS_FILES = f"crt {CERTIFICATE} ca-file {CA} verify required"
 _CONNECTIONS = (
     "timeout connect 3s",
@@ -54,7 +50,6 @@ _HTTP_CLIENTS = (
     # Without this, a reload closes idle connections just as their clients send a request.
     "option idle-close-on-response",
     "option h1-case-adjust-bogus-client",
-    *(f"errorfile {status.value} {status.value}.http" for status in _NOT_HTTP),
 )
 _HTTP_SERVERS = ("option abortonclose", "option h1-case-adjust-bogus-server", "http-reuse always")
 
@@ -78,7 +73,7 @@ def render(desired: DesiredProxy, layout: ProxyLayout) -> RenderedConfig:
         if listener.local_port
     ]
     # Replacing the CA through the runtime API crashes HAProxy, so it is part of the structure.
-    fixed = (head, desired.identity.trusted_cas, *static_files().values())
+    fixed = (head, desired.identity.trusted_cas, *policies.files().values())
     structure = _digest("".join((*fixed, *(each.structure for each in outbound))))
     variables = (
         f"set-var {STRUCTURE_VARIABLE} str({structure})",
@@ -86,13 +81,6 @@ def render(desired: DesiredProxy, layout: ProxyLayout) -> RenderedConfig:
     )
     text = "".join((section("global", variables), head, *(each.text for each in outbound)))
     return RenderedConfig(text=text, structure=structure)
-
-
-@cache
-def static_files() -> Mapping[str, str]:
-    """Returns the files that all proxies have in common, by name."""
-    pages = {f"{status.value}.http": _page(status, cause) for status, cause in _NOT_HTTP.items()}
-    return {**policies.files(), **pages}
 
 
 def certificate_digest(identity: TaskIdentity) -> str:
@@ -104,13 +92,6 @@ def certificate_file(identity: TaskIdentity) -> str:
     """Returns the certificate and its key without empty lines, which end a runtime command."""
     lines = (*identity.certificate.splitlines(), *identity.key.splitlines())
     return "".join(f"{line}\n" for line in lines if line)
-
-
-def _page(status: HTTPStatus, cause: str) -> str:
-    """Returns a whole response. HAProxy's HTTP parser ignores the other forms of `http-error`."""
-    body = f"{cause} If this port does not speak HTTP, declare it with protocol: tcp.\n"
-    headers = f"content-type: text/plain\r\ncontent-length: {len(body)}\r\nconnection: close\r\n"
-    return f"HTTP/1.1 {status.value} {status.phrase}\r\n{headers}\r\n{body}"
 
 
 def _digest(text: str) -> str:
@@ -154,7 +135,7 @@ def _defaults(port: Port) -> str:
 
 
 def _protocol(port: Port) -> str:
-    return " proto h2" if port.app_protocol in _HTTP2 else ""
+    return " proto h2" if port.app_protocol in HTTP2 else ""
 
 
 def _target(port: Port) -> str:
@@ -171,7 +152,7 @@ def _inbound(service: str, ports: tuple[Port, ...], policy: TrafficPolicy) -> st
         section(f"backend in.{port_label(port)} {_defaults(port)}", _application(port, policy))
         for port in ports
     )
-    frontend = section("frontend inbound from tcp", _inbound_frontend(service, ports))
+    frontend = section(f"frontend {INBOUND} from tcp", _inbound_frontend(service, ports))
     return frontend + "".join(backends)
 
 
@@ -262,7 +243,7 @@ def _outbound_frontend(name: str, listener: Listener) -> Iterator[str]:
     yield f"bind 127.0.0.1:{listener.local_port}"
     if _is_http(listener.port):
         # This ends a connection whose client waits for the server to speak first.
-        yield f"timeout http-request {_REQUEST_SECONDS}s"
+        yield "timeout http-request 60s"
         # The servers of an old process can no longer be updated, so it calls the virtual IP as the
         # application does. That reaches the current process, or the kernel's load balancer.
         yield f"use_backend successor.{name} if {{ stopping }}"
@@ -276,6 +257,8 @@ def _outbound_backend(name: str, listener: Listener) -> Iterator[str]:
     if _is_http(listener.port):
         port = "%[dst_port]" if listener.port.target_end else listener.port.target
         yield f"http-request set-header {_PORT_HEADER} {port}"
+        # An idle HTTP/2 connection would outlast GOAWAY, and keep the callee's old process alive.
+        yield "timeout server-fin 2s"
         yield f"default-server pool-purge-delay 30s{_protocol(listener.port)}"
 
 

@@ -16,10 +16,10 @@ from pathlib import Path
 
 from warren.drivers.host_errors import as_driver_error
 from warren.drivers.ports import Mount
-from warren.drivers.proxy import config, redirects, servers, statistics, stored_layout
+from warren.drivers.proxy import config, policies, redirects, servers, statistics, stored_layout
 from warren.drivers.proxy.sockets import ProxySockets
 from warren.files import write_atomic
-from warren.model.errors import ProxyUnreachable
+from warren.model.errors import DriverError, ProxyUnreachable
 from warren.model.proxy_plans import DesiredProxy, ProxyLayout, ProxyPlan
 from warren.model.proxy_stats import ProxyStats
 
@@ -155,8 +155,10 @@ class _Proxy:
             running = before.structure
             certificate = config.certificate_digest(before.desired.identity)
         if running != structure:
-            await self._sockets.reload()
+            await self._reload(desired)
         else:
+            if before is None:  # An earlier agent may have stopped in the middle of a reload.
+                await self._sockets.limit_inbound(desired.settings.max_connections)
             known = before.layout if before is not None and before.structure == structure else {}
             await self._sockets.execute(servers.commands(known, layout))
             if certificate != config.certificate_digest(desired.identity):
@@ -165,6 +167,18 @@ class _Proxy:
             await self._sockets.replace_callers(desired.plan.callers)
         return _Served(desired=desired, layout=layout, structure=structure)
 
+    async def _reload(self, desired: DesiredProxy) -> None:
+        # A stopping process greets a new HTTP/2 connection with GOAWAY, and the calls that waited
+        # for its handshake fail. New connections therefore wait in the kernel for the new process.
+        pauses = any(port.app_protocol in config.HTTP2 for port in desired.plan.ports)
+        try:
+            if pauses:
+                await self._sockets.limit_inbound(0)
+            await self._sockets.reload()
+        except DriverError:
+            await self._sockets.limit_inbound(desired.settings.max_connections)
+            raise
+
     def _write_config(self, desired: DesiredProxy, layout: ProxyLayout) -> str:
         """Writes the files that HAProxy reads, and returns the digest of their structure."""
         rendered = config.render(desired, layout)
@@ -172,7 +186,7 @@ class _Proxy:
         self._layout = layout
         self._write(
             {
-                **config.static_files(),
+                **policies.files(),
                 config.CA: desired.identity.trusted_cas,
                 config.CERTIFICATE: config.certificate_file(desired.identity),
                 config.CALLERS: "".join(f"{name}\n" for name in sorted(desired.plan.callers)),

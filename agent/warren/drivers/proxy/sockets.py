@@ -99,6 +99,10 @@ class ProxySockets:
                 return True
         return False
 
+    async def limit_inbound(self, connections: int) -> None:
+        """Sets the number of open inbound connections at which the worker stops accepting more."""
+        await self.execute((f"set maxconn frontend {config.INBOUND} {connections}",))
+
     async def reload(self) -> None:
         """Starts a new worker from the files, and waits until the old one accepts no calls."""
         count, _ = _reloads(await self._processes())
