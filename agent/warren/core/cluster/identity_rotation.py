@@ -65,7 +65,9 @@ def advance(state: ClusterState, applied_at: datetime, now: datetime) -> SetIden
     `applied_at` is the time since which no node has been pending.
     """
     ca = ca_of(state)
-    if ca is None or now < max(ca.overlap_until or now, applied_at + _reload_time(state, ca)):
+    if ca is None or (ca.overlap_until is not None and now < ca.overlap_until):
+        return None
+    if now < applied_at + _reload_time(state, ca):
         return None
     match ca.phase:
         case IdentityCaPhase.STABLE:
