@@ -16,18 +16,13 @@ from warren.drivers.proxy import replies, statistics
 from warren.model.proxies import AppProtocol, TrafficPolicy
 from warren.model.units import format_duration
 
-_SCRIPT = "breaker.lua"
+_SCRIPT = "failures.lua"
 _HTTP_TIMEOUT = timedelta(seconds=60)
 _ENDLESS = timedelta(days=24)
 """The longest timeout that HAProxy accepts, in whole days."""
 _CONNECT_TIMEOUT = "timeout connect 3s"
 """It includes the TLS handshake, which waits for the others when many connections open at once."""
 _QUEUE_LENGTH_MIN = 10
-_RETRY_COST = 100
-"""The debt for one failed retry. Each request repays `retry_budget_percent`."""
-_DEBT_MAX = 5 * _RETRY_COST
-_DEBT_SECONDS = 10
-"""The time without a failed retry or a failed request after which the debt is canceled."""
 _GRPC_SERVER_ERRORS = "2 4 13 14 15"
 """UNKNOWN, DEADLINE_EXCEEDED, INTERNAL, UNAVAILABLE and DATA_LOSS."""
 
@@ -56,15 +51,14 @@ def outbound(name: str, protocol: AppProtocol, policy: TrafficPolicy) -> Iterato
     yield f"retries {policy.retries}"
     yield "option redispatch 1"
     if protocol is AppProtocol.TCP:
-        yield from _tcp_breaker(policy)
+        yield from _tcp_failures(policy)
         return
     yield from _outbound_errors(protocol, policy)
-    yield from _outcome(protocol)
     yield from _retries(name, policy)
-    yield from _http_breaker(policy)
-    yield from statistics.rules(name)
+    yield from _http_failures(protocol, policy)
     if protocol is AppProtocol.GRPC:
         yield from replies.grpc_statuses()
+    yield from statistics.rules(name)
 
 
 def inbound(protocol: AppProtocol, policy: TrafficPolicy) -> Iterator[str]:
@@ -123,56 +117,37 @@ def _outbound_errors(protocol: AppProtocol, policy: TrafficPolicy) -> Iterator[s
     return (f"http-error {replies.reply(code, text, protocol)}" for code, text in texts.items())
 
 
-def _outcome(protocol: AppProtocol) -> Iterator[str]:
-    """Declares the ACLs `failed` and `retried`, and sets `txn.retries`, for the other rules."""
-    yield "http-after-response set-var-fmt(txn.retries) %rc"
-    yield "acl retried var(txn.retries) -m int gt 0"
-    yield "acl failed status ge 500"
+def _retries(name: str, policy: TrafficPolicy) -> Iterator[str]:
+    """Retries GET and HEAD within the budget. A failed connection is always retried."""
+    if policy.retries:
+        in_debt = f"{{ var({statistics.variable(name, 'debt')}) -m int gt 0 }}"
+        is_over = f"{{ lua.is_over_budget({policy.retry_budget_percent}) -m int 1 }}"
+        yield "retry-on conn-failure empty-response 502 503"
+        yield f"http-request disable-l7-retry if {in_debt} {is_over} || !METH_GET"
+
+
+def _http_failures(protocol: AppProtocol, policy: TrafficPolicy) -> Iterator[str]:
+    """Passes failed and retried requests to the script. `set-var` only serves to call it."""
+    condition = "if { status ge 500 } || { var(txn.retries) -m int gt 0 }"
     if protocol is not AppProtocol.HTTP:
         # HAProxy cannot read trailers, but a call that fails before its first message has none.
         yield (
-            "http-response set-var(txn.grpc_failed) int(1)"
-            f" if {{ status 200 }} {{ res.hdr_val(grpc-status) {_GRPC_SERVER_ERRORS} }}"
+            "http-response set-var(txn.grpc_error) int(1)"
+            f" if {{ res.hdr_val(grpc-status) {_GRPC_SERVER_ERRORS} }} {{ status 200 }}"
         )
-        yield "acl failed var(txn.grpc_failed) -m found"
+        condition += " || { var(txn.grpc_error) -m found }"
+    yield "http-request set-var(txn.unused) lua.restore_all if { nbsrv eq 0 }"
+    yield "http-after-response set-var-fmt(txn.retries) %rc"
+    call = f"lua.record_failure({_breaker_arguments(policy)})"
+    yield f"http-after-response set-var(txn.unused) {call} {condition}"
 
 
-def _retries(name: str, policy: TrafficPolicy) -> Iterator[str]:
-    """Retries GET and HEAD within the budget. Failed connections are always retried.
-
-    Only the retries of a request that fails anyway are charged to the budget. Those that succeed
-    move load from a failing task to a healthy one, and add nothing to the healthy tasks' total.
-    """
-    if not policy.retries:
-        return
-    debt, until = statistics.variable(name, "debt"), statistics.variable(name, "until")
-    yield "retry-on conn-failure empty-response 502 503"
-    yield f"acl in_debt var({debt}) -m int gt 0"
-    yield f"http-request set-var({debt}) var({debt}),sub({policy.retry_budget_percent}) if in_debt"
-    yield f"http-request set-var({debt}) int(0) if in_debt {{ date,sub({until}) gt 0 }}"
-    yield f"http-request disable-l7-retry if !METH_GET || {{ var({debt}) -m int ge {_DEBT_MAX} }}"
-    yield f"http-after-response set-var({until}) date({_DEBT_SECONDS}) if failed"
-    yield f"http-after-response set-var({debt},ifnotset) int(0) if failed"
-    yield (
-        f"http-after-response set-var({debt}) var(txn.retries),mul({_RETRY_COST}),add({debt})"
-        " if failed retried"
-    )
-
-
-def _http_breaker(policy: TrafficPolicy) -> Iterator[str]:
-    if policy.circuit_breaker.consecutive_failures:
-        yield "http-request set-var(txn.unused) lua.restore_all if { nbsrv eq 0 }"
-        yield f"http-after-response set-var(txn.unused) {_review(policy)} if failed || retried"
-
-
-def _tcp_breaker(policy: TrafficPolicy) -> Iterator[str]:
+def _tcp_failures(policy: TrafficPolicy) -> Iterator[str]:
     # No rule runs after a connection has failed, so each connection reviews the earlier ones.
-    if policy.circuit_breaker.consecutive_failures:
-        yield f"tcp-request content set-var(txn.unused) {_review(policy)}"
-        yield "tcp-request content set-var(txn.unused) lua.restore_all if { nbsrv eq 0 }"
+    yield f"tcp-request content set-var(txn.unused) lua.eject_failing({_breaker_arguments(policy)})"
+    yield "tcp-request content set-var(txn.unused) lua.restore_all if { nbsrv eq 0 }"
 
 
-def _review(policy: TrafficPolicy) -> str:
+def _breaker_arguments(policy: TrafficPolicy) -> str:
     breaker = policy.circuit_breaker
-    seconds = math.ceil(breaker.ejection_time.total_seconds())
-    return f"lua.eject_failing({breaker.consecutive_failures},{seconds})"
+    return f"{breaker.consecutive_failures},{math.ceil(breaker.ejection_time.total_seconds())}"

@@ -24,7 +24,7 @@ def reply(status: int, text: str, protocol: AppProtocol = AppProtocol.HTTP) -> s
 
 
 def grpc_statuses() -> Iterator[str]:
-    """Turns the errors of both proxies into gRPC responses. These must be the last rules."""
+    """Turns the errors of both proxies into gRPC responses."""
     rule, is_error = "http-after-response", "if proxy_error { status 502:504 }"
     yield f"acl proxy_error res.fhdr({ERROR_HEADER}) -m found"
     yield f"{rule} set-header content-type application/grpc {is_error}"

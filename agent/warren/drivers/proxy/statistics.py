@@ -1,14 +1,13 @@
 """Renders the rules that count a proxy's calls, and parses the counters. This module is pure.
 
 HAProxy's own statistics have the calls, the open connections and the state of each server. A stick
-table adds the failures and the latency histogram, and two variables add the sums.
+table adds the latency histogram, and variables add the other totals of HTTP backends.
 """
 
 import csv
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
-from itertools import pairwise
 
 from warren.drivers.edge.syntax import section
 from warren.model.proxies import INBOUND_PORT, OUTBOUND_PORTS
@@ -16,44 +15,40 @@ from warren.model.proxy_stats import LATENCY_BOUNDS_MS, CallCounts, OutboundStat
 
 _TABLE = "calls"
 _BUCKETS = len(LATENCY_BOUNDS_MS) + 1
-_FAILURES = _BUCKETS
-"""The index of the failure counter, which follows the latency buckets."""
+_TOTALS = ("failures", "retries", "microseconds")
+"""The variables of a backend. failures.lua sets the first two."""
 _Row = Mapping[str, str]
 
 
 def table() -> str:
     """Returns the section of the stick table, which has an entry for each outbound backend."""
     size = len(OUTBOUND_PORTS)
-    line = f"stick-table type string len 128 size {size} store gpc({_FAILURES + 1})"
+    line = f"stick-table type string len 128 size {size} store gpc({_BUCKETS})"
     return section(f"backend {_TABLE}", (line,))
 
 
 def variable(backend: str, name: str) -> str:
     """Returns the name of a backend's process-wide variable."""
-    return f"proc.{name}.{backend.replace('-', '_').replace(':', '.')}"
+    return f"proc.{name}.{backend.replace('-', '_')}"
 
 
 def rules(backend: str) -> Iterator[str]:
-    """Counts the requests of an outbound HTTP backend that declares `failed` and `retried`."""
+    """Measures the latency in an outbound HTTP backend. These must be its last response rules."""
+    total = variable(backend, "microseconds")
     yield f"http-request track-sc0 be_name table {_TABLE}"
     yield "http-request set-var(txn.began) date(0,us)"
-    rule = "http-after-response set-var"
-    yield f"{rule}(txn.took) date(0,us),sub(txn.began)"
+    yield "http-after-response set-var(txn.took) date(0,us),sub(txn.began)"
+    yield f"http-after-response set-var({total}) var({total},0),add(txn.took)"
     # HAProxy 2.6 has no action that counts here, but this fetch increments as a side effect.
-    limits = ("", *(bound * 1000 for bound in LATENCY_BOUNDS_MS), "")
-    for index, (low, high) in enumerate(pairwise(limits)):
-        took = f"{low and int(low) + 1}:{high}"
-        yield f"{rule}(txn.unused) sc_inc_gpc({index},0) if {{ var(txn.took) -m int {took} }}"
-    yield f"{rule}(txn.unused) sc_inc_gpc({_FAILURES},0) if failed"
-    took, retries = variable(backend, "took"), variable(backend, "retries")
-    yield f"{rule}({took}) var({took},0),add(txn.took)"
-    yield f"{rule}({retries}) var({retries},0),add(txn.retries) if retried"
+    tests = (f"{{ var(txn.took) -m int le {bound * 1000} }} " for bound in LATENCY_BOUNDS_MS)
+    for index, test in enumerate((*tests, "")):
+        yield f"http-after-response allow if {test}{{ sc_inc_gpc({index},0) -m found }}"
 
 
 def command(backends: Iterable[str]) -> str:
     """Returns the runtime API command whose output `parse` reads, for these outbound backends."""
-    sums = (f"get var {variable(each, name)}" for each in backends for name in ("took", "retries"))
-    return "; ".join(("show stat", f"show table {_TABLE}", *sums))
+    totals = (f"get var {variable(each, name)}" for each in backends for name in _TOTALS)
+    return "; ".join(("show stat", f"show table {_TABLE}", *totals))
 
 
 def parse(output: str, callees: Mapping[str, tuple[str, int]]) -> ProxyStats:
@@ -62,14 +57,14 @@ def parse(output: str, callees: Mapping[str, tuple[str, int]]) -> ProxyStats:
     rows: defaultdict[str, dict[str, _Row]] = defaultdict(dict)
     for row in csv.DictReader(stat.removeprefix("# ").splitlines()):
         rows[row["pxname"]][row["svname"]] = row
-    counters = {
+    buckets = {
         key: [int(count) for count in re.findall(r"gpc\d+=(\d+)", line)]
         for key, line in re.findall(r" key=(\S+) (.*)", rest)
     }
-    sums = {name: int(value) for name, value in re.findall(r"(proc\.\S+): .*<(-?\d+)>", rest)}
+    totals = {name: int(value) for name, value in re.findall(r"(proc\.\S+): .*<(-?\d+)>", rest)}
     return ProxyStats(
         outbound=tuple(
-            _outbound(callee, port, rows[name], _counts(rows[name], counters.get(name), sums))
+            _outbound(callee, port, rows[name], _counts(rows[name], buckets.get(name), totals))
             for name, (callee, port) in callees.items()
             if name in rows
         ),
@@ -78,7 +73,7 @@ def parse(output: str, callees: Mapping[str, tuple[str, int]]) -> ProxyStats:
 
 
 def _counts(
-    rows: Mapping[str, _Row], counters: list[int] | None, sums: Mapping[str, int]
+    rows: Mapping[str, _Row], buckets: list[int] | None, totals: Mapping[str, int]
 ) -> CallCounts:
     backend = rows["BACKEND"]
     if backend["mode"] == "tcp":
@@ -87,13 +82,15 @@ def _counts(
             failures=int(backend["econ"]),
             retries=int(backend["wretr"]) + int(backend["wredis"]),
         )
-    *buckets, failures = counters or [0] * (_FAILURES + 1)
+    failures, retries, microseconds = (
+        totals.get(variable(backend["pxname"], name), 0) for name in _TOTALS
+    )
     return CallCounts(
         calls=int(backend["stot"]),
         failures=failures,
-        retries=sums.get(variable(backend["pxname"], "retries"), 0),
-        latency_buckets=tuple(buckets),
-        latency_sum_ms=sums.get(variable(backend["pxname"], "took"), 0) // 1000,
+        retries=retries,
+        latency_buckets=tuple(buckets or [0] * _BUCKETS),
+        latency_sum_ms=microseconds // 1000,
     )
 
 

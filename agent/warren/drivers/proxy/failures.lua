@@ -1,10 +1,9 @@
--- The circuit breaker. docs/decisions/0083-circuit-breaker-in-lua.md explains why it is a script.
+-- Handles the failed and retried calls of outbound backends: counts them, charges the retry budget
+-- and runs the circuit breaker. None of it runs for a request that succeeds while all is well.
+-- policies.py calls the fetches. Decision 83 explains why this is a script.
 --
--- Usage: lua.eject_failing(FAILURES,SECONDS) after a failed or retried call, and lua.restore_all
--- when a backend has no server left. Neither runs for a request that succeeds.
---
--- The script changes only a server's operational state. Its address, weight and administrative
--- state belong to the worker. HAProxy restores an ejected server when it leaves maintenance.
+-- The circuit breaker changes only a server's operational state. Its address, weight and
+-- administrative state belong to the worker. HAProxy restores a server that leaves maintenance.
 
 -- The weight that a server's earlier calls keep in its failure rate, at each new call.
 local DECAY = 0.9
@@ -14,6 +13,12 @@ local HEALTHY_RATE = 0.3
 local BACKOFF_MAX = 8
 -- Reading a server's counters is slow, so a backend with more slots skips some reviews.
 local SLOTS_PER_CALL = 16
+-- The debt for one retry of a request that fails anyway. Each request repays retry_budget_percent.
+local RETRY_COST = 100
+-- The debt at which requests are no longer retried.
+local DEBT_MAX = 5 * RETRY_COST
+-- The time without a failed request after which the debt is canceled.
+local DEBT_SECONDS = 10
 
 -- The backends by name. A slot of a pool has `seconds_left` while its server is ejected.
 local pools = {}
@@ -21,6 +26,8 @@ local pools = {}
 core.register_init(function()
   for name, backend in pairs(core.backends) do
     local pool = { slots = {}, size = 0, skipped = 0, is_tcp = backend:get_mode() == "tcp" }
+    pool.suffix = name:gsub("-", "_")
+    pool.totals = { failures = 0, retries = 0, debt = 0 }
     for key, server in pairs(backend.servers) do
       pool.slots[key] = { server = server, failures = 0, successes = 0, grpc_failures = 0 }
       pool.size = pool.size + 1
@@ -28,6 +35,12 @@ core.register_init(function()
     pools[name] = pool
   end
 end)
+
+-- Adds to one of a pool's totals, and copies it to the variable that statistics.py names.
+local function add(txn, pool, name, amount)
+  pool.totals[name] = pool.totals[name] + amount
+  txn:set_var("proc." .. name .. "." .. pool.suffix, pool.totals[name])
+end
 
 local function restore(slot)
   slot.seconds_left = nil
@@ -44,7 +57,7 @@ end
 
 -- Returns the totals of a server's failed and successful calls. `wredis` counts the calls that were
 -- retried on another server, which leave no other trace in HAProxy 2.6.
-local function totals(pool, slot, stats)
+local function outcomes(pool, slot, stats)
   local failures = stats.wredis + stats.econ
   if pool.is_tcp then
     return failures, math.max(slot.successes, stats.stot - stats.scur - failures)
@@ -63,7 +76,7 @@ local function update(pool, slot)
   if stats.status ~= "DOWN" then
     slot.seconds_left = nil
   end
-  local failures, successes = totals(pool, slot, stats)
+  local failures, successes = outcomes(pool, slot, stats)
   local failed, succeeded = failures - slot.failures, successes - slot.successes
   slot.failures, slot.successes, slot.has_failed = failures, successes, failed > 0
   slot.rate = 1 - (1 - slot.rate * DECAY ^ succeeded) * DECAY ^ failed
@@ -104,18 +117,42 @@ local function review(pool, limit, seconds)
   end
 end
 
-core.register_fetches("eject_failing", function(txn, limit, seconds)
+-- The arguments are the circuit breaker's consecutive_failures and ejection_time.
+local function eject_failing(txn, limit, seconds)
   local pool = pools[txn.f:be_name()]
-  if txn:get_var("txn.grpc_failed") then
-    local slot = pool.slots[txn.f:srv_name()]
-    slot.grpc_failures = slot.grpc_failures + 1
-  end
   pool.skipped = pool.skipped + 1
-  if pool.skipped * SLOTS_PER_CALL >= pool.size then
+  if tonumber(limit) > 0 and pool.skipped * SLOTS_PER_CALL >= pool.size then
     pool.skipped = 0
     review(pool, tonumber(limit), tonumber(seconds))
   end
   return 0
+end
+
+core.register_fetches("eject_failing", eject_failing)
+
+-- A retry that succeeds is free, because the healthy tasks then serve the request only once.
+core.register_fetches("record_failure", function(txn, limit, seconds)
+  local pool, retries = pools[txn.f:be_name()], tonumber(txn:get_var("txn.retries"))
+  local is_grpc_error = txn:get_var("txn.grpc_error") ~= nil
+  add(txn, pool, "retries", retries)
+  if is_grpc_error or txn.f:status() >= 500 then
+    add(txn, pool, "failures", 1)
+    add(txn, pool, "debt", retries * RETRY_COST)
+    pool.failed_at = txn.f:date()
+  end
+  if is_grpc_error then
+    local slot = pool.slots[txn.f:srv_name()]
+    slot.grpc_failures = slot.grpc_failures + 1
+  end
+  return eject_failing(txn, limit, seconds)
+end)
+
+-- Repays a request's share of the debt, and returns 1 if the request may still not be retried.
+core.register_fetches("is_over_budget", function(txn, percent)
+  local pool = pools[txn.f:be_name()]
+  local debt, is_canceled = pool.totals.debt, txn.f:date() - pool.failed_at > DEBT_SECONDS
+  add(txn, pool, "debt", -(is_canceled and debt or math.min(debt, tonumber(percent))))
+  return pool.totals.debt >= DEBT_MAX and 1 or 0
 end)
 
 core.register_fetches("restore_all", function(txn)
