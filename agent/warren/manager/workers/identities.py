@@ -16,6 +16,7 @@ from warren.api.certificates import ClusterCa
 from warren.api.identity_certificates import IdentitySigner
 from warren.core.cluster import identity_names, identity_rotation
 from warren.manager.context import ManagerContext, cluster_of
+from warren.manager.time_slices import TimeSlicer
 from warren.manager.workers.sessions import Session
 from warren.model.errors import Conflict, WarrenError
 from warren.model.features import Feature
@@ -25,7 +26,7 @@ from warren.state.cluster import ClusterState
 logger = logging.getLogger(__name__)
 
 TURN_REQUESTS = 20
-"""The number of certificates that are signed before other coroutines run."""
+"""The number of certificates that are signed for one session before the next one's turn."""
 
 
 class IdentityIssuer:
@@ -62,9 +63,10 @@ class IdentityIssuer:
             except WarrenError as error:
                 logger.warning("could not create the identity CA: %s", error)
                 self._refuse_all(f"the identity CA could not be created: {error}")
+            slicer = TimeSlicer()
             while self._waiting:
                 self._serve_turn()
-                await asyncio.sleep(0)
+                await slicer.checkpoint()
 
     async def _ensure_ca(self) -> None:
         cluster, now = cluster_of(self._context.store.state), self._context.now()

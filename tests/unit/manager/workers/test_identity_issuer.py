@@ -125,11 +125,13 @@ async def test_a_node_with_many_requests_does_not_delay_others_and_writes_no_ent
         index = kit.state.index
         busy, other = request(issuer, "w1", *many), request(issuer, "w2", single)
 
-        await responses(other)
-        with mock.patch.object(busy, "send", wraps=busy.send) as sent_later:
+        with mock.patch.object(Session, "send", autospec=True, side_effect=Session.send) as send:
             issued = await responses(busy, len(many))
 
-        assert sent_later.call_count >= 5
+        recipients = [
+            call.args[0] for call in send.call_args_list if call.args[1].HasField("identities")
+        ]
+        assert recipients[:3] == [busy, other, busy]
         assert [each.task_id for each in issued if each.certificate] == [t.id for t in many]
         assert kit.state.index == index
 
