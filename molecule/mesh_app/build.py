@@ -71,5 +71,7 @@ def _output(*command: str) -> str:
 
 
 if __name__ == "__main__":
+    if "/" not in sys.argv[1]:  # buildah would push a bare name to Docker Hub.
+        sys.exit("the image name must start with a registry, as in 10.78.0.1:5000/meshapp:1")
     with tempfile.TemporaryDirectory() as directory:
         build(sys.argv[1], Path(directory))
