@@ -97,3 +97,17 @@ async def test_a_sidecar_without_an_image_uses_the_sandbox_image(
 
     assert sidecar.state is InstanceState.RUNNING
     assert sidecar.image_digest != own.image_digest
+
+
+async def test_a_sidecar_that_starts_first_can_stay_out_of_the_hosts_pid_namespace(
+    real_runtime: Containerd, log_dir: Path
+) -> None:
+    own, sidecar = requests(log_dir, host_pid=True)
+    private = replace(sidecar.task, template=replace(sidecar.task.template, host_pid=False))
+
+    started = await start_both(real_runtime, own, replace(sidecar, task=private))
+
+    script = "ls -l /proc/self/ns/pid"
+    namespaces = [(await words(real_runtime, each, script))[-1] for each in started]
+    host = str(Path("/proc/self/ns/pid").readlink())  # noqa: ASYNC240 - /proc does not block
+    assert [each == host for each in namespaces] == [True, False]

@@ -145,7 +145,7 @@ async def test_no_device_is_given_out_while_a_running_task_has_no_record(host: H
 
 
 async def test_a_sidecar_gets_no_device(host: Host) -> None:
-    sidecars = (Sidecar(name="proxy", image="proxy:1"),)
+    sidecars = (Sidecar(name="tunnel", image="tunnel:1"),)
 
     async with host.worker():
         await host.start(replace(ONE, template=replace(ONE.template, sidecars=sidecars)))
