@@ -5,10 +5,11 @@ import subprocess
 
 import pytest
 import yaml
-from conftest import FLEET, run, run_in_task
+from conftest import FLEET, run, run_in_task, wait_until
 from support import service_mesh
 from support.volumes import remove_service
 from warren.client.client import connect
+from warren.model.manifest import parse_service
 
 from tests.documented import services_in
 
@@ -61,3 +62,19 @@ def test_the_proxy_has_a_log_and_is_closed_to_commands_and_to_its_task(client, g
         False,
         False,
     )
+
+
+def test_strict_mode_closes_the_port_itself_without_a_rollout(client, guide):
+    task = service_mesh.ready_tasks(client, "mesh-api")[0]
+
+    def reaches_port():
+        command = f"nc -w 1 {task.status.address} 8080 -e true && echo connected"
+        return run_in_task(client, "mesh-web", command) == "connected"
+
+    assert reaches_port()
+    client.apply_service(*parse_service({"name": "mesh-api", "mtls": "strict"}, partial=True))
+
+    wait_until(lambda: not reaches_port(), seconds=10)
+    assert service_mesh.call(client, "mesh-web.1", URL, "--new", count=4)["failed"] == 0
+    assert service_mesh.ready_tasks(client, "mesh-api")[0].id == task.id
+    warren("service", "update", "mesh-api", "--mtls", "permissive", "--detach")
