@@ -31,7 +31,8 @@ _PORT_HEADER = "Warren-Port"
 """The request header that repeats the port of the TLS server name. HAProxy sends no server name if
 it opens a connection to retry a request that failed on a reused one.
 """
-_HEADER_BYTES = 32_768
+_HEADER_BYTES = 23_552
+"""The size limit for headers. HAProxy copies the whole buffer of each request that it may retry."""
 _REWRITE_BYTES = 1024
 _CACHED_SECTIONS = 1024
 """The tasks of a service usually have equal sections, and few change at a time."""
