@@ -9,14 +9,17 @@ import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 import pytest
 from conftest import ROOT, run, wait_until
-from support import workload
+from support import proxied_pair, service_mesh, workload
 from support.fleet_cluster import MANAGERS, FleetCluster
+from warren.client.client import Client
 from warren.client.waits import wait_service, wait_service_gone
 from warren.model import manifest
+from warren.model.errors import WarrenError
 
 from tests.fleet import base, fleets
 from tests.load.running import Stream, load
@@ -46,8 +49,11 @@ def test_an_upgrade_loses_no_request_and_restarts_no_task(
     assert source_digest(cluster, "m1") != checkout_digest()
 
     with load(streams(cluster, release), fleets.existing(cluster.name).ssh_config) as report:
-        cluster.play("upgrade.yml", "--limit", ",".join(MANAGERS))
-        with a_task_that_waits_for_the_upgrade_of(cluster, "w1"):
+        assert_the_service_mesh_is_refused(cluster)
+        cluster.play("upgrade.yml", "--limit", ",".join(MANAGERS[:-1]))
+        assert_the_service_mesh_is_refused(cluster)
+        cluster.play("upgrade.yml", "--limit", MANAGERS[-1])
+        with tasks_that_wait_for_the_upgrade_of_w1(cluster):
             cluster.play("upgrade.yml")
 
     print(f"\nupgrade from {release}: {report}")
@@ -62,27 +68,47 @@ def test_an_upgrade_loses_no_request_and_restarts_no_task(
     workload.check(cluster)
 
 
-@contextmanager
-def a_task_that_waits_for_the_upgrade_of(cluster: FleetCluster, node: str) -> Iterator[None]:
-    """Checks that the node's old agent gets no task with a sidecar, and that its new one does."""
-    image = f"{cluster.registry}/hello:1"
-    service = {
-        "name": "paired",
-        "image": image,
-        "sidecars": [{"name": "idle", "image": image, "command": ["busybox", "sleep", "9999"]}],
-        "placement": {"constraints": [f"node.name == {node}"]},
-        "stop_grace_period": "0s",
-    }
+def assert_the_service_mesh_is_refused(cluster: FleetCluster) -> None:
+    """Checks that a cluster with an old manager stores no such service, and says why."""
     with cluster.client() as client:
-        client.apply_service(*manifest.parse_service(service))
-        reason = "needs an agent upgrade for sidecars"
-        wait_until(lambda: reason in client.get_service("paired").status.reason, seconds=30)
-        assert [task.node_id for task in client.get_service("paired").tasks] == [""]
+        for key in ("proxy", "identity"):
+            service = {"name": "early", "image": f"{cluster.registry}/hello:1", key: True}
+            with pytest.raises(WarrenError, match="not all managers have been upgraded yet"):
+                client.apply_service(*manifest.parse_service(service))
+        assert "early" not in [view.service.spec.name for view in client.list_services()]
+
+
+@contextmanager
+def tasks_that_wait_for_the_upgrade_of_w1(cluster: FleetCluster) -> Iterator[None]:
+    """Checks that the old agent gets no task with a new feature, and that the new one does."""
+    image = f"{cluster.registry}/hello:1"
+    plain = {"image": image, "placement": service_mesh.on_node("w1"), "stop_grace_period": "0s"}
+    sidecar = {"name": "idle", "image": image, "command": ["busybox", "sleep", "9999"]}
+    waiting = {
+        "an agent upgrade for sidecars": {"name": "paired", "sidecars": [sidecar], **plain},
+        "an agent upgrade for workload identities": {"name": "named", "identity": True, **plain},
+        "a current agent for sidecar proxies": proxied_pair.caller(cluster),
+    }
+    names = [service["name"] for service in waiting.values()]
+    with cluster.client() as client:
+        service_mesh.deploy(client, proxied_pair.callee(cluster))
+        for reason, service in waiting.items():
+            client.apply_service(*manifest.parse_service(service))
+            wait_until(partial(is_pending, client, service["name"], reason), seconds=30)
     yield
     with cluster.client() as client:
-        wait_service(client, "paired", timeout=workload.TIMEOUT)
-        client.delete_service("paired")
-        wait_service_gone(client, "paired", timeout=workload.TIMEOUT)
+        for name in names:
+            wait_service(client, name, timeout=workload.TIMEOUT)
+        assert proxied_pair.uses_mutual_tls(client)
+        for name in (*names, "callee"):
+            client.delete_service(name)
+        for name in (*names, "callee"):
+            wait_service_gone(client, name, timeout=workload.TIMEOUT)
+
+
+def is_pending(client: Client, service: str, reason: str) -> bool:
+    view = client.get_service(service)
+    return reason in view.status.reason and [task.node_id for task in view.tasks] == [""]
 
 
 def install(cluster: FleetCluster, release: str, directory: Path) -> None:
