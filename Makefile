@@ -26,7 +26,7 @@ SEEDS ?= 500
 START ?= 1
 
 .PHONY: help setup apt generate lock lint types contracts unit simulation modules sanity molecule applications \
-        vm test test-quick test-full test-repeat dashboard bench bench-quick bench-edge bench-install bench-scale bench-store bench-workloads simulate simulate-rollouts simulate-jobs \
+        vm test test-quick test-full test-repeat dashboard bench bench-quick bench-edge bench-install bench-scale bench-service-mesh bench-store bench-workloads simulate simulate-rollouts simulate-jobs \
         chaos demo demo-down example example-bench example-down fleet fleet-down drill traffic rollouts bundle release release-bundles site test-release test-core format clean
 
 help: ## List the targets
@@ -104,6 +104,9 @@ bench-store: setup ## Compare the storage engines: write latency, throughput, fa
 
 bench-workloads: setup ## Measure sidecar starts, volume moves and autoscaling on real hosts (six minutes)
 	@tools/run-tests bench_workloads
+
+bench-service-mesh: setup ## Measure the service mesh; PARTS="cpu identities costs retries rollouts"
+	@PARTS="$(PARTS)" tools/run-tests bench_service_mesh
 
 simulate: setup ## Simulate SEEDS=500 clusters from START=1, on all cores
 	@python -m tests.simulation.log --seeds $(SEEDS) --start $(START)

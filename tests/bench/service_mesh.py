@@ -1,0 +1,110 @@
+"""Measures the CPU time of a request through two proxies, next to two bare HAProxies with TLS.
+
+Run `PYTHONPATH=collections python -m tests.bench.service_mesh` as root. It needs no cluster: the
+tasks are network namespaces, and the real driver controls their proxies. The bare HAProxies run in
+the same namespaces with the same certificates, and call the same application.
+"""
+
+import asyncio
+import statistics
+import tempfile
+from collections.abc import Sequence
+from pathlib import Path
+
+from warren.drivers.proxy import config
+
+from tests import debs
+from tests.bench import wrk
+from tests.bench.processes import Process
+from tests.bench.targets import report
+from tests.contract.support import namespaces, proxy_network
+from tests.contract.support.proxy_network import HTTP, PORT, MeshTask
+
+RELEASES = {"2.6": "bookworm", "3.0": "trixie"}
+CONNECTIONS = 24
+ROUNDS = 7
+_COMMON = """
+global
+    nbthread 1
+    maxconn 1000
+defaults
+    mode http
+    timeout connect 5s
+    timeout client 1m
+    timeout server 1m
+    http-reuse always
+"""
+_APPLICATION = f"listen app\n bind :{PORT}\n http-request return content-type text/plain string ok"
+_BARE_CALLER = "listen bare\n bind :9000\n server callee {address}:9001 ssl {files}"
+_BARE_CALLEE = f"listen bare\n bind :9001 ssl {{files}}\n server application {{address}}:{PORT}"
+
+
+async def measure(version: str, haproxy: Path, directory: Path) -> None:
+    async with proxy_network.node(directory, haproxy) as mesh:
+        web, api = await mesh.pair(HTTP, None)
+        await _run_haproxy(api, _APPLICATION, PORT)
+        bare = [
+            await _run_haproxy(task, text.format(address=api.address, files=_files(task)), port)
+            for task, text, port in ((api, _BARE_CALLEE, 9001), (web, _BARE_CALLER, 9000))
+        ]
+        proxies = [*web.workers(), *api.workers()]
+        rounds = [
+            (
+                _microseconds(web, "127.0.0.1:9000", bare),
+                _microseconds(web, f"{mesh.services['api'].vip}:{PORT}", proxies),
+            )
+            for _ in range(ROUNDS)
+        ]
+    theirs, ours = map(statistics.median, zip(*rounds, strict=True))
+    ratio = statistics.median(proxied / plain for plain, proxied in rounds)
+    report(f"HAProxy {version}: CPU time of a request, two bare HAProxies", theirs, None, "µs")
+    report(f"HAProxy {version}: CPU time of a request, two proxies", ours, None, "µs")
+    report(f"HAProxy {version}: their ratio", ratio, 1.2)
+
+
+def _files(task: MeshTask) -> str:
+    certificate, ca = task.directory / config.CERTIFICATE, task.directory / config.CA
+    return f"crt {certificate} ca-file {ca} verify required"
+
+
+async def _run_haproxy(task: MeshTask, text: str, port: int) -> int:
+    """Runs HAProxy in the task until the node ends, and returns its process ID."""
+    path = task.mesh.directory / f"{port}.cfg"
+    path.write_text(f"{_COMMON}{text}\n")
+    with namespaces.entered(task.namespace):
+        process = await asyncio.create_subprocess_exec(task.mesh.haproxy, "-f", path)
+    task.mesh.stack.push_async_callback(process.wait)
+    task.mesh.stack.callback(process.kill)
+    async with asyncio.timeout(30):
+        while True:
+            try:
+                await task.connect(task.address, port)
+            except ConnectionRefusedError:
+                await asyncio.sleep(0.05)
+            else:
+                return process.pid
+
+
+def _microseconds(caller: MeshTask, address: str, pids: Sequence[int]) -> float:
+    """Sends requests for a second, and returns the processes' CPU time for each one."""
+
+    def used() -> float:
+        return sum(Process(pid=pid).seconds_with_children for pid in pids)
+
+    before = used()
+    with namespaces.entered(caller.namespace):
+        load = wrk.run(f"http://{address}/", host="api", connections=CONNECTIONS, seconds=1)
+    assert not load.failed, load
+    return (used() - before) / load.requests * 1e6
+
+
+def main() -> None:
+    for version, release in RELEASES.items():
+        with tempfile.TemporaryDirectory() as name:
+            haproxy = debs.program("haproxy", Path(name), "usr/sbin/haproxy", release)
+            asyncio.run(measure(version, haproxy, Path(name)))
+    print()
+
+
+if __name__ == "__main__":
+    main()
