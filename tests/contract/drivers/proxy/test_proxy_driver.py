@@ -1,0 +1,41 @@
+"""Tests that the fake and the real driver keep the same contract."""
+
+import pytest
+from warren.model.errors import ProxyUnreachable
+from warren.testing.fake_proxies import FakeProxies
+
+from tests.contract.support.proxy_network import HTTP, ServiceMesh
+
+
+@pytest.mark.parametrize("kind", ["fake", "real"])
+async def test_the_life_of_a_proxy(mesh: ServiceMesh, kind: str) -> None:
+    web = await mesh.start("web", proxied=kind == "real")
+    proxies = mesh.driver if kind == "real" else FakeProxies()
+    loads = []
+
+    async def apply() -> None:
+        async def load_rules() -> None:
+            loads.append(1)
+
+        await proxies.apply(web.id, web.desired(), load_rules)
+
+    mount = await proxies.prepare(web.id, web.desired())
+    await apply()
+    assert (mount.target, proxies.task_ids(), loads) == ("/run/warren/proxy", {web.id}, [])
+
+    mesh.declare("api", HTTP, allow_from=("web",), endpoints=(web.endpoint,))
+    await apply()
+    await apply()
+    (calls,) = (await proxies.statistics(web.id)).outbound
+    assert (calls.callee, calls.port, calls.counts.calls, loads) == ("api", 8080, 0, [1])
+    assert calls.mtls_endpoints + calls.plaintext_endpoints == 1
+    assert not await proxies.is_busy(web.id)
+
+    await web.stop_proxy()
+    proxies.remove(web.id)
+    proxies.remove(web.id)
+    assert proxies.task_ids() == set()
+    with pytest.raises(ProxyUnreachable):
+        await apply()
+    with pytest.raises(ProxyUnreachable):
+        await proxies.statistics(web.id)
