@@ -118,6 +118,7 @@ nav:
           - DNS: design/names.md
           - Mesh: design/mesh.md
           - Ingress: design/ingress.md
+          - Service mesh: design/service-mesh.md
           - Route certificates: design/certificates.md
           - Secrets: design/secrets.md
           - Volumes: design/volumes.md

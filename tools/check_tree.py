@@ -39,6 +39,7 @@ POLLING_MODULES = (
     "unbound",
     "volumes",
     "fan_out",
+    "sockets",
     "time_slices",
     "watches",
     "worker",
