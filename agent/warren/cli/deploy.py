@@ -156,6 +156,7 @@ def plan_data(response: ServiceApplied) -> dict[str, Any]:
         **change_data(response),
         "plan": list(response.plan),
         "rollout_plan": reports.rollout_plan(rollout) if rollout is not None else None,
+        **({"warnings": list(response.warnings)} if response.warnings else {}),
     }
 
 

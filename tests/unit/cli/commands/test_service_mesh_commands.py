@@ -187,7 +187,7 @@ def test_settings_that_do_less_than_expected_get_warnings(apply: Apply) -> None:
         ],
     )
 
-    warnings = apply(api, options=("--dry-run",)).err.splitlines()
+    warnings = json.loads(apply(api, options=("--dry-run", "-o", "json")).out)[0]["warnings"]
 
     assert [line[:50] for line in warnings] == [
         "api: port 53/udp bypasses the proxy, so calls to i",
@@ -266,3 +266,28 @@ def test_the_scheduler_reserves_memory_for_the_proxy(apply: Apply, warren: Run) 
     nodes = json.loads(warren("node", "ls", "-o", "json").out)
 
     assert sum(node["reserved"]["memory_bytes"] for node in nodes) == (116 + 36) * 2**20
+
+
+def test_a_compose_file_turns_the_service_mesh_on_and_off(
+    warren: Run, manager: InMemoryManager, tmp_path: Path
+) -> None:
+    def up(api: dict[str, Any], web: dict[str, Any]) -> CliResult:
+        ports = [{"target": 8080, "app_protocol": "http"}]
+        services = {
+            "api": {"image": "api:1", "ports": ports, "x-warren": api},
+            "web": {"image": "web:1", "x-warren": web},
+        }
+        file = tmp_path / "compose.yaml"
+        file.write_text(yaml.safe_dump({"name": "shop", "services": services}))
+        return warren("compose", "-f", str(file), "up", "-d")
+
+    on = up({"proxy": True, "mtls": "strict"}, {"proxy": True})
+    strict = manager.state.services["shop-api"].spec
+    off = up({}, {})
+    plain = manager.state.services["shop-api"].spec
+
+    assert (on.code, off.code) == (0, 0), on.err + off.err
+    assert (strict.mtls, strict.allow_from, strict.ports[0].app_protocol) == (
+        (MtlsMode.STRICT, ("shop-web",), AppProtocol.HTTP)
+    )
+    assert (plain.proxy, plain.mtls, plain.open_ports) == (None, MtlsMode.PERMISSIVE, True)
