@@ -8,6 +8,8 @@ import grpc
 from tests.contract.support import namespaces
 from tests.contract.support.proxy_network import PORT, MeshTask
 
+_CALLER = "warren-caller"
+
 
 async def serve(task: MeshTask) -> None:
     """Serves `/test/Where`, which returns the task's address, and the stream `/test/Echo`."""
@@ -31,12 +33,9 @@ async def serve(task: MeshTask) -> None:
     task.mesh.stack.push_async_callback(server.stop, None)
 
 
-_CALLER = "warren-caller"
-
-
 async def channel(task: MeshTask) -> grpc.aio.Channel:
-    """Returns a channel from the task to `api`."""
-    opened = grpc.aio.insecure_channel(await task.grpc_target())
+    """Returns a channel from the task to `api` that never retries."""
+    opened = grpc.aio.insecure_channel(await task.grpc_target(), (("grpc.enable_retries", 0),))
     return await task.mesh.stack.enter_async_context(opened)
 
 
