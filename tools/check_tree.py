@@ -23,6 +23,7 @@ POLLING_MODULES = (
     "acme",
     "loop_monitor",
     "autoscaler",
+    "calls",
     "ingress_monitor",
     "isolation_monitor",
     "sync_loop",

@@ -41,9 +41,11 @@ def test_the_pairs_of_a_service_are_returned(call: Call, manager: InMemoryManage
 
 def test_the_guides_task_fails_for_plaintext_calls(play: Play, manager: InMemoryManager) -> None:
     deploy_pairs(manager)
-    documented = tasks_in("service-traffic.md")
-    assert play(blocks=documented).code == 0
+    (guide,) = tasks_in("service-traffic.md")
+    # The fixture registers the result under its own name.
+    documented = guide | {"failed_when": guide["failed_when"].replace("traffic.", "result_0.")}
+    assert not play(documented).result["failed"]
 
     manager.put(a_spec("cache", allow_from=("web",)))
 
-    assert play(blocks=documented).code == 2
+    assert play(documented).result["failed"]

@@ -2,6 +2,7 @@
 
 import json
 import subprocess
+from datetime import timedelta
 
 import pytest
 import yaml
@@ -43,6 +44,15 @@ def test_each_callee_gets_requests_of_one_connection_with_the_callers_name(clien
     assert sorted(client.get_service("mesh-api").node_names) == ["w1", "w2"]
     assert (report["failed"], report["callers"]) == (0, {"mesh-web": 20})
     assert sorted(report["tasks"]) == ["mesh-api.1", "mesh-api.2"]
+
+
+def test_service_traffic_counts_the_requests_that_were_sent(client, guide):
+    (before,) = client.measure_traffic(["mesh-web"], window=timedelta(milliseconds=100)).pairs
+    service_mesh.call(client, "mesh-web.1", URL, count=7)
+
+    (pair,) = json.loads(warren("service", "traffic", "mesh-web", "--window=100ms", "-o", "json"))
+
+    assert (pair["security"], pair["total_calls"] - before.stats.total_calls) == ("mtls", 7)
 
 
 def test_applying_the_example_again_changes_nothing(guide):
