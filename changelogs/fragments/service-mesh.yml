@@ -7,7 +7,9 @@ major_changes:
 minor_changes:
   - >-
     ``identity: true`` gives each task a short-lived SPIFFE certificate from a separate CA, which is renewed without a
-    restart.
+    restart. ``warren identity`` and ``rotate-ca.yml`` show and replace that CA.
   - >-
-    ``warren service traffic``, the metrics and the dashboard show which services call each other, with encryption,
-    rates, errors and latency.
+    ``warren service traffic``, ``warren_traffic_info``, the metrics and the dashboard show which services call each
+    other, with encryption, rates, errors and latency.
+  - >-
+    ``site.yml`` installs HAProxy on every node for these proxies, unless ``warren_node_proxies`` is false.
