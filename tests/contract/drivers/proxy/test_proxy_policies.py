@@ -1,6 +1,6 @@
 """Tests the traffic policies and the statistics through real proxies.
 
-Each test covers several cases, because starting its four proxies takes most of its time.
+Some tests cover several cases, because starting the proxies takes most of their time.
 """
 
 import asyncio
@@ -19,8 +19,6 @@ from warren.model.services import Port
 
 from tests.contract.support import namespaces, proxy_clients
 from tests.contract.support.proxy_network import GRPC, HTTP, PORT, TCP, MeshTask, ServiceMesh
-
-pytestmark = pytest.mark.on_each_haproxy
 
 LONG_EJECTION = CircuitBreaker(ejection_time=timedelta(hours=1))
 PORTS = range(PORT, PORT + 8)
@@ -93,6 +91,7 @@ async def stats_of(task: MeshTask, port: int = PORT) -> OutboundStats:
     return next(each for each in (await task.statistics()).outbound if each.port == port)
 
 
+@pytest.mark.on_each_haproxy
 async def test_the_retry_table(mesh: ServiceMesh) -> None:
     services = await start(mesh, tasks=3, ports=8)
 
@@ -152,6 +151,15 @@ async def test_a_request_that_fails_on_a_reused_connection_is_retried_on_a_new_o
 
     assert response.seen["headers"] == {"Host": "test", "Warren-Caller": "web"}
     assert services.received == [2]
+
+
+async def test_retries_and_the_circuit_breaker_can_be_turned_off(mesh: ServiceMesh) -> None:
+    never = CircuitBreaker(consecutive_failures=0)
+    services = await start(mesh, tasks=2, retries=0, circuit_breaker=never)
+    services.next_case(503, 200)
+
+    assert await services.send(20) == {200: 10, 503: 10}
+    assert (await services.stats()).counts.failures == 10
 
 
 async def test_an_ejected_task_returns(mesh: ServiceMesh) -> None:
@@ -280,6 +288,7 @@ async def grpc_server(task: MeshTask, failing: set[str]) -> AsyncIterator[grpc.a
         await server.stop(None)
 
 
+@pytest.mark.on_each_haproxy
 async def test_calls_on_one_grpc_connection(mesh: ServiceMesh) -> None:
     policy = TrafficPolicy(timeout=timedelta(seconds=1), circuit_breaker=LONG_EJECTION)
     mesh.declare("api", GRPC, allow_from=("web",), traffic_policy=policy)
