@@ -203,11 +203,11 @@ def _authorization(service: str) -> Iterator[str]:
     yield f"{denied} unless allowed"
     expired = policies.refusal("The certificate of %[var(sess.caller)] has expired.")
     yield f"{expired} if {{ date,utime(%y%m%d%H%M%SZ),strcmp(sess.expires) gt 0 }}"
-    # HAProxy 2.6 would tunnel the requests that follow this upgrade, without these rules.
-    yield "http-request del-header Upgrade if { req.hdr(Upgrade) -m str -i h2c h2 }"
     # CGI and WSGI give both spellings the same variable.
     yield f"http-request del-header {CALLER_HEADER.replace('-', '_')}"
     yield f"http-request set-header {CALLER_HEADER} %[var(sess.caller)]"
+    # HAProxy 2.6 would tunnel the requests that follow this upgrade, without these rules.
+    yield "http-request del-header Upgrade if { req.hdr(Upgrade) -m str -i h2c h2 }"
 
 
 def _application(port: Port, policy: TrafficPolicy) -> Iterator[str]:

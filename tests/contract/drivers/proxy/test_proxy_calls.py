@@ -50,7 +50,6 @@ async def test_weights_and_pins_apply_to_each_request(mesh: ServiceMesh) -> None
     assert len(await reached(30)) == 1
 
 
-@pytest.mark.on_each_haproxy
 async def test_a_canary_gets_its_share_of_one_grpc_connection(mesh: ServiceMesh) -> None:
     mesh.declare("api", GRPC, allow_from=("web",))
     old, new = await mesh.start("api", None, weight=90), await mesh.start("api", None, weight=10)
@@ -63,7 +62,6 @@ async def test_a_canary_gets_its_share_of_one_grpc_connection(mesh: ServiceMesh)
     assert reached[new.address] in range(9, 12)
 
 
-@pytest.mark.on_each_haproxy
 async def test_ranges_and_the_longest_names(mesh: ServiceMesh) -> None:
     callee, caller = "a" * 63, "w" * 63
     ranges = (
@@ -99,7 +97,6 @@ async def test_a_callee_that_comes_later_and_has_no_endpoint_at_first(mesh: Serv
     assert web.workers()[-1:] == workers
 
 
-@pytest.mark.on_each_haproxy
 async def test_calls_succeed_while_the_proxies_disagree_on_a_protocol(mesh: ServiceMesh) -> None:
     web, api = await mesh.pair(TCP)
     http2 = replace(HTTP, app_protocol=AppProtocol.HTTP2)

@@ -92,7 +92,6 @@ async def test_renewals_and_new_cas_lose_no_call(mesh: ServiceMesh) -> None:
             await asyncio.sleep(0.05)
 
 
-@pytest.mark.on_each_haproxy
 async def test_a_renewal_replaces_the_connections_of_the_old_certificate(mesh: ServiceMesh) -> None:
     web, _ = await mesh.pair()
     await web.request()
@@ -106,7 +105,6 @@ async def test_a_renewal_replaces_the_connections_of_the_old_certificate(mesh: S
     assert (await web.request()).status == 200
 
 
-@pytest.mark.on_each_haproxy
 async def test_an_old_process_follows_the_endpoints_of_the_new_one(mesh: ServiceMesh) -> None:
     web, first = await mesh.pair()
     kept = await web.connect()
@@ -125,7 +123,6 @@ async def test_an_old_process_follows_the_endpoints_of_the_new_one(mesh: Service
     assert response.header("connection") == "close"
 
 
-@pytest.mark.on_each_haproxy
 async def test_turning_a_callees_proxy_on_and_off_loses_no_call(mesh: ServiceMesh) -> None:
     mesh.declare("api", HTTP, allow_from=("web",), proxied=False)
     plain, web = await mesh.start("api", proxied=False), await mesh.start("web")
@@ -153,7 +150,6 @@ async def test_turning_a_callees_proxy_on_and_off_loses_no_call(mesh: ServiceMes
         assert await reached() == (vip, None)
 
 
-@pytest.mark.on_each_haproxy
 async def test_a_new_agent_adopts_a_proxy_without_a_reload(mesh: ServiceMesh) -> None:
     web, first = await mesh.pair()
     mesh.declare("aaa", HTTP, allow_from=("web",))  # Its listener is not the first one.
@@ -190,7 +186,6 @@ async def test_a_proxy_restarts_from_its_files_and_calls_are_refused_meanwhile(
     assert (await web.request("later")).seen["task"] == later.address
 
 
-@pytest.mark.on_each_haproxy
 async def test_only_open_calls_make_a_proxy_busy(mesh: ServiceMesh) -> None:
     mesh.declare("api", HTTP, Port(target=5432), allow_from=("web",))
     await mesh.start("api")

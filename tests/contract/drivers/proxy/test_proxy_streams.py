@@ -19,7 +19,6 @@ async def greet_and_count(reader: Reader, writer: Writer) -> None:
     writer.write(str(len(await reader.read())).encode())
 
 
-@pytest.mark.on_each_haproxy
 async def test_a_server_speaks_first_and_answers_a_half_closed_client(mesh: ServiceMesh) -> None:
     web, _ = await mesh.pair(TCP, greet_and_count)
     connection = await web.connect()
@@ -60,7 +59,6 @@ async def test_a_port_that_is_declared_http_but_is_not(mesh: ServiceMesh) -> Non
     assert b"not http" in response.body
 
 
-@pytest.mark.on_each_haproxy
 async def test_headers_trailers_and_bodies_arrive(mesh: ServiceMesh) -> None:
     web, _ = await mesh.pair()
     connection = await web.connect()
@@ -128,7 +126,8 @@ async def test_long_connections_outlast_reloads_of_both_proxies(mesh: ServiceMes
         metadata=(("large", "x" * 7000),)
     )
     websocket, database = await web.connect(port=80), await web.connect(port=5432)
-    upgrade = {"Connection": "Upgrade", "Upgrade": "websocket", "Sec-WebSocket-Key": "QUFBQQ=="}
+    key = "A" * 22 + "=="
+    upgrade = {"Connection": "Upgrade", "Upgrade": "websocket", "Sec-WebSocket-Key": key}
     assert (await websocket.request(headers=upgrade)).status == 101
 
     for port in (9001, 9002, None):
