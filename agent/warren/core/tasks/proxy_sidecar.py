@@ -62,8 +62,9 @@ def with_problem(task: Task, status: TaskStatus, problem: str) -> TaskStatus:
 
     The task stays ready, because its proxy still serves the previous configuration.
     """
-    if problem and status.state is TaskState.STARTING:
-        return replace(status, message=f"{task.name}/{proxies.CONTAINER}: {problem}")
-    if not problem or status.message or status.state is not TaskState.RUNNING:
+    if not problem or status.state not in (TaskState.STARTING, TaskState.RUNNING):
         return status
-    return replace(status, message=f"{task.name}/{proxies.CONTAINER}: {problem}", last_log="")
+    message = f"{task.name}/{proxies.CONTAINER}: {problem}"
+    if status.message:
+        return replace(status, message=f"{status.message}; {message}")
+    return replace(status, message=message, last_log="")

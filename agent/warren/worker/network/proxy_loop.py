@@ -142,11 +142,10 @@ class ProxyLoop:
         await self._context.driver.apply(task_id, desired, self._load_rules)
         self._served, self.has_timed_out = desired, False
         self._succeeded_at = asyncio.get_running_loop().time()
-        before, self.applied = (
-            self.applied,
-            self._assignment if desired == self.desired else assignment,
-        )
-        if self.applied is not before:
+        if desired == self.desired:  # Later assignments have changed nothing for this proxy.
+            assignment = self._assignment
+        if assignment is not self.applied:
+            self.applied = assignment
             self._context.on_applied()
         self._context.on_served(task_id, desired.identity)
         self.problem = ""
@@ -168,13 +167,10 @@ class ProxyLoop:
         silence = watchdog.Silence()
         while not (silence.is_frozen and self._context.may_restart()):
             await asyncio.sleep(watchdog.SAMPLE_SECONDS)
-            cpu_seconds = await self._cpu_seconds()
-            # A slow container runtime says nothing about the proxy.
-            silence = (
-                watchdog.Silence()
-                if self._is_loading_rules
-                else watchdog.record(silence, cpu_seconds)
-            )
+            if self._is_loading_rules:  # A slow container runtime says nothing about the proxy.
+                silence = watchdog.Silence()
+            else:
+                silence = watchdog.record(silence, await self._cpu_seconds())
             if self._is_overdue():
                 self._record_problem("it is slow to apply changes")
         self._report(HealthResult(healthy=False, output=FROZEN, at=self._context.now()))

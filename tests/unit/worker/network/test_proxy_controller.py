@@ -388,6 +388,7 @@ async def test_a_task_is_ready_only_while_its_proxy_serves_a_valid_certificate(
         await asyncio.sleep(LIFETIME + 10)
 
         assert (node.status(FIRST)[1], node.status(SECOND)) == (Health.UNHEALTHY, READY)
+        assert node.status(FIRST)[2].endswith("the proxy rejected the task's certificate")
         assert node.driver.served[SECOND.id].identity == node.identities.get(SECOND.id)
 
 
