@@ -202,7 +202,10 @@ def _authorization(service: str) -> Iterator[str]:
     denied = policies.refusal(f"%[var(sess.caller)] is not in the allow_from of {service}.")
     yield f"{denied} unless allowed"
     expired = policies.refusal("The certificate of %[var(sess.caller)] has expired.")
-    yield f"{expired} if {{ date,utime(%y%m%d%H%M%SZ),strcmp(sess.expires) gt 0 }}"
+    # Formatting the time is slow, so a connection does it only once in each second.
+    yield "acl has_expired date,utime(%y%m%d%H%M%SZ),strcmp(sess.expires) gt 0"
+    yield f"{expired} if !{{ date,sub(sess.valid_at) eq 0 }} has_expired"
+    yield "http-request set-var(sess.valid_at) date"
     # CGI and WSGI give both spellings the same variable.
     yield f"http-request del-header {CALLER_HEADER.replace('-', '_')}"
     yield f"http-request set-header {CALLER_HEADER} %[var(sess.caller)]"
