@@ -11,6 +11,7 @@ import tempfile
 from collections.abc import Sequence
 from pathlib import Path
 
+from warren.drivers.edge import runtime_api
 from warren.drivers.proxy import config
 
 from tests import debs
@@ -22,9 +23,8 @@ from tests.contract.support.proxy_network import HTTP, PORT, MeshTask
 
 RELEASES = {"2.6": "bookworm", "3.0": "trixie"}
 CONNECTIONS = 24
-ROUNDS = 7
+ROUNDS = 3
 _COMMON = """
-global
     nbthread 1
     maxconn 1000
 defaults
@@ -50,8 +50,8 @@ async def measure(version: str, haproxy: Path, directory: Path) -> None:
         proxies = [*web.workers(), *api.workers()]
         rounds = [
             (
-                _microseconds(web, "127.0.0.1:9000", bare),
-                _microseconds(web, f"{mesh.services['api'].vip}:{PORT}", proxies),
+                await _microseconds(web, "127.0.0.1:9000", bare),
+                await _microseconds(web, f"{mesh.services['api'].vip}:{PORT}", proxies),
             )
             for _ in range(ROUNDS)
         ]
@@ -70,7 +70,7 @@ def _files(task: MeshTask) -> str:
 async def _run_haproxy(task: MeshTask, text: str, port: int) -> int:
     """Runs HAProxy in the task until the node ends, and returns its process ID."""
     path = task.mesh.directory / f"{port}.cfg"
-    path.write_text(f"{_COMMON}{text}\n")
+    path.write_text(f"global\n stats socket {path.with_suffix('.sock')}{_COMMON}{text}\n")
     with namespaces.entered(task.namespace):
         process = await asyncio.create_subprocess_exec(task.mesh.haproxy, "-f", path)
     task.mesh.stack.push_async_callback(process.wait)
@@ -85,17 +85,22 @@ async def _run_haproxy(task: MeshTask, text: str, port: int) -> int:
                 return process.pid
 
 
-def _microseconds(caller: MeshTask, address: str, pids: Sequence[int]) -> float:
-    """Sends requests for a second, and returns the processes' CPU time for each one."""
+async def _microseconds(caller: MeshTask, address: str, pids: Sequence[int]) -> float:
+    """Returns the processes' CPU time for each request, once all connections are open."""
 
-    def used() -> float:
-        return sum(Process(pid=pid).seconds_with_children for pid in pids)
+    def send() -> wrk.Load:
+        with namespaces.entered(caller.namespace):
+            return wrk.run(f"http://{address}/", host="api", connections=CONNECTIONS, seconds=3)
 
-    before = used()
-    with namespaces.entered(caller.namespace):
-        load = wrk.run(f"http://{address}/", host="api", connections=CONNECTIONS, seconds=1)
+    async def sample(delay: float) -> tuple[float, int]:
+        await asyncio.sleep(delay)
+        info = await runtime_api.query(caller.mesh.directory / f"{PORT}.sock", "show info")
+        requests = int(info.partition("CumReq: ")[2].split()[0])
+        return sum(Process(pid=pid).seconds_with_children for pid in pids), requests
+
+    load, first, last = await asyncio.gather(asyncio.to_thread(send), sample(1), sample(2.8))
     assert not load.failed, load
-    return (used() - before) / load.requests * 1e6
+    return (last[0] - first[0]) / (last[1] - first[1]) * 1e6
 
 
 def main() -> None:
