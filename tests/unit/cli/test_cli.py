@@ -545,6 +545,7 @@ def test_an_issued_context_is_added_and_removed(warren: Run, tmp_path: Path) -> 
                 "image",
                 "route",
                 "certificate",
+                "identity",
                 "task",
                 "node",
                 "mesh",
