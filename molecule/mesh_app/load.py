@@ -11,6 +11,7 @@ import argparse
 import asyncio
 import itertools
 import json
+import os
 import signal
 import statistics
 import time
@@ -124,8 +125,11 @@ async def send(url, options, turns, report, stop):
 async def main(options):
     report, stop = Report(), asyncio.Event()
     asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, stop.set)
+    if options.started:
+        os.mknod(options.started)
+    began = time.monotonic()
     interval = len(options.urls) / options.rate if options.rate else 0
-    turns = itertools.islice(itertools.count(time.monotonic(), interval), options.count)
+    turns = itertools.islice(itertools.count(began, interval), options.count)
     shares = itertools.tee(turns, len(options.urls))
     await asyncio.gather(
         *(
@@ -134,7 +138,7 @@ async def main(options):
             for _ in range(options.connections)
         )
     )
-    print(json.dumps(report.summary()), flush=True)
+    print(json.dumps({**report.summary(), "seconds": time.monotonic() - began}), flush=True)
 
 
 if __name__ == "__main__":
@@ -146,4 +150,5 @@ if __name__ == "__main__":
     parser.add_argument("--method", default="GET")
     parser.add_argument("--header", action="append", default=[])
     parser.add_argument("--new", action="store_true", help="use a connection for each request")
+    parser.add_argument("--started", help="a file to create once SIGTERM is handled")
     asyncio.run(main(parser.parse_args()))

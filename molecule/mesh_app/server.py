@@ -118,7 +118,13 @@ async def start_grpc(application):
         "Call": grpc.unary_unary_rpc_method_handler(call),
         "Chat": grpc.stream_stream_rpc_method_handler(chat),
     }
-    server = grpc.aio.server(handlers=[grpc.method_handlers_generic_handler("mesh.App", methods)])
+    # A stopping server cancels the calls that are just arriving. Without a proxy, only a limit on
+    # the age of connections moves the clients away before that.
+    age = os.environ.get("GRPC_CONNECTION_AGE_MS")
+    server = grpc.aio.server(
+        handlers=[grpc.method_handlers_generic_handler("mesh.App", methods)],
+        options=[("grpc.max_connection_age_ms", int(age))] if age else [],
+    )
     server.add_insecure_port("0.0.0.0:9090")
     await server.start()
     return server
