@@ -175,10 +175,8 @@ class IdentityStore:
         """Records the identity that the task's running proxy serves."""
         entry = self._entries.get(task_id)
         if entry is not None and entry.confirmed != identity:
-            entry.confirmed, entry.confirmed_issued_at = (
-                identity,
-                _validity(identity.certificate)[0],
-            )
+            entry.confirmed = identity
+            entry.confirmed_issued_at, _ = _validity(identity.certificate)
             self._notify()
 
     def served(self) -> tuple[ServedIdentity, ...]:
@@ -241,14 +239,16 @@ class IdentityStore:
         """Applies new CAs, sends signals, notices expiries and reports, until canceled."""
         while True:
             self._changed.clear()
-            failed = [not self._apply_trust(*item) for item in tuple(self._entries.items())]
-            pending = (item for item in self._entries.items() if item[1].pending_signal)
-            failed += [not sent for sent in await asyncio.gather(*map(self._signal, pending))]
+            entries = tuple(self._entries.items())
+            succeeded = [self._apply_trust(task_id, entry) for task_id, entry in entries]
+            succeeded += await asyncio.gather(
+                *(self._signal(task_id, each) for task_id, each in entries if each.pending_signal)
+            )
             self._wake_expired()
             served, now = self.served(), self._now()
             self._put_report(served)
             delays = [(s.expires_at - now).total_seconds() for s in served if now < s.expires_at]
-            await _wait(self._changed.wait, [*delays, RETRY_SECONDS] if any(failed) else delays)
+            await _wait(self._changed.wait, delays if all(succeeded) else [*delays, RETRY_SECONDS])
 
     def _apply_trust(self, task_id: str, entry: _Entry) -> bool:
         """Gives a task the current CAs. Returns False if that failed."""
@@ -264,9 +264,8 @@ class IdentityStore:
             return False
         return True
 
-    async def _signal(self, item: tuple[str, _Entry]) -> bool:
+    async def _signal(self, task_id: str, entry: _Entry) -> bool:
         """Tells a task's process that its files have changed. Returns False if that failed."""
-        task_id, entry = item
         stored, signal = entry.stored, entry.pending_signal
         if stored is None or not signal:
             return True
@@ -419,7 +418,7 @@ def _validity(certificate: str) -> tuple[datetime, datetime]:
 
 def _new_key() -> tuple[str, str]:
     """Returns a new private key and its public key, in PEM format."""
-    # The library uses as much memory as the rest of the worker, so only nodes that need it load it.
+    # The library takes about 10 MB of memory, so only nodes that need it load it.
     from cryptography.hazmat.primitives import serialization
     from cryptography.hazmat.primitives.asymmetric import ec
 
