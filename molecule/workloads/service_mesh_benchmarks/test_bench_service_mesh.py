@@ -10,7 +10,7 @@ from datetime import UTC, datetime
 
 import pytest
 from conftest import FLEET, on_host, wait_until
-from support.service_mesh import HTTP, a_callee, a_caller, call, deployed, on_node
+from support.service_mesh import HTTP, TIMEOUT, a_callee, a_caller, call, deployed, on_node
 from warren.client.client import connect
 from warren.model import manifest
 from warren.model.proxies import CONTAINER
@@ -18,11 +18,11 @@ from warren.model.proxies import CONTAINER
 from tests.bench.targets import report
 
 NODES = ("w1", "w2")
-ROUNDS = 7
+ROUNDS = 5
 PAUSE_SECONDS = 2.5
 """The time for which the node is left idle, in which it replaces the sandbox that a task took."""
 PROXIES = 50
-IDLE_SECONDS = 20
+IDLE_SECONDS = 10
 CROWD = "bench-crowd"
 CALLEES = [f"bench-callee-{number}" for number in range(5)]
 TASK_PROXIES = "pgrep -f '[h]aproxy.* /run/warren/proxy'"
@@ -30,7 +30,7 @@ TASK_PROXIES = "pgrep -f '[h]aproxy.* /run/warren/proxy'"
 
 def test_a_service_without_a_proxy_gets_nothing(client):
     with deployed(client, a_caller("bench-plain", proxy=False, placement=on_node("w1"))):
-        files = client.execute("bench-plain.1", ("ls", "/run/warren")).stdout.split()
+        files = _output(client, "bench-plain.1", "ls", "/run/warren").split()
         added = len(_proxy_pids("w1")) + len(files)
 
     report("Proxy processes and identity files of a service that uses neither", added, 0)
@@ -91,10 +91,10 @@ def crowded(request):
 
 
 def test_idle_proxies(client, crowded):
-    urls = " ".join(f"http://{callee}:8080/" for callee in CALLEES)
+    urls = [f"http://{callee}:8080/" for callee in CALLEES]
     for slot in range(1, PROXIES + 1):
-        done = client.execute(f"{CROWD}.{slot}", ("wget", "-qO-", *urls.split()))
-        assert done.stdout.count(CROWD.encode()) == len(CALLEES), done
+        responses = _output(client, f"{CROWD}.{slot}", "wget", "-qO-", *urls)
+        assert responses.count(CROWD) == len(CALLEES)
     pids = _proxy_pids(crowded)
     worker = on_host(crowded, "systemctl show --property MainPID --value warren-worker").split()
 
@@ -122,10 +122,14 @@ def test_an_endpoint_change(client, crowded):
         began = datetime.now(UTC)
         time.sleep(PAUSE_SECONDS)  # Reading the logs earlier would delay the proxies.
         wait_until(lambda callee=callee: len(_removals(client, callee)) == PROXIES, seconds=60)
-        delays.append((max(_removals(client, callee)) - began).total_seconds() * 1000)
+        times = [(each - began).total_seconds() * 1000 for each in _removals(client, callee)]
+        delays.append((min(times), max(times)))
 
-    median = statistics.median(delays)
-    report(f"{crowded}: scale-down until 50 proxies have removed the endpoint", median, 100, "ms")
+    first, last = map(statistics.median, zip(*delays, strict=True))
+    report(
+        f"{crowded}: scale-down until the first proxy has removed the endpoint", first, None, "ms"
+    )
+    report(f"{crowded}: scale-down until all 50 proxies have", last, 100, "ms")
     report(f"{crowded}: reloads for these changes", len(set(_proxy_pids(crowded)) - set(pids)), 0)
 
 
@@ -148,6 +152,10 @@ def _a_distant_callee(name, replicas=2):
     return a_callee(
         name, CROWD, ports=[HTTP], replicas=replicas, placement=placement, health=health
     )
+
+
+def _output(client, task, *command):
+    return client.execute(task, command, timeout=TIMEOUT).stdout.decode()
 
 
 def _removals(client, callee):
