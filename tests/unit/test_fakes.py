@@ -20,6 +20,7 @@ CONTRACTS = {
     "FakeMounts": ("contract/drivers/test_host_mounts.py", "mounts"),
     "FakePeers": ("contract/drivers/network/test_image_peers.py", "nodes"),
     "FakeProber": ("contract/drivers/test_probes.py", "stage"),
+    "FakeProxies": ("contract/drivers/proxy/test_proxy_driver.py", "proxies"),
     "FakeReserve": ("contract/drivers/runtime/test_reserve.py", "either"),
     "FakeResolver": ("contract/drivers/network/test_resolver.py", "resolver"),
     "FakeRuntime": ("contract/drivers/runtime/test_runtime.py", "runtime"),

@@ -1,16 +1,21 @@
 """Tests that the fake and the real driver keep the same contract."""
 
 import pytest
+from warren.drivers.ports import Proxies
 from warren.model.errors import ProxyUnreachable
 from warren.testing.fake_proxies import FakeProxies
 
 from tests.contract.support.proxy_network import HTTP, ServiceMesh
 
 
-@pytest.mark.parametrize("kind", ["fake", "real"])
-async def test_the_life_of_a_proxy(mesh: ServiceMesh, kind: str) -> None:
-    web = await mesh.start("web", proxied=kind == "real")
-    proxies = mesh.driver if kind == "real" else FakeProxies()
+@pytest.fixture(params=["fake", "real"])
+def proxies(request: pytest.FixtureRequest, mesh: ServiceMesh) -> Proxies:
+    """Provides the fake and the real driver in turn."""
+    return FakeProxies() if request.param == "fake" else mesh.driver
+
+
+async def test_the_life_of_a_proxy(mesh: ServiceMesh, proxies: Proxies) -> None:
+    web = await mesh.start("web", proxied=proxies is mesh.driver)
     loads = []
 
     async def apply() -> None:
