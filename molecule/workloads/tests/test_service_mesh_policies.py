@@ -10,6 +10,8 @@ from warren.client.client import connect
 from warren.client.rollouts import wait_rollout
 from warren.model import manifest
 
+from tests.bench import targets
+
 API, WEB = "policy-api", "policy-web"
 URL = f"http://{API}:8080/"
 TASKS = [f"{API}.{slot}" for slot in (1, 2, 3)]
@@ -52,7 +54,9 @@ def test_no_get_fails_while_one_task_of_three_responds_with_503(client, services
     report = call(client, services.new_caller(failing=1), URL, count=150)
 
     received = services.received()
-    print(f"\n  {services.node}, one of three fails: {report['failed']} GETs failed (target 0)")
+    targets.report(
+        f"{services.node}: failed GETs while one of three tasks fails", report["failed"], 0
+    )
     assert report["outcomes"] == {"200": 150}
     assert received == [5, 75, 75]
     (pair,) = (each for each in client.measure_traffic([API]).pairs if each.port == 8080)
@@ -81,7 +85,8 @@ def test_retries_stay_within_the_budget_when_all_tasks_fail(client, services, co
     report = call(client, caller, URL, f"--connections={connections}", count=count)
 
     factor = sum(services.received()) / count
-    print(f"\n  {services.node}, all fail: tasks got {factor:.2f} times the requests (target 1.25)")
+    title = f"{services.node}: load factor while all tasks fail, connections: {connections}"
+    targets.report(title, factor, 1.25)
     assert report["outcomes"] == {"503": count}
     assert 1 < factor <= 1.25
 
@@ -110,6 +115,5 @@ def test_a_canary_gets_a_tenth_of_the_calls_on_one_grpc_connection(client, servi
     wait_rollout(client, API, timeout=TIMEOUT)
     report = call(client, caller, f"grpc://{API}:9090", count=1000)
 
-    print(f"\n  {services.node}, a canary of 10 %: {report['versions']}")
     assert report["outcomes"] == {"200": 1000}
     assert 90 <= report["versions"]["2"] <= 110
