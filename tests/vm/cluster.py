@@ -143,6 +143,26 @@ def empty_cluster(name, subnet, directory):
         cluster.fleet_command("down")
 
 
+@contextmanager
+def cluster_with_vm_worker(name, subnet, directory, release):
+    """Provides the manager m1, a container, and the worker w1, a VM.
+
+    To save time, the VM's packages are installed before its first boot.
+    """
+    with empty_cluster(name, subnet, directory) as cluster:
+        cluster.create_host("m1")
+        cluster.create_host("w1", "--vm", "--release", release)
+        cluster.fleet_command("start", "m1")
+        cluster.fleet_command("registry up")
+        cluster.run("examples/hello/build.sh", cluster.registry)
+        cluster.write_inventory(managers="m1", workers="m1,w1", warren_sandbox_reserve=0)
+        with cluster.booted_as_container("w1"):
+            cluster.play("tests/vm/install_node.yml")
+        cluster.fleet_command("start", "w1")
+        cluster.play("site.yml")
+        yield cluster
+
+
 def wait_for(read, accept):
     """Polls `read` until `accept` returns True for its value, and returns that value."""
     deadline = time.monotonic() + TIMEOUT_S

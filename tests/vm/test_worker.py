@@ -7,7 +7,7 @@ The manager is a container. To save time, the VM's packages are installed before
 import pytest
 
 from tests.vm import services
-from tests.vm.cluster import empty_cluster
+from tests.vm.cluster import cluster_with_vm_worker
 
 pytestmark = pytest.mark.fleet
 
@@ -16,18 +16,9 @@ WEB_SERVER = "busybox httpd"
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
-    with empty_cluster("vm-worker", "10.76.0.0/24", tmp_path_factory.mktemp("vm")) as cluster:
-        cluster.create_host("m1")
-        cluster.create_host("w1", "--vm", "--release", "trixie")
-        cluster.fleet_command("start", "m1")
-        cluster.fleet_command("registry up")
-        cluster.run("examples/hello/build.sh", cluster.registry)
+    directory = tmp_path_factory.mktemp("vm")
+    with cluster_with_vm_worker("vm-worker", "10.76.0.0/24", directory, "trixie") as cluster:
         cluster.run("tests/postgres/build.sh", cluster.registry)
-        cluster.write_inventory(managers="m1", workers="m1,w1", warren_sandbox_reserve=0)
-        with cluster.booted_as_container("w1"):
-            cluster.play("tests/vm/install_node.yml")
-        cluster.fleet_command("start", "w1")
-        cluster.play("site.yml")
         limits = {"memory": "32MiB", "cpus": 0.5, "pids": 30}
         cluster.deploy(
             services.postgres(cluster, "w1"),
