@@ -17,7 +17,7 @@ from pathlib import Path
 import pytest
 from ansible_collections.warren.core.plugins.module_utils import bundle_files
 from conftest import changed_hosts, run, run_in_task, wait_connected, wait_until
-from support import portable
+from support import portable, proxied_pair, service_mesh
 from support.fleet_cluster import FleetCluster
 from support.ingress import request_via
 from warren.model.nodes import NodeState
@@ -85,6 +85,13 @@ def daemon_directories(cluster: FleetCluster, host: str) -> set[str]:
     return {Path(line).parents[1].name for line in cluster.ssh(host, look).splitlines()}
 
 
+def proxy_directories(cluster: FleetCluster, host: str) -> set[str]:
+    """Returns the runtimes from which the proxies of tasks run."""
+    proxies = "pgrep -f '^[^ ]*haproxy .*/run/warren/proxy'"
+    look = f"for pid in $({proxies}); do readlink /proc/$pid/exe; done; true"
+    return {Path(line).parents[1].name for line in cluster.ssh(host, look).splitlines()}
+
+
 def is_serving(cluster: FleetCluster) -> bool:
     return all(request_via(cluster.address(host), URL) for host in HOSTS)
 
@@ -143,6 +150,17 @@ def test_tasks_run_with_limits_and_nothing_loads_a_library_of_the_host(
     assert "portable, " in cluster.ssh("m1", "warren node ls")
 
 
+def test_proxies_run_from_the_runtime_with_the_nft_of_the_host(cluster: FleetCluster) -> None:
+    with cluster.client() as client:
+        service_mesh.deploy(client, proxied_pair.callee(cluster), proxied_pair.caller(cluster))
+
+        assert proxied_pair.uses_mutual_tls(client)
+    (runtime,) = runtime_ids(cluster)
+    for host in HOSTS:
+        assert proxy_directories(cluster, host) == {f"rt-{runtime[:6]}"}
+        portable.assert_self_contained(partial(cluster.ssh, host))
+
+
 def test_a_node_cannot_switch_its_runtime(cluster: FleetCluster) -> None:
     output = cluster.refusal("site.yml", warren_bundle="", warren_runtime="system")
 
@@ -173,6 +191,21 @@ def test_an_upgrade_replaces_the_runtime_under_running_tasks(
         wait_connected(client, "web")
         assert run_in_task(client, "web", "ulimit -n") == "200"
     assert "warren_runtime_refresh=true" in cluster.ssh("m1", "warren node ls 2>&1")
+
+
+def test_a_proxy_outlives_its_runtime_and_reloads_into_the_new_one(cluster: FleetCluster) -> None:
+    master = "pgrep --oldest -f '^[^ ]*haproxy .*/run/warren/proxy'"
+    before = cluster.ssh("w1", master)
+    assert "rt-000000" not in proxy_directories(cluster, "w1")
+
+    with cluster.client() as client:
+        wait_connected(client, "caller")
+        assert proxied_pair.uses_mutual_tls(client)
+        service_mesh.deploy(client, proxied_pair.callee(cluster, traffic_policy={"timeout": "9s"}))
+        wait_until(lambda: proxy_directories(cluster, "w1") == {"rt-000000"}, seconds=60)
+
+        assert proxied_pair.uses_mutual_tls(client)
+    assert cluster.ssh("w1", master) == before
 
 
 def test_without_a_bundle_only_a_refresh_replaces_the_runtime(cluster: FleetCluster) -> None:
@@ -231,6 +264,8 @@ def test_the_nodes_serve_again_after_a_power_cut(cluster: FleetCluster) -> None:
             lambda: all(each.node.status.state is NodeState.READY for each in client.list_nodes()),
             seconds=60,
         )
+        wait_connected(client, "caller")
+        wait_until(lambda: proxied_pair.uses_mutual_tls(client), seconds=60)
 
 
 def test_reset_removes_the_runtime(cluster: FleetCluster) -> None:
