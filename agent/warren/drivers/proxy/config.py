@@ -38,6 +38,10 @@ _CACHED_SECTIONS = 1024
 """The tasks of a service usually have equal sections, and few change at a time."""
 HTTP2 = (AppProtocol.HTTP2, AppProtocol.GRPC)
 _TLS_FILES = f"crt {CERTIFICATE} ca-file {CA} verify required"
+_POOL = "pool-purge-delay 30s pool-low-conn 1000"
+"""After a renewal, a server's pool is full of connections that are no longer used. Without
+`pool-low-conn`, HAProxy would keep no new one until it has purged those.
+"""
 _CONNECTIONS = (
     "timeout connect 3s",
     # This is HAProxy's longest timeout. TCP keepalives detect a peer that is gone.
@@ -265,7 +269,7 @@ def _outbound_backend(name: str, listener: Listener) -> Iterator[str]:
         yield f"http-request set-header {_PORT_HEADER} {port}"
         # An idle HTTP/2 connection would outlast GOAWAY, and keep the callee's old process alive.
         yield "timeout server-fin 2s"
-        yield f"default-server pool-purge-delay 30s{_protocol(listener.port)}"
+        yield f"default-server {_POOL}{_protocol(listener.port)}"
 
 
 def _mtls_options(cluster_id: str, listener: Listener) -> str:

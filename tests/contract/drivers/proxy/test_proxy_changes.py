@@ -105,6 +105,21 @@ async def test_a_renewal_replaces_the_connections_of_the_old_certificate(mesh: S
     assert (await web.request()).status == 200
 
 
+@pytest.mark.on_each_haproxy
+async def test_a_renewal_costs_one_handshake_and_not_one_for_each_request(
+    mesh: ServiceMesh,
+) -> None:
+    web, _ = await mesh.pair()
+
+    for _ in range(3):
+        web.identity = an_identity(mesh.ca, "web")
+        await web.apply()
+        for _ in range(10):
+            await web.request()
+
+    assert "\nCumSslConns: 3\n" in await web.sockets.query("show info")
+
+
 async def test_an_old_process_follows_the_endpoints_of_the_new_one(mesh: ServiceMesh) -> None:
     web, first = await mesh.pair()
     kept = await web.connect()
