@@ -4,7 +4,8 @@
     load.py grpc://api:9090 --count 200
     load.py http://api:8080/ grpc://api:9090 --rate 250 --connections 4     until SIGTERM
 
-It never retries, so each failure in the report is one that an application would have seen.
+It never retries, so each failure in the report is one that an application would have seen. As it
+does by default, gRPC moves a call that no server has received to a new connection after a GOAWAY.
 """
 
 import argparse
@@ -59,8 +60,8 @@ class GrpcClient:
     def __init__(self, url, _options):
         import grpc
 
-        options = (("grpc.enable_retries", 0), ("grpc.use_local_subchannel_pool", 1))
-        options += (
+        options = (
+            ("grpc.use_local_subchannel_pool", 1),
             ("grpc.dns_enable_srv_queries", 0),
             ("grpc.service_config_disable_resolution", 1),
         )
