@@ -14,8 +14,6 @@ from warren.drivers.ports import Mount
 _HAPROXY = "/usr/sbin/haproxy"
 _DIRECTORIES = ("/usr", "/bin", "/sbin", "/lib", "/lib64")
 _SEARCH_PATH = ("/usr/sbin", "/usr/bin", "/sbin", "/bin")
-_LIBC_ALLOCATOR = {"LD_PRELOAD": "libc.so.6"}
-"""Debian 13 links HAProxy with jemalloc, which needs 0.8 MB more for a proxy and is no faster."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -54,7 +52,7 @@ def find(runtime_dir: str, root: Path = Path("/")) -> ProxyPrograms | None:
             if source.exists()
         ),
         # The host's OpenSSL configuration could make the portable HAProxy load a host library.
-        env={"OPENSSL_CONF": os.devnull, **({} if runtime_dir else _LIBC_ALLOCATOR)},
+        env={"OPENSSL_CONF": os.devnull},
     )
 
 
