@@ -33,10 +33,17 @@ CHANGES = ("Apply", "Delete", "Create", "Promote", "Pause", "Resume", "Abort", "
 
 
 class Attempts:
-    """Tracks the attempts of one call for up to `timeout` seconds, or without limit if None."""
+    """Tracks the attempts of one call for up to `timeout` seconds, or without limit if None.
 
-    def __init__(self, method: str, timeout: float | None, origin: str = "") -> None:
+    `duration` is the time that the request tells the manager to take. Each attempt waits that much
+    longer.
+    """
+
+    def __init__(
+        self, method: str, timeout: float | None, origin: str = "", duration: float = 0.0
+    ) -> None:
         self.method = method
+        self._duration = duration
         self._origin = ((status.ORIGIN_KEY, quote(origin)),) if origin else ()
         self._is_write = methods.control(method).changes
         self._retryable = methods.control(method).repeatable
@@ -69,7 +76,7 @@ class Attempts:
             return left
         if self.method in _LONG_METHODS:
             return _LONG_METHODS[self.method]
-        return min(self._attempt_timeout, left)
+        return min(self._duration + self._attempt_timeout, left)
 
     def note(self, error: grpc.RpcError) -> WarrenError:
         """Records a failed attempt and returns its error as a `WarrenError`."""

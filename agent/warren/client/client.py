@@ -392,8 +392,10 @@ class Client(
 
     # ------------------------------------------------------------ transport
 
-    def _call(self, method: str, request: Any, *, timeout: float | None = None) -> Any:
-        attempts = Attempts(method, timeout or self._timeout, self._origin)
+    def _call(
+        self, method: str, request: Any, *, timeout: float | None = None, duration: float = 0.0
+    ) -> Any:
+        attempts = Attempts(method, timeout or self._timeout, self._origin, duration)
 
         def ask(call: Any) -> Any:
             response, state = call.with_call(

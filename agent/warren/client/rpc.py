@@ -25,7 +25,9 @@ class RpcCalls:
     """
 
     @abstractmethod
-    def _call(self, method: str, request: Any, *, timeout: float | None = None) -> Any: ...
+    def _call(
+        self, method: str, request: Any, *, timeout: float | None = None, duration: float = 0.0
+    ) -> Any: ...
 
     @abstractmethod
     def _stream(self, method: str, request: Any, timeout: float | None) -> Iterator[Any]: ...

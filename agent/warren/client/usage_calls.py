@@ -5,7 +5,7 @@ from datetime import timedelta
 
 from warren.api import convert, warren_pb2
 from warren.client.rpc import RpcCalls
-from warren.model.service_graph import DEFAULT_WINDOW, MAX_WINDOW, ServiceGraph
+from warren.model.service_graph import DEFAULT_WINDOW, MAX_WINDOW, NODE_TIMEOUT, ServiceGraph
 from warren.model.usages import NodeUsage
 
 MEASURE_TIMEOUT = timedelta(seconds=15)
@@ -35,8 +35,15 @@ class UsageCalls(RpcCalls):
         """
         request = warren_pb2.MeasureTrafficRequest(services=services)
         request.window.FromTimedelta(window)
-        timeout = (min(window, MAX_WINDOW) + MEASURE_TIMEOUT).total_seconds()
-        response = self._call("MeasureTraffic", request, timeout=timeout)
+        duration = max(min(window, MAX_WINDOW), timedelta()).total_seconds()
+        timeout = duration + MEASURE_TIMEOUT.total_seconds()
+        # The first attempt also allows for a node that does not respond.
+        response = self._call(
+            "MeasureTraffic",
+            request,
+            timeout=timeout,
+            duration=duration + NODE_TIMEOUT.total_seconds(),
+        )
         return convert.from_message(response, ServiceGraph)
 
 

@@ -14,6 +14,8 @@ from warren.model.proxy_stats import CallCounts
 DEFAULT_WINDOW = timedelta(seconds=2)
 MIN_WINDOW = timedelta(milliseconds=100)
 MAX_WINDOW = timedelta(minutes=1)
+NODE_TIMEOUT = timedelta(seconds=5)
+"""The time that a node has to respond after the window has ended."""
 
 
 class PairSecurity(Enum):

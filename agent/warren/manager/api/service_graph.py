@@ -14,11 +14,14 @@ from warren.manager.workers.sessions import Sessions
 from warren.model.errors import InvalidInput, WarrenError
 from warren.model.features import Feature
 from warren.model.nodes import Node
-from warren.model.service_graph import DEFAULT_WINDOW, MAX_WINDOW, MIN_WINDOW, NodeCalls
+from warren.model.service_graph import (
+    DEFAULT_WINDOW,
+    MAX_WINDOW,
+    MIN_WINDOW,
+    NODE_TIMEOUT,
+    NodeCalls,
+)
 from warren.model.units import format_duration
-
-TIMEOUT = timedelta(seconds=5)
-"""The time that a node has to respond after the window has ended."""
 
 
 class ServiceGraphApi:
@@ -69,7 +72,7 @@ class ServiceGraphApi:
         if Feature.PROXIES.value not in node.description.features:
             return "the node's agent does not support proxies; upgrade it"
         try:
-            return await session.measure_calls(sorted(services), window, window + TIMEOUT)
+            return await session.measure_calls(sorted(services), window, window + NODE_TIMEOUT)
         except WarrenError as error:
             return str(error)
 

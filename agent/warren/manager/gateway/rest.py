@@ -24,11 +24,16 @@ from warren.manager.gateway.error_responses import json_response
 from warren.manager.rpc.router import Router
 from warren.model import containers
 from warren.model.errors import InvalidInput
+from warren.model.service_graph import MAX_WINDOW
 from warren.state.cluster import ClusterState
 
 TIMEOUT = 30.0
 """The timeout for a call, in seconds."""
-LONG_TIMEOUTS = {"Exec": 3600.0, "MoveStore": MOVE_TIMEOUT.total_seconds()}
+LONG_TIMEOUTS = {
+    "Exec": 3600.0,
+    "MeasureTraffic": MAX_WINDOW.total_seconds() + TIMEOUT,
+    "MoveStore": MOVE_TIMEOUT.total_seconds(),
+}
 """The timeouts for the methods that take longer, in seconds."""
 INLINE_BYTES_MAX = 8 * 2**10
 """The size above which a request or response is converted in a thread, off the event loop."""

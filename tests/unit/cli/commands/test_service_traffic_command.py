@@ -44,6 +44,17 @@ def test_a_node_that_is_not_connected_is_named(warren: Run, manager: InMemoryMan
     assert "not measured: no proxy of web reported it" in ran.out
 
 
+def test_the_client_waits_for_the_window_before_it_tries_again(
+    warren: Run, manager: InMemoryManager, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    deploy_pairs(manager)
+    monkeypatch.setattr("warren.client.attempts.FIRST_ATTEMPT_TIMEOUT", 0.0)
+
+    ran = warren("service", "traffic")
+
+    assert (ran.code, manager.calls.count("MeasureTraffic")) == (0, 1)
+
+
 def test_an_empty_list_says_what_to_do(warren: Run) -> None:
     assert "set proxy: true on both" in warren("service", "traffic").err
     assert warren("service", "traffic", "-o", "json") == CliResult(0, "[]\n", "")

@@ -40,7 +40,7 @@ async def answer(session: Session) -> None:
 async def test_nodes_that_do_not_respond_are_named_and_hide_nothing(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(service_graph, "TIMEOUT", timedelta())
+    monkeypatch.setattr(service_graph, "NODE_TIMEOUT", timedelta())
     sessions, first = Sessions(), Session("w1", "w1")
     for session in (first, Session("w2", "w2"), Session("w4", "w4")):
         sessions.add(session)
