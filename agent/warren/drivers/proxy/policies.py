@@ -9,7 +9,7 @@ import math
 from collections.abc import Iterator, Mapping
 from datetime import timedelta
 from functools import cache
-from importlib import resources
+from pathlib import Path
 
 from warren.drivers.edge.syntax import quote
 from warren.drivers.proxy import replies, statistics
@@ -35,7 +35,7 @@ def global_lines() -> Iterator[str]:
 @cache
 def files() -> Mapping[str, str]:
     """Returns the files that belong next to the configuration, by name."""
-    return {_SCRIPT: resources.files(__package__).joinpath(_SCRIPT).read_text()}
+    return {_SCRIPT: Path(__file__).with_name(_SCRIPT).read_text()}
 
 
 def sections() -> str:
