@@ -48,6 +48,7 @@ _CODES: tuple[tuple[type[errors.WarrenError], grpc.StatusCode], ...] = (
     (errors.ImageUnavailable, grpc.StatusCode.FAILED_PRECONDITION),
     (errors.AuthorityUnavailable, grpc.StatusCode.UNAVAILABLE),
     (errors.PartlyApplied, grpc.StatusCode.INTERNAL),
+    (errors.ProxyUnreachable, grpc.StatusCode.INTERNAL),
     (errors.DriverError, grpc.StatusCode.INTERNAL),
 )
 """The first match wins, so a subclass must come before its base class."""

@@ -25,6 +25,7 @@ EVERY_KIND = [
     errors.PartlyApplied("node w2 claims the subnet of this node"),
     errors.AuthorityUnavailable("the CA did not complete the order within 2 min"),
     errors.RuntimeUnavailable("containerd does not respond"),
+    errors.ProxyUnreachable("the proxy does not respond"),
     errors.ImageUnavailable("no such image"),
     errors.CredentialsRefused("registry rejected the credentials"),
 ]
