@@ -2,8 +2,8 @@
 # Installing the package would start a second, unwanted HAProxy. An existing installation is left running.
 - name: Mask the distribution's HAProxy unit
   ansible.builtin.command:
-    argv: [ln, --symbolic, --force, /dev/null, "{{ __ingress_package_unit }}"]
-    creates: "{{ __ingress_runtime.haproxy }}"
+    argv: [ln, --symbolic, /dev/null, "{{ __ingress_package_unit }}"]
+    creates: "{{ __ingress_package_unit }}"
   when: __ingress_runtime.name == 'system' and __ingress_runtime.haproxy not in ansible_facts.warren_host.paths
 
 - name: Install HAProxy
