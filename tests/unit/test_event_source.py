@@ -3,6 +3,8 @@
 import asyncio
 import json
 import runpy
+import subprocess
+import sys
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
 from datetime import UTC, datetime
@@ -157,3 +159,31 @@ async def test_invalid_options_are_rejected(options: Any, message: str) -> None:
         await main(asyncio.Queue(), options)
 
     assert str(refused.value) == message
+
+
+FORKING = """
+import os, runpy, sys, threading
+
+reader = runpy.run_path(sys.argv[1])["EventReader"]({"endpoints": sys.argv[2]})
+reader.poll()
+
+def poll():
+    while True:
+        reader.poll()
+
+threading.Thread(target=poll).start()
+statuses = set()
+for _ in range(300):
+    if not (child := os.fork()):
+        os.closerange(3, 256)
+        os.execv("/bin/true", ["true"])
+    statuses.add(os.waitpid(child, 0)[1])
+print(statuses, "GRPC_ENABLE_FORK_SUPPORT" in os.environ, flush=True)
+os._exit(0)
+"""
+
+
+def test_actions_that_start_during_a_poll_are_not_aborted(endpoint: str) -> None:
+    command = [sys.executable, "-c", FORKING, str(SOURCE), endpoint]
+
+    assert subprocess.check_output(command, text=True, timeout=120) == "{0} False\n"

@@ -6,14 +6,22 @@
 from __future__ import annotations
 
 import asyncio
+import importlib
 import json
 import logging
+import os
 import re
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
+from unittest import mock
 
 try:
+    # ansible-rulebook forks for each action, and gRPC's fork handlers can abort that child while a
+    # poll is in progress. gRPC reads the variable at import time. The actions must not inherit it.
+    with mock.patch.dict(os.environ, GRPC_ENABLE_FORK_SUPPORT="0"):
+        importlib.import_module("grpc")
+
     from warren import files
     from warren.client import connect, renewal, reports
     from warren.client.bookmarks import START, Bookmark
