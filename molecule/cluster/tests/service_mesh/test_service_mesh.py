@@ -26,7 +26,9 @@ def guide(tmp_path_factory):
     """Deploys `mesh-api` on w1 and w2, and `mesh-web`. Yields the path of their manifest."""
     api, web, *_ = services_in("service-mesh.md")
     quick = {"image": service_mesh.image(), "update": {"monitor": "0s"}, "drain_delay": "0s"}
-    api |= quick | {"replicas": 2, "placement": {"constraints": ["node.role == worker"]}}
+    # Managers are workers too, and other tests change the load of the nodes.
+    placement = {"constraints": [f"node.name != m{each}" for each in "123"], "max_per_node": 1}
+    api |= quick | {"replicas": 2, "placement": placement}
     path = tmp_path_factory.mktemp("guide") / "services.yml"
     path.write_text(yaml.safe_dump({"services": [api, web | quick]}))
     try:
