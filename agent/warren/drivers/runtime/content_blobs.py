@@ -4,8 +4,10 @@ The metadata of a call selects the namespace and the lease. Namespaces share one
 digest, so a blob that another namespace has is committed without being transferred.
 """
 
+import asyncio
 import secrets
 from collections.abc import AsyncGenerator, AsyncIterable, Mapping
+from contextlib import suppress
 from typing import Any
 
 import grpc
@@ -19,6 +21,7 @@ from warren.model.pushed_images import ImageBlob
 _SERVICE = "content.v1.Content"
 _CHUNK_BYTES_MAX = 2**20
 _LIST_TIMEOUT = 60.0
+_CLOSE_TIMEOUT = 5.0
 
 
 async def size(channel: grpc.aio.Channel, digest: str, metadata: Metadata) -> int | None:
@@ -90,6 +93,21 @@ async def write(
         if error.code() is grpc.StatusCode.FAILED_PRECONDITION:
             raise mismatch(blob) from error
         raise
+    finally:
+        await _close(call)
+
+
+async def _close(call: Any) -> None:
+    """Waits until containerd has closed its writer, which then no longer touches its files.
+
+    A garbage collection that runs before that can fail to delete an incomplete blob.
+    """
+    try:
+        with suppress(TimeoutError, grpc.aio.AioRpcError):
+            async with asyncio.timeout(_CLOSE_TIMEOUT):
+                if not call.done():
+                    await call.done_writing()
+                    await call.read()
     finally:
         call.cancel()
 
