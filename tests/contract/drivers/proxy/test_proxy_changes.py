@@ -142,7 +142,7 @@ async def test_turning_a_callees_proxy_on_and_off_loses_no_call(mesh: ServiceMes
     mesh.declare("api", HTTP, allow_from=("web",), proxied=False)
     plain, web = await mesh.start("api", proxied=False), await mesh.start("web")
     vip = mesh.services["api"].vip
-    # This task stands in for the kernel's load balancer.
+    # The test node has no load balancer, so this task serves the virtual IP itself.
     namespaces.run(f"ip address add {vip}/32 dev eth0", netns=plain.namespace)
     namespaces.run(f"ip route add {vip} via {plain.address}", netns=web.namespace)
 
