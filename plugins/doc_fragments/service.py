@@ -883,4 +883,10 @@ options:
           - Must be between V(0) and V(100000).
         type: int
         default: 0
+  export_to:
+    description:
+      - The peered clusters that may call the service, by peering name.
+    type: list
+    elements: str
+    version_added: 0.2.0
 """

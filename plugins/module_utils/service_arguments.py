@@ -62,4 +62,5 @@ SERVICE_ARGUMENTS: dict[str, dict[str, Any]] = {
     "autoscale": {"type": "dict"},
     "mtls": {"type": "str", "choices": ["permissive", "strict"]},
     "traffic_policy": {"type": "dict"},
+    "export_to": {"type": "list", "elements": "str"},
 }

@@ -958,6 +958,44 @@ CERTIFICATE_STATE_FAILED: CertificateState.ValueType  # 4
 CERTIFICATE_STATE_OWN: CertificateState.ValueType  # 5
 Global___CertificateState: _TypeAlias = CertificateState  # noqa: Y015
 
+class _PeeringRole:
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
+
+class _PeeringRoleEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_PeeringRole.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
+    PEERING_ROLE_UNSPECIFIED: _PeeringRole.ValueType  # 0
+    PEERING_ROLE_ACCEPTOR: _PeeringRole.ValueType  # 1
+    PEERING_ROLE_DIALER: _PeeringRole.ValueType  # 2
+
+class PeeringRole(_PeeringRole, metaclass=_PeeringRoleEnumTypeWrapper): ...
+
+PEERING_ROLE_UNSPECIFIED: PeeringRole.ValueType  # 0
+PEERING_ROLE_ACCEPTOR: PeeringRole.ValueType  # 1
+PEERING_ROLE_DIALER: PeeringRole.ValueType  # 2
+Global___PeeringRole: _TypeAlias = PeeringRole  # noqa: Y015
+
+class _PeeringState:
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
+
+class _PeeringStateEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_PeeringState.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
+    PEERING_STATE_UNSPECIFIED: _PeeringState.ValueType  # 0
+    PEERING_STATE_PENDING: _PeeringState.ValueType  # 1
+    PEERING_STATE_CONNECTED: _PeeringState.ValueType  # 2
+    PEERING_STATE_DISCONNECTED: _PeeringState.ValueType  # 3
+    PEERING_STATE_PAUSED: _PeeringState.ValueType  # 4
+
+class PeeringState(_PeeringState, metaclass=_PeeringStateEnumTypeWrapper): ...
+
+PEERING_STATE_UNSPECIFIED: PeeringState.ValueType  # 0
+PEERING_STATE_PENDING: PeeringState.ValueType  # 1
+PEERING_STATE_CONNECTED: PeeringState.ValueType  # 2
+PEERING_STATE_DISCONNECTED: PeeringState.ValueType  # 3
+PEERING_STATE_PAUSED: PeeringState.ValueType  # 4
+Global___PeeringState: _TypeAlias = PeeringState  # noqa: Y015
+
 class _StoreEngine:
     ValueType = _typing.NewType("ValueType", _builtins.int)
     V: _TypeAlias = ValueType  # noqa: Y015
@@ -2630,6 +2668,7 @@ class ServiceSpec(_message.Message):
     AUTOSCALE_FIELD_NUMBER: _builtins.int
     MTLS_FIELD_NUMBER: _builtins.int
     TRAFFIC_POLICY_FIELD_NUMBER: _builtins.int
+    EXPORT_TO_FIELD_NUMBER: _builtins.int
     image: _builtins.str
     user: _builtins.str
     working_dir: _builtins.str
@@ -2717,6 +2756,8 @@ class ServiceSpec(_message.Message):
     def autoscale(self) -> Global___AutoscalePolicy: ...
     @_builtins.property
     def traffic_policy(self) -> Global___TrafficPolicy: ...
+    @_builtins.property
+    def export_to(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -2777,10 +2818,11 @@ class ServiceSpec(_message.Message):
         autoscale: Global___AutoscalePolicy | None = ...,
         mtls: Global___MtlsMode.ValueType = ...,
         traffic_policy: Global___TrafficPolicy | None = ...,
+        export_to: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_autoscale", b"_autoscale", "_health", b"_health", "_identity", b"_identity", "_job", b"_job", "_proxy", b"_proxy", "_registry_auth", b"_registry_auth", "_traffic_policy", b"_traffic_policy", "_update", b"_update", "autoscale", b"autoscale", "drain_delay", b"drain_delay", "health", b"health", "identity", b"identity", "job", b"job", "placement", b"placement", "proxy", b"proxy", "registry_auth", b"registry_auth", "resources", b"resources", "restart", b"restart", "security", b"security", "stop_grace_period", b"stop_grace_period", "traffic_policy", b"traffic_policy", "update", b"update"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_autoscale", b"_autoscale", "_health", b"_health", "_identity", b"_identity", "_job", b"_job", "_proxy", b"_proxy", "_registry_auth", b"_registry_auth", "_traffic_policy", b"_traffic_policy", "_update", b"_update", "affinity", b"affinity", "aliases", b"aliases", "allow_from", b"allow_from", "architectures", b"architectures", "args", b"args", "autoscale", b"autoscale", "command", b"command", "configs", b"configs", "depends_on", b"depends_on", "drain_delay", b"drain_delay", "env", b"env", "extra_hosts", b"extra_hosts", "health", b"health", "host_ipc", b"host_ipc", "host_pid", b"host_pid", "hostname", b"hostname", "hostname_aliases", b"hostname_aliases", "identity", b"identity", "image", b"image", "init", b"init", "job", b"job", "labels", b"labels", "mode", b"mode", "mounts", b"mounts", "mtls", b"mtls", "name", b"name", "network_mode", b"network_mode", "oom_score_adj", b"oom_score_adj", "open_ports", b"open_ports", "placeholders", b"placeholders", "placement", b"placement", "ports", b"ports", "preempts", b"preempts", "priority", b"priority", "proxy", b"proxy", "pull", b"pull", "pushed", b"pushed", "registry_auth", b"registry_auth", "registry_secret", b"registry_secret", "replicas", b"replicas", "resolve", b"resolve", "resources", b"resources", "restart", b"restart", "routes", b"routes", "secrets", b"secrets", "security", b"security", "shm_size", b"shm_size", "sidecars", b"sidecars", "slot_order", b"slot_order", "stack", b"stack", "stateful", b"stateful", "stop_grace_period", b"stop_grace_period", "stop_signal", b"stop_signal", "traffic_policy", b"traffic_policy", "update", b"update", "user", b"user", "working_dir", b"working_dir"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_autoscale", b"_autoscale", "_health", b"_health", "_identity", b"_identity", "_job", b"_job", "_proxy", b"_proxy", "_registry_auth", b"_registry_auth", "_traffic_policy", b"_traffic_policy", "_update", b"_update", "affinity", b"affinity", "aliases", b"aliases", "allow_from", b"allow_from", "architectures", b"architectures", "args", b"args", "autoscale", b"autoscale", "command", b"command", "configs", b"configs", "depends_on", b"depends_on", "drain_delay", b"drain_delay", "env", b"env", "export_to", b"export_to", "extra_hosts", b"extra_hosts", "health", b"health", "host_ipc", b"host_ipc", "host_pid", b"host_pid", "hostname", b"hostname", "hostname_aliases", b"hostname_aliases", "identity", b"identity", "image", b"image", "init", b"init", "job", b"job", "labels", b"labels", "mode", b"mode", "mounts", b"mounts", "mtls", b"mtls", "name", b"name", "network_mode", b"network_mode", "oom_score_adj", b"oom_score_adj", "open_ports", b"open_ports", "placeholders", b"placeholders", "placement", b"placement", "ports", b"ports", "preempts", b"preempts", "priority", b"priority", "proxy", b"proxy", "pull", b"pull", "pushed", b"pushed", "registry_auth", b"registry_auth", "registry_secret", b"registry_secret", "replicas", b"replicas", "resolve", b"resolve", "resources", b"resources", "restart", b"restart", "routes", b"routes", "secrets", b"secrets", "security", b"security", "shm_size", b"shm_size", "sidecars", b"sidecars", "slot_order", b"slot_order", "stack", b"stack", "stateful", b"stateful", "stop_grace_period", b"stop_grace_period", "stop_signal", b"stop_signal", "traffic_policy", b"traffic_policy", "update", b"update", "user", b"user", "working_dir", b"working_dir"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__autoscale: _TypeAlias = _typing.Literal["autoscale"]  # noqa: Y015
     _WhichOneofArgType__autoscale: _TypeAlias = _typing.Literal["_autoscale", b"_autoscale"]  # noqa: Y015
@@ -3727,20 +3769,31 @@ class SecretSpec(_message.Message):
     NAME_FIELD_NUMBER: _builtins.int
     LABELS_FIELD_NUMBER: _builtins.int
     KEEP_VERSIONS_FIELD_NUMBER: _builtins.int
+    EXPORT_TO_FIELD_NUMBER: _builtins.int
+    FROM__FIELD_NUMBER: _builtins.int
+    DELAY_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     keep_versions: _builtins.int
+    from_: _builtins.str
     @_builtins.property
     def labels(self) -> _containers.ScalarMap[_builtins.str, _builtins.str]: ...
+    @_builtins.property
+    def export_to(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def delay(self) -> _duration_pb2.Duration: ...
     def __init__(
         self,
         *,
         name: _builtins.str = ...,
         labels: _abc.Mapping[_builtins.str, _builtins.str] | None = ...,
         keep_versions: _builtins.int = ...,
+        export_to: _abc.Iterable[_builtins.str] | None = ...,
+        from_: _builtins.str = ...,
+        delay: _duration_pb2.Duration | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["delay", b"delay"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["keep_versions", b"keep_versions", "labels", b"labels", "name", b"name"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["delay", b"delay", "export_to", b"export_to", "from_", b"from_", "keep_versions", b"keep_versions", "labels", b"labels", "name", b"name"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -3773,20 +3826,31 @@ class ConfigSpec(_message.Message):
     NAME_FIELD_NUMBER: _builtins.int
     LABELS_FIELD_NUMBER: _builtins.int
     KEEP_VERSIONS_FIELD_NUMBER: _builtins.int
+    EXPORT_TO_FIELD_NUMBER: _builtins.int
+    FROM__FIELD_NUMBER: _builtins.int
+    DELAY_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     keep_versions: _builtins.int
+    from_: _builtins.str
     @_builtins.property
     def labels(self) -> _containers.ScalarMap[_builtins.str, _builtins.str]: ...
+    @_builtins.property
+    def export_to(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def delay(self) -> _duration_pb2.Duration: ...
     def __init__(
         self,
         *,
         name: _builtins.str = ...,
         labels: _abc.Mapping[_builtins.str, _builtins.str] | None = ...,
         keep_versions: _builtins.int = ...,
+        export_to: _abc.Iterable[_builtins.str] | None = ...,
+        from_: _builtins.str = ...,
+        delay: _duration_pb2.Duration | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["delay", b"delay"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["keep_versions", b"keep_versions", "labels", b"labels", "name", b"name"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["delay", b"delay", "export_to", b"export_to", "from_", b"from_", "keep_versions", b"keep_versions", "labels", b"labels", "name", b"name"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -4762,10 +4826,14 @@ class NodeSpec(_message.Message):
     WEIGHT_FIELD_NUMBER: _builtins.int
     MESH_KEEPALIVE_FIELD_NUMBER: _builtins.int
     EDGE_FIELD_NUMBER: _builtins.int
+    BORDER_FIELD_NUMBER: _builtins.int
+    BORDER_ADDRESS_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     availability: Global___Availability.ValueType
     weight: _builtins.int
     edge: _builtins.bool
+    border: _builtins.bool
+    border_address: _builtins.str
     @_builtins.property
     def roles(self) -> _containers.RepeatedScalarFieldContainer[Global___NodeRole.ValueType]: ...
     @_builtins.property
@@ -4782,10 +4850,12 @@ class NodeSpec(_message.Message):
         weight: _builtins.int = ...,
         mesh_keepalive: _duration_pb2.Duration | None = ...,
         edge: _builtins.bool = ...,
+        border: _builtins.bool = ...,
+        border_address: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["mesh_keepalive", b"mesh_keepalive"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["availability", b"availability", "edge", b"edge", "labels", b"labels", "mesh_keepalive", b"mesh_keepalive", "name", b"name", "roles", b"roles", "weight", b"weight"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["availability", b"availability", "border", b"border", "border_address", b"border_address", "edge", b"edge", "labels", b"labels", "mesh_keepalive", b"mesh_keepalive", "name", b"name", "roles", b"roles", "weight", b"weight"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -4929,6 +4999,7 @@ class NodeDescription(_message.Message):
     HOST_RUNTIME_FIELD_NUMBER: _builtins.int
     FEATURES_FIELD_NUMBER: _builtins.int
     DEVICES_FIELD_NUMBER: _builtins.int
+    BORDER_KEY_FIELD_NUMBER: _builtins.int
     address: _builtins.str
     cpus: _builtins.float
     memory: _builtins.int
@@ -4938,6 +5009,7 @@ class NodeDescription(_message.Message):
     runtime: _builtins.str
     warren: _builtins.str
     mtu: _builtins.int
+    border_key: _builtins.str
     @_builtins.property
     def volume_drivers(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
@@ -4968,10 +5040,11 @@ class NodeDescription(_message.Message):
         host_runtime: Global___HostRuntime | None = ...,
         features: _abc.Iterable[_builtins.str] | None = ...,
         devices: Global___NodeDevices | None = ...,
+        border_key: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["allows", b"allows", "devices", b"devices", "host_runtime", b"host_runtime"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["address", b"address", "allows", b"allows", "architecture", b"architecture", "bind_paths", b"bind_paths", "cpus", b"cpus", "devices", b"devices", "features", b"features", "host_runtime", b"host_runtime", "kernel", b"kernel", "memory", b"memory", "mtu", b"mtu", "os", b"os", "runtime", b"runtime", "volume_drivers", b"volume_drivers", "warren", b"warren"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["address", b"address", "allows", b"allows", "architecture", b"architecture", "bind_paths", b"bind_paths", "border_key", b"border_key", "cpus", b"cpus", "devices", b"devices", "features", b"features", "host_runtime", b"host_runtime", "kernel", b"kernel", "memory", b"memory", "mtu", b"mtu", "os", b"os", "runtime", b"runtime", "volume_drivers", b"volume_drivers", "warren", b"warren"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -5551,6 +5624,8 @@ class ClusterSpec(_message.Message):
     GATEWAY_PORT_FIELD_NUMBER: _builtins.int
     EXTRA_TASK_NETWORKS_FIELD_NUMBER: _builtins.int
     IDENTITY_LIFETIME_FIELD_NUMBER: _builtins.int
+    LINK_NETWORK_FIELD_NUMBER: _builtins.int
+    BORDER_PORT_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     mesh_network: _builtins.str
     task_network: _builtins.str
@@ -5565,6 +5640,8 @@ class ClusterSpec(_message.Message):
     mesh_mtu: _builtins.int
     default_access: Global___DefaultAccess.ValueType
     gateway_port: _builtins.int
+    link_network: _builtins.str
+    border_port: _builtins.int
     @_builtins.property
     def heartbeat_interval(self) -> _duration_pb2.Duration: ...
     @_builtins.property
@@ -5609,10 +5686,12 @@ class ClusterSpec(_message.Message):
         gateway_port: _builtins.int = ...,
         extra_task_networks: _abc.Iterable[_builtins.str] | None = ...,
         identity_lifetime: _duration_pb2.Duration | None = ...,
+        link_network: _builtins.str = ...,
+        border_port: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["acme", b"acme", "drain_timeout", b"drain_timeout", "heartbeat_interval", b"heartbeat_interval", "identity_lifetime", b"identity_lifetime", "ingress", b"ingress", "node_down_after", b"node_down_after"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["acme", b"acme", "api_port", b"api_port", "default_access", b"default_access", "dns_domain", b"dns_domain", "dns_forwarders", b"dns_forwarders", "drain_timeout", b"drain_timeout", "extra_task_networks", b"extra_task_networks", "gateway_port", b"gateway_port", "heartbeat_interval", b"heartbeat_interval", "identity_lifetime", b"identity_lifetime", "ingress", b"ingress", "join_port", b"join_port", "mesh_mtu", b"mesh_mtu", "mesh_network", b"mesh_network", "mesh_port", b"mesh_port", "name", b"name", "node_down_after", b"node_down_after", "raft_port", b"raft_port", "task_history", b"task_history", "task_network", b"task_network", "task_subnet_prefix", b"task_subnet_prefix", "trusted_proxies", b"trusted_proxies", "vip_network", b"vip_network"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["acme", b"acme", "api_port", b"api_port", "border_port", b"border_port", "default_access", b"default_access", "dns_domain", b"dns_domain", "dns_forwarders", b"dns_forwarders", "drain_timeout", b"drain_timeout", "extra_task_networks", b"extra_task_networks", "gateway_port", b"gateway_port", "heartbeat_interval", b"heartbeat_interval", "identity_lifetime", b"identity_lifetime", "ingress", b"ingress", "join_port", b"join_port", "link_network", b"link_network", "mesh_mtu", b"mesh_mtu", "mesh_network", b"mesh_network", "mesh_port", b"mesh_port", "name", b"name", "node_down_after", b"node_down_after", "raft_port", b"raft_port", "task_history", b"task_history", "task_network", b"task_network", "task_subnet_prefix", b"task_subnet_prefix", "trusted_proxies", b"trusted_proxies", "vip_network", b"vip_network"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -6210,6 +6289,48 @@ class ClusterState(_message.Message):
         def WhichOneof(self, oneof_group: _Never) -> None: ...
 
     @_typing.final
+    class PeeringsEntry(_message.Message):
+        DESCRIPTOR: _descriptor.Descriptor
+
+        KEY_FIELD_NUMBER: _builtins.int
+        VALUE_FIELD_NUMBER: _builtins.int
+        key: _builtins.str
+        @_builtins.property
+        def value(self) -> Global___Peering: ...
+        def __init__(
+            self,
+            *,
+            key: _builtins.str = ...,
+            value: Global___Peering | None = ...,
+        ) -> None: ...
+        _HasFieldArgType: _TypeAlias = _typing.Literal["value", b"value"]  # noqa: Y015
+        def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+        _ClearFieldArgType: _TypeAlias = _typing.Literal["key", b"key", "value", b"value"]  # noqa: Y015
+        def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+        def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+    @_typing.final
+    class ImportsEntry(_message.Message):
+        DESCRIPTOR: _descriptor.Descriptor
+
+        KEY_FIELD_NUMBER: _builtins.int
+        VALUE_FIELD_NUMBER: _builtins.int
+        key: _builtins.str
+        @_builtins.property
+        def value(self) -> Global___Import: ...
+        def __init__(
+            self,
+            *,
+            key: _builtins.str = ...,
+            value: Global___Import | None = ...,
+        ) -> None: ...
+        _HasFieldArgType: _TypeAlias = _typing.Literal["value", b"value"]  # noqa: Y015
+        def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+        _ClearFieldArgType: _TypeAlias = _typing.Literal["key", b"key", "value", b"value"]  # noqa: Y015
+        def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+        def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+    @_typing.final
     class AccessesEntry(_message.Message):
         DESCRIPTOR: _descriptor.Descriptor
 
@@ -6324,6 +6445,8 @@ class ClusterState(_message.Message):
     SECRET_KEYS_FIELD_NUMBER: _builtins.int
     VOLUMES_FIELD_NUMBER: _builtins.int
     IMAGES_FIELD_NUMBER: _builtins.int
+    PEERINGS_FIELD_NUMBER: _builtins.int
+    IMPORTS_FIELD_NUMBER: _builtins.int
     ACCESSES_FIELD_NUMBER: _builtins.int
     LEASES_FIELD_NUMBER: _builtins.int
     ROUTES_FIELD_NUMBER: _builtins.int
@@ -6352,6 +6475,10 @@ class ClusterState(_message.Message):
     @_builtins.property
     def images(self) -> _containers.MessageMap[_builtins.str, Global___PushedImage]: ...
     @_builtins.property
+    def peerings(self) -> _containers.MessageMap[_builtins.str, Global___Peering]: ...
+    @_builtins.property
+    def imports(self) -> _containers.MessageMap[_builtins.str, Global___Import]: ...
+    @_builtins.property
     def accesses(self) -> _containers.MessageMap[_builtins.str, Global___Access]: ...
     @_builtins.property
     def leases(self) -> _containers.MessageMap[_builtins.str, Global___Lease]: ...
@@ -6377,6 +6504,8 @@ class ClusterState(_message.Message):
         secret_keys: Global___SecretKeys | None = ...,
         volumes: _abc.Mapping[_builtins.str, Global___Volume] | None = ...,
         images: _abc.Mapping[_builtins.str, Global___PushedImage] | None = ...,
+        peerings: _abc.Mapping[_builtins.str, Global___Peering] | None = ...,
+        imports: _abc.Mapping[_builtins.str, Global___Import] | None = ...,
         accesses: _abc.Mapping[_builtins.str, Global___Access] | None = ...,
         leases: _abc.Mapping[_builtins.str, Global___Lease] | None = ...,
         routes: _abc.Mapping[_builtins.str, Global___StoredRoute] | None = ...,
@@ -6386,7 +6515,7 @@ class ClusterState(_message.Message):
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_audit", b"_audit", "_cluster", b"_cluster", "_secret_keys", b"_secret_keys", "audit", b"audit", "cluster", b"cluster", "secret_keys", b"secret_keys"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_audit", b"_audit", "_cluster", b"_cluster", "_secret_keys", b"_secret_keys", "accesses", b"accesses", "audit", b"audit", "certificates", b"certificates", "cluster", b"cluster", "configs", b"configs", "edge_problems", b"edge_problems", "images", b"images", "index", b"index", "leases", b"leases", "nodes", b"nodes", "routes", b"routes", "secret_keys", b"secret_keys", "secrets", b"secrets", "services", b"services", "tasks", b"tasks", "tokens", b"tokens", "volumes", b"volumes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_audit", b"_audit", "_cluster", b"_cluster", "_secret_keys", b"_secret_keys", "accesses", b"accesses", "audit", b"audit", "certificates", b"certificates", "cluster", b"cluster", "configs", b"configs", "edge_problems", b"edge_problems", "images", b"images", "imports", b"imports", "index", b"index", "leases", b"leases", "nodes", b"nodes", "peerings", b"peerings", "routes", b"routes", "secret_keys", b"secret_keys", "secrets", b"secrets", "services", b"services", "tasks", b"tasks", "tokens", b"tokens", "volumes", b"volumes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__audit: _TypeAlias = _typing.Literal["audit"]  # noqa: Y015
     _WhichOneofArgType__audit: _TypeAlias = _typing.Literal["_audit", b"_audit"]  # noqa: Y015
@@ -9124,6 +9253,843 @@ class Outcome(_message.Message):
     def WhichOneof(self, oneof_group: _WhichOneofArgType_outcome) -> _WhichOneofReturnType_outcome | None: ...
 
 Global___Outcome: _TypeAlias = Outcome  # noqa: Y015
+
+@_typing.final
+class PeeringSpec(_message.Message):
+    """---------------------------------------------------------------- federation"""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NAME_FIELD_NUMBER: _builtins.int
+    PAUSED_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
+    paused: _builtins.bool
+    def __init__(
+        self,
+        *,
+        name: _builtins.str = ...,
+        paused: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["name", b"name", "paused", b"paused"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___PeeringSpec: _TypeAlias = PeeringSpec  # noqa: Y015
+
+@_typing.final
+class Invitation(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SECRET_HASH_FIELD_NUMBER: _builtins.int
+    EXPIRES_AT_FIELD_NUMBER: _builtins.int
+    secret_hash: _builtins.str
+    @_builtins.property
+    def expires_at(self) -> _timestamp_pb2.Timestamp: ...
+    def __init__(
+        self,
+        *,
+        secret_hash: _builtins.str = ...,
+        expires_at: _timestamp_pb2.Timestamp | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["expires_at", b"expires_at"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["expires_at", b"expires_at", "secret_hash", b"secret_hash"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___Invitation: _TypeAlias = Invitation  # noqa: Y015
+
+@_typing.final
+class DialerCredential(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    MANAGERS_FIELD_NUMBER: _builtins.int
+    CA_CERTIFICATES_FIELD_NUMBER: _builtins.int
+    CERTIFICATE_FIELD_NUMBER: _builtins.int
+    KEY_FIELD_NUMBER: _builtins.int
+    ca_certificates: _builtins.str
+    certificate: _builtins.str
+    key: _builtins.str
+    @_builtins.property
+    def managers(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    def __init__(
+        self,
+        *,
+        managers: _abc.Iterable[_builtins.str] | None = ...,
+        ca_certificates: _builtins.str = ...,
+        certificate: _builtins.str = ...,
+        key: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["ca_certificates", b"ca_certificates", "certificate", b"certificate", "key", b"key", "managers", b"managers"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___DialerCredential: _TypeAlias = DialerCredential  # noqa: Y015
+
+@_typing.final
+class BorderNode(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NODE_ID_FIELD_NUMBER: _builtins.int
+    NAME_FIELD_NUMBER: _builtins.int
+    PUBLIC_KEY_FIELD_NUMBER: _builtins.int
+    ENDPOINT_FIELD_NUMBER: _builtins.int
+    node_id: _builtins.str
+    name: _builtins.str
+    public_key: _builtins.str
+    endpoint: _builtins.str
+    def __init__(
+        self,
+        *,
+        node_id: _builtins.str = ...,
+        name: _builtins.str = ...,
+        public_key: _builtins.str = ...,
+        endpoint: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["endpoint", b"endpoint", "name", b"name", "node_id", b"node_id", "public_key", b"public_key"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___BorderNode: _TypeAlias = BorderNode  # noqa: Y015
+
+@_typing.final
+class CatalogLink(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    BLOCK_FIELD_NUMBER: _builtins.int
+    ACCEPTOR_NODE_ID_FIELD_NUMBER: _builtins.int
+    DIALER_NODE_ID_FIELD_NUMBER: _builtins.int
+    block: _builtins.str
+    acceptor_node_id: _builtins.str
+    dialer_node_id: _builtins.str
+    def __init__(
+        self,
+        *,
+        block: _builtins.str = ...,
+        acceptor_node_id: _builtins.str = ...,
+        dialer_node_id: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["acceptor_node_id", b"acceptor_node_id", "block", b"block", "dialer_node_id", b"dialer_node_id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___CatalogLink: _TypeAlias = CatalogLink  # noqa: Y015
+
+@_typing.final
+class ExportedPort(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    PROTOCOL_FIELD_NUMBER: _builtins.int
+    FIRST_FIELD_NUMBER: _builtins.int
+    LAST_FIELD_NUMBER: _builtins.int
+    protocol: Global___Protocol.ValueType
+    first: _builtins.int
+    last: _builtins.int
+    def __init__(
+        self,
+        *,
+        protocol: Global___Protocol.ValueType = ...,
+        first: _builtins.int = ...,
+        last: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["first", b"first", "last", b"last", "protocol", b"protocol"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ExportedPort: _TypeAlias = ExportedPort  # noqa: Y015
+
+@_typing.final
+class ExportedService(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NAME_FIELD_NUMBER: _builtins.int
+    NUMBER_FIELD_NUMBER: _builtins.int
+    PORTS_FIELD_NUMBER: _builtins.int
+    OPEN_PORTS_FIELD_NUMBER: _builtins.int
+    READY_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
+    number: _builtins.int
+    open_ports: _builtins.bool
+    ready: _builtins.bool
+    @_builtins.property
+    def ports(self) -> _containers.RepeatedCompositeFieldContainer[Global___ExportedPort]: ...
+    def __init__(
+        self,
+        *,
+        name: _builtins.str = ...,
+        number: _builtins.int = ...,
+        ports: _abc.Iterable[Global___ExportedPort] | None = ...,
+        open_ports: _builtins.bool = ...,
+        ready: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["name", b"name", "number", b"number", "open_ports", b"open_ports", "ports", b"ports", "ready", b"ready"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ExportedService: _TypeAlias = ExportedService  # noqa: Y015
+
+@_typing.final
+class ExportedFile(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    KIND_FIELD_NUMBER: _builtins.int
+    NAME_FIELD_NUMBER: _builtins.int
+    REVISION_FIELD_NUMBER: _builtins.int
+    kind: Global___FileKind.ValueType
+    name: _builtins.str
+    revision: _builtins.str
+    def __init__(
+        self,
+        *,
+        kind: Global___FileKind.ValueType = ...,
+        name: _builtins.str = ...,
+        revision: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["kind", b"kind", "name", b"name", "revision", b"revision"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ExportedFile: _TypeAlias = ExportedFile  # noqa: Y015
+
+@_typing.final
+class Catalog(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    CLUSTER_ID_FIELD_NUMBER: _builtins.int
+    CLUSTER_NAME_FIELD_NUMBER: _builtins.int
+    FEATURES_FIELD_NUMBER: _builtins.int
+    MANAGERS_FIELD_NUMBER: _builtins.int
+    CA_CERTIFICATES_FIELD_NUMBER: _builtins.int
+    LINK_NETWORK_FIELD_NUMBER: _builtins.int
+    TAKEN_BLOCKS_FIELD_NUMBER: _builtins.int
+    BORDER_NODES_FIELD_NUMBER: _builtins.int
+    LINKS_FIELD_NUMBER: _builtins.int
+    SERVICES_FIELD_NUMBER: _builtins.int
+    FILES_FIELD_NUMBER: _builtins.int
+    IMPORTED_SERVICES_FIELD_NUMBER: _builtins.int
+    ACME_THUMBPRINT_FIELD_NUMBER: _builtins.int
+    cluster_id: _builtins.str
+    cluster_name: _builtins.str
+    ca_certificates: _builtins.str
+    link_network: _builtins.str
+    acme_thumbprint: _builtins.str
+    @_builtins.property
+    def features(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def managers(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def taken_blocks(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def border_nodes(self) -> _containers.RepeatedCompositeFieldContainer[Global___BorderNode]: ...
+    @_builtins.property
+    def links(self) -> _containers.RepeatedCompositeFieldContainer[Global___CatalogLink]: ...
+    @_builtins.property
+    def services(self) -> _containers.RepeatedCompositeFieldContainer[Global___ExportedService]: ...
+    @_builtins.property
+    def files(self) -> _containers.RepeatedCompositeFieldContainer[Global___ExportedFile]: ...
+    @_builtins.property
+    def imported_services(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    def __init__(
+        self,
+        *,
+        cluster_id: _builtins.str = ...,
+        cluster_name: _builtins.str = ...,
+        features: _abc.Iterable[_builtins.str] | None = ...,
+        managers: _abc.Iterable[_builtins.str] | None = ...,
+        ca_certificates: _builtins.str = ...,
+        link_network: _builtins.str = ...,
+        taken_blocks: _abc.Iterable[_builtins.str] | None = ...,
+        border_nodes: _abc.Iterable[Global___BorderNode] | None = ...,
+        links: _abc.Iterable[Global___CatalogLink] | None = ...,
+        services: _abc.Iterable[Global___ExportedService] | None = ...,
+        files: _abc.Iterable[Global___ExportedFile] | None = ...,
+        imported_services: _abc.Iterable[_builtins.str] | None = ...,
+        acme_thumbprint: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["acme_thumbprint", b"acme_thumbprint", "border_nodes", b"border_nodes", "ca_certificates", b"ca_certificates", "cluster_id", b"cluster_id", "cluster_name", b"cluster_name", "features", b"features", "files", b"files", "imported_services", b"imported_services", "link_network", b"link_network", "links", b"links", "managers", b"managers", "services", b"services", "taken_blocks", b"taken_blocks"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___Catalog: _TypeAlias = Catalog  # noqa: Y015
+
+@_typing.final
+class Link(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    BLOCK_FIELD_NUMBER: _builtins.int
+    NODE_ID_FIELD_NUMBER: _builtins.int
+    REMOTE_FIELD_NUMBER: _builtins.int
+    UP_FIELD_NUMBER: _builtins.int
+    SINCE_FIELD_NUMBER: _builtins.int
+    block: _builtins.str
+    node_id: _builtins.str
+    up: _builtins.bool
+    @_builtins.property
+    def remote(self) -> Global___BorderNode: ...
+    @_builtins.property
+    def since(self) -> _timestamp_pb2.Timestamp: ...
+    def __init__(
+        self,
+        *,
+        block: _builtins.str = ...,
+        node_id: _builtins.str = ...,
+        remote: Global___BorderNode | None = ...,
+        up: _builtins.bool = ...,
+        since: _timestamp_pb2.Timestamp | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_since", b"_since", "remote", b"remote", "since", b"since"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_since", b"_since", "block", b"block", "node_id", b"node_id", "remote", b"remote", "since", b"since", "up", b"up"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__since: _TypeAlias = _typing.Literal["since"]  # noqa: Y015
+    _WhichOneofArgType__since: _TypeAlias = _typing.Literal["_since", b"_since"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__since) -> _WhichOneofReturnType__since | None: ...
+
+Global___Link: _TypeAlias = Link  # noqa: Y015
+
+@_typing.final
+class Peering(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    @_typing.final
+    class ExportNumbersEntry(_message.Message):
+        DESCRIPTOR: _descriptor.Descriptor
+
+        KEY_FIELD_NUMBER: _builtins.int
+        VALUE_FIELD_NUMBER: _builtins.int
+        key: _builtins.str
+        value: _builtins.int
+        def __init__(
+            self,
+            *,
+            key: _builtins.str = ...,
+            value: _builtins.int = ...,
+        ) -> None: ...
+        _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+        def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+        _ClearFieldArgType: _TypeAlias = _typing.Literal["key", b"key", "value", b"value"]  # noqa: Y015
+        def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+        def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+    SPEC_FIELD_NUMBER: _builtins.int
+    VERSION_FIELD_NUMBER: _builtins.int
+    ROLE_FIELD_NUMBER: _builtins.int
+    CREATED_AT_FIELD_NUMBER: _builtins.int
+    CLUSTER_ID_FIELD_NUMBER: _builtins.int
+    INVITATION_FIELD_NUMBER: _builtins.int
+    ACCESS_ID_FIELD_NUMBER: _builtins.int
+    CREDENTIAL_FIELD_NUMBER: _builtins.int
+    CATALOG_FIELD_NUMBER: _builtins.int
+    PROBLEM_FIELD_NUMBER: _builtins.int
+    LINKS_FIELD_NUMBER: _builtins.int
+    EXPORT_NUMBERS_FIELD_NUMBER: _builtins.int
+    PROVENANCE_FIELD_NUMBER: _builtins.int
+    version: _builtins.int
+    role: Global___PeeringRole.ValueType
+    cluster_id: _builtins.str
+    access_id: _builtins.str
+    problem: _builtins.str
+    @_builtins.property
+    def spec(self) -> Global___PeeringSpec: ...
+    @_builtins.property
+    def created_at(self) -> _timestamp_pb2.Timestamp: ...
+    @_builtins.property
+    def invitation(self) -> Global___Invitation: ...
+    @_builtins.property
+    def credential(self) -> Global___DialerCredential: ...
+    @_builtins.property
+    def catalog(self) -> Global___Catalog: ...
+    @_builtins.property
+    def links(self) -> _containers.RepeatedCompositeFieldContainer[Global___Link]: ...
+    @_builtins.property
+    def export_numbers(self) -> _containers.ScalarMap[_builtins.str, _builtins.int]: ...
+    @_builtins.property
+    def provenance(self) -> Global___Provenance: ...
+    def __init__(
+        self,
+        *,
+        spec: Global___PeeringSpec | None = ...,
+        version: _builtins.int = ...,
+        role: Global___PeeringRole.ValueType = ...,
+        created_at: _timestamp_pb2.Timestamp | None = ...,
+        cluster_id: _builtins.str = ...,
+        invitation: Global___Invitation | None = ...,
+        access_id: _builtins.str = ...,
+        credential: Global___DialerCredential | None = ...,
+        catalog: Global___Catalog | None = ...,
+        problem: _builtins.str = ...,
+        links: _abc.Iterable[Global___Link] | None = ...,
+        export_numbers: _abc.Mapping[_builtins.str, _builtins.int] | None = ...,
+        provenance: Global___Provenance | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_catalog", b"_catalog", "_credential", b"_credential", "_invitation", b"_invitation", "_provenance", b"_provenance", "catalog", b"catalog", "created_at", b"created_at", "credential", b"credential", "invitation", b"invitation", "provenance", b"provenance", "spec", b"spec"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_catalog", b"_catalog", "_credential", b"_credential", "_invitation", b"_invitation", "_provenance", b"_provenance", "access_id", b"access_id", "catalog", b"catalog", "cluster_id", b"cluster_id", "created_at", b"created_at", "credential", b"credential", "export_numbers", b"export_numbers", "invitation", b"invitation", "links", b"links", "problem", b"problem", "provenance", b"provenance", "role", b"role", "spec", b"spec", "version", b"version"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__catalog: _TypeAlias = _typing.Literal["catalog"]  # noqa: Y015
+    _WhichOneofArgType__catalog: _TypeAlias = _typing.Literal["_catalog", b"_catalog"]  # noqa: Y015
+    _WhichOneofReturnType__credential: _TypeAlias = _typing.Literal["credential"]  # noqa: Y015
+    _WhichOneofArgType__credential: _TypeAlias = _typing.Literal["_credential", b"_credential"]  # noqa: Y015
+    _WhichOneofReturnType__invitation: _TypeAlias = _typing.Literal["invitation"]  # noqa: Y015
+    _WhichOneofArgType__invitation: _TypeAlias = _typing.Literal["_invitation", b"_invitation"]  # noqa: Y015
+    _WhichOneofReturnType__provenance: _TypeAlias = _typing.Literal["provenance"]  # noqa: Y015
+    _WhichOneofArgType__provenance: _TypeAlias = _typing.Literal["_provenance", b"_provenance"]  # noqa: Y015
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__catalog) -> _WhichOneofReturnType__catalog | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__credential) -> _WhichOneofReturnType__credential | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__invitation) -> _WhichOneofReturnType__invitation | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__provenance) -> _WhichOneofReturnType__provenance | None: ...
+
+Global___Peering: _TypeAlias = Peering  # noqa: Y015
+
+@_typing.final
+class ImportSpec(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NAME_FIELD_NUMBER: _builtins.int
+    FROM__FIELD_NUMBER: _builtins.int
+    SERVICE_FIELD_NUMBER: _builtins.int
+    ALLOW_FROM_FIELD_NUMBER: _builtins.int
+    SHARE_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
+    service: _builtins.str
+    share: _builtins.int
+    @_builtins.property
+    def from_(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def allow_from(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    def __init__(
+        self,
+        *,
+        name: _builtins.str = ...,
+        from_: _abc.Iterable[_builtins.str] | None = ...,
+        service: _builtins.str = ...,
+        allow_from: _abc.Iterable[_builtins.str] | None = ...,
+        share: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["allow_from", b"allow_from", "from_", b"from_", "name", b"name", "service", b"service", "share", b"share"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ImportSpec: _TypeAlias = ImportSpec  # noqa: Y015
+
+@_typing.final
+class Import(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SPEC_FIELD_NUMBER: _builtins.int
+    VERSION_FIELD_NUMBER: _builtins.int
+    CREATED_AT_FIELD_NUMBER: _builtins.int
+    UPDATED_AT_FIELD_NUMBER: _builtins.int
+    VIP_FIELD_NUMBER: _builtins.int
+    PROVENANCE_FIELD_NUMBER: _builtins.int
+    version: _builtins.int
+    vip: _builtins.str
+    @_builtins.property
+    def spec(self) -> Global___ImportSpec: ...
+    @_builtins.property
+    def created_at(self) -> _timestamp_pb2.Timestamp: ...
+    @_builtins.property
+    def updated_at(self) -> _timestamp_pb2.Timestamp: ...
+    @_builtins.property
+    def provenance(self) -> Global___Provenance: ...
+    def __init__(
+        self,
+        *,
+        spec: Global___ImportSpec | None = ...,
+        version: _builtins.int = ...,
+        created_at: _timestamp_pb2.Timestamp | None = ...,
+        updated_at: _timestamp_pb2.Timestamp | None = ...,
+        vip: _builtins.str = ...,
+        provenance: Global___Provenance | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_provenance", b"_provenance", "created_at", b"created_at", "provenance", b"provenance", "spec", b"spec", "updated_at", b"updated_at"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_provenance", b"_provenance", "created_at", b"created_at", "provenance", b"provenance", "spec", b"spec", "updated_at", b"updated_at", "version", b"version", "vip", b"vip"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__provenance: _TypeAlias = _typing.Literal["provenance"]  # noqa: Y015
+    _WhichOneofArgType__provenance: _TypeAlias = _typing.Literal["_provenance", b"_provenance"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__provenance) -> _WhichOneofReturnType__provenance | None: ...
+
+Global___Import: _TypeAlias = Import  # noqa: Y015
+
+@_typing.final
+class ImportedTraffic(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    PEERING_FIELD_NUMBER: _builtins.int
+    ENDPOINTS_FIELD_NUMBER: _builtins.int
+    PORTS_FIELD_NUMBER: _builtins.int
+    OPEN_PORTS_FIELD_NUMBER: _builtins.int
+    SHARE_FIELD_NUMBER: _builtins.int
+    peering: _builtins.str
+    open_ports: _builtins.bool
+    share: _builtins.int
+    @_builtins.property
+    def endpoints(self) -> _containers.RepeatedCompositeFieldContainer[Global___Endpoint]: ...
+    @_builtins.property
+    def ports(self) -> _containers.RepeatedCompositeFieldContainer[Global___ExportedPort]: ...
+    def __init__(
+        self,
+        *,
+        peering: _builtins.str = ...,
+        endpoints: _abc.Iterable[Global___Endpoint] | None = ...,
+        ports: _abc.Iterable[Global___ExportedPort] | None = ...,
+        open_ports: _builtins.bool = ...,
+        share: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["endpoints", b"endpoints", "open_ports", b"open_ports", "peering", b"peering", "ports", b"ports", "share", b"share"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ImportedTraffic: _TypeAlias = ImportedTraffic  # noqa: Y015
+
+@_typing.final
+class BorderLink(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    @_typing.final
+    class ExportsEntry(_message.Message):
+        DESCRIPTOR: _descriptor.Descriptor
+
+        KEY_FIELD_NUMBER: _builtins.int
+        VALUE_FIELD_NUMBER: _builtins.int
+        key: _builtins.str
+        value: _builtins.int
+        def __init__(
+            self,
+            *,
+            key: _builtins.str = ...,
+            value: _builtins.int = ...,
+        ) -> None: ...
+        _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+        def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+        _ClearFieldArgType: _TypeAlias = _typing.Literal["key", b"key", "value", b"value"]  # noqa: Y015
+        def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+        def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+    PEERING_FIELD_NUMBER: _builtins.int
+    ROLE_FIELD_NUMBER: _builtins.int
+    BLOCK_FIELD_NUMBER: _builtins.int
+    REMOTE_FIELD_NUMBER: _builtins.int
+    EXPORTS_FIELD_NUMBER: _builtins.int
+    peering: _builtins.str
+    role: Global___PeeringRole.ValueType
+    block: _builtins.str
+    @_builtins.property
+    def remote(self) -> Global___BorderNode: ...
+    @_builtins.property
+    def exports(self) -> _containers.ScalarMap[_builtins.str, _builtins.int]: ...
+    def __init__(
+        self,
+        *,
+        peering: _builtins.str = ...,
+        role: Global___PeeringRole.ValueType = ...,
+        block: _builtins.str = ...,
+        remote: Global___BorderNode | None = ...,
+        exports: _abc.Mapping[_builtins.str, _builtins.int] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["remote", b"remote"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["block", b"block", "exports", b"exports", "peering", b"peering", "remote", b"remote", "role", b"role"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___BorderLink: _TypeAlias = BorderLink  # noqa: Y015
+
+@_typing.final
+class BorderTable(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    LINKS_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def links(self) -> _containers.RepeatedCompositeFieldContainer[Global___BorderLink]: ...
+    def __init__(
+        self,
+        *,
+        links: _abc.Iterable[Global___BorderLink] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["links", b"links"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___BorderTable: _TypeAlias = BorderTable  # noqa: Y015
+
+@_typing.final
+class LinkView(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    BLOCK_FIELD_NUMBER: _builtins.int
+    NODE_FIELD_NUMBER: _builtins.int
+    REMOTE_NODE_FIELD_NUMBER: _builtins.int
+    UP_FIELD_NUMBER: _builtins.int
+    SINCE_FIELD_NUMBER: _builtins.int
+    ROUND_TRIP_FIELD_NUMBER: _builtins.int
+    block: _builtins.str
+    node: _builtins.str
+    remote_node: _builtins.str
+    up: _builtins.bool
+    @_builtins.property
+    def since(self) -> _timestamp_pb2.Timestamp: ...
+    @_builtins.property
+    def round_trip(self) -> _duration_pb2.Duration: ...
+    def __init__(
+        self,
+        *,
+        block: _builtins.str = ...,
+        node: _builtins.str = ...,
+        remote_node: _builtins.str = ...,
+        up: _builtins.bool = ...,
+        since: _timestamp_pb2.Timestamp | None = ...,
+        round_trip: _duration_pb2.Duration | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_since", b"_since", "round_trip", b"round_trip", "since", b"since"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_since", b"_since", "block", b"block", "node", b"node", "remote_node", b"remote_node", "round_trip", b"round_trip", "since", b"since", "up", b"up"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__since: _TypeAlias = _typing.Literal["since"]  # noqa: Y015
+    _WhichOneofArgType__since: _TypeAlias = _typing.Literal["_since", b"_since"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__since) -> _WhichOneofReturnType__since | None: ...
+
+Global___LinkView: _TypeAlias = LinkView  # noqa: Y015
+
+@_typing.final
+class PeeringView(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SPEC_FIELD_NUMBER: _builtins.int
+    VERSION_FIELD_NUMBER: _builtins.int
+    ROLE_FIELD_NUMBER: _builtins.int
+    STATE_FIELD_NUMBER: _builtins.int
+    CREATED_AT_FIELD_NUMBER: _builtins.int
+    CLUSTER_ID_FIELD_NUMBER: _builtins.int
+    INVITATION_EXPIRES_AT_FIELD_NUMBER: _builtins.int
+    HEARD_AT_FIELD_NUMBER: _builtins.int
+    PROBLEMS_FIELD_NUMBER: _builtins.int
+    LINKS_FIELD_NUMBER: _builtins.int
+    EXPORTS_FIELD_NUMBER: _builtins.int
+    CATALOG_FIELD_NUMBER: _builtins.int
+    PROVENANCE_FIELD_NUMBER: _builtins.int
+    version: _builtins.int
+    role: Global___PeeringRole.ValueType
+    state: Global___PeeringState.ValueType
+    cluster_id: _builtins.str
+    @_builtins.property
+    def spec(self) -> Global___PeeringSpec: ...
+    @_builtins.property
+    def created_at(self) -> _timestamp_pb2.Timestamp: ...
+    @_builtins.property
+    def invitation_expires_at(self) -> _timestamp_pb2.Timestamp: ...
+    @_builtins.property
+    def heard_at(self) -> _timestamp_pb2.Timestamp: ...
+    @_builtins.property
+    def problems(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def links(self) -> _containers.RepeatedCompositeFieldContainer[Global___LinkView]: ...
+    @_builtins.property
+    def exports(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def catalog(self) -> Global___Catalog: ...
+    @_builtins.property
+    def provenance(self) -> Global___Provenance: ...
+    def __init__(
+        self,
+        *,
+        spec: Global___PeeringSpec | None = ...,
+        version: _builtins.int = ...,
+        role: Global___PeeringRole.ValueType = ...,
+        state: Global___PeeringState.ValueType = ...,
+        created_at: _timestamp_pb2.Timestamp | None = ...,
+        cluster_id: _builtins.str = ...,
+        invitation_expires_at: _timestamp_pb2.Timestamp | None = ...,
+        heard_at: _timestamp_pb2.Timestamp | None = ...,
+        problems: _abc.Iterable[_builtins.str] | None = ...,
+        links: _abc.Iterable[Global___LinkView] | None = ...,
+        exports: _abc.Iterable[_builtins.str] | None = ...,
+        catalog: Global___Catalog | None = ...,
+        provenance: Global___Provenance | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_catalog", b"_catalog", "_heard_at", b"_heard_at", "_invitation_expires_at", b"_invitation_expires_at", "_provenance", b"_provenance", "catalog", b"catalog", "created_at", b"created_at", "heard_at", b"heard_at", "invitation_expires_at", b"invitation_expires_at", "provenance", b"provenance", "spec", b"spec"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_catalog", b"_catalog", "_heard_at", b"_heard_at", "_invitation_expires_at", b"_invitation_expires_at", "_provenance", b"_provenance", "catalog", b"catalog", "cluster_id", b"cluster_id", "created_at", b"created_at", "exports", b"exports", "heard_at", b"heard_at", "invitation_expires_at", b"invitation_expires_at", "links", b"links", "problems", b"problems", "provenance", b"provenance", "role", b"role", "spec", b"spec", "state", b"state", "version", b"version"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__catalog: _TypeAlias = _typing.Literal["catalog"]  # noqa: Y015
+    _WhichOneofArgType__catalog: _TypeAlias = _typing.Literal["_catalog", b"_catalog"]  # noqa: Y015
+    _WhichOneofReturnType__heard_at: _TypeAlias = _typing.Literal["heard_at"]  # noqa: Y015
+    _WhichOneofArgType__heard_at: _TypeAlias = _typing.Literal["_heard_at", b"_heard_at"]  # noqa: Y015
+    _WhichOneofReturnType__invitation_expires_at: _TypeAlias = _typing.Literal["invitation_expires_at"]  # noqa: Y015
+    _WhichOneofArgType__invitation_expires_at: _TypeAlias = _typing.Literal["_invitation_expires_at", b"_invitation_expires_at"]  # noqa: Y015
+    _WhichOneofReturnType__provenance: _TypeAlias = _typing.Literal["provenance"]  # noqa: Y015
+    _WhichOneofArgType__provenance: _TypeAlias = _typing.Literal["_provenance", b"_provenance"]  # noqa: Y015
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__catalog) -> _WhichOneofReturnType__catalog | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__heard_at) -> _WhichOneofReturnType__heard_at | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__invitation_expires_at) -> _WhichOneofReturnType__invitation_expires_at | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__provenance) -> _WhichOneofReturnType__provenance | None: ...
+
+Global___PeeringView: _TypeAlias = PeeringView  # noqa: Y015
+
+@_typing.final
+class PeeringContact(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    CONNECTED_FIELD_NUMBER: _builtins.int
+    HEARD_AT_FIELD_NUMBER: _builtins.int
+    connected: _builtins.bool
+    @_builtins.property
+    def heard_at(self) -> _timestamp_pb2.Timestamp: ...
+    def __init__(
+        self,
+        *,
+        connected: _builtins.bool = ...,
+        heard_at: _timestamp_pb2.Timestamp | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_heard_at", b"_heard_at", "heard_at", b"heard_at"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_heard_at", b"_heard_at", "connected", b"connected", "heard_at", b"heard_at"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__heard_at: _TypeAlias = _typing.Literal["heard_at"]  # noqa: Y015
+    _WhichOneofArgType__heard_at: _TypeAlias = _typing.Literal["_heard_at", b"_heard_at"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__heard_at) -> _WhichOneofReturnType__heard_at | None: ...
+
+Global___PeeringContact: _TypeAlias = PeeringContact  # noqa: Y015
+
+@_typing.final
+class LinkReport(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    BLOCK_FIELD_NUMBER: _builtins.int
+    UP_FIELD_NUMBER: _builtins.int
+    ROUND_TRIP_FIELD_NUMBER: _builtins.int
+    block: _builtins.str
+    up: _builtins.bool
+    @_builtins.property
+    def round_trip(self) -> _duration_pb2.Duration: ...
+    def __init__(
+        self,
+        *,
+        block: _builtins.str = ...,
+        up: _builtins.bool = ...,
+        round_trip: _duration_pb2.Duration | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["round_trip", b"round_trip"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["block", b"block", "round_trip", b"round_trip", "up", b"up"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___LinkReport: _TypeAlias = LinkReport  # noqa: Y015
+
+@_typing.final
+class ImportSourceView(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    PEERING_FIELD_NUMBER: _builtins.int
+    LINKS_FIELD_NUMBER: _builtins.int
+    PROBLEM_FIELD_NUMBER: _builtins.int
+    HEARD_AT_FIELD_NUMBER: _builtins.int
+    peering: _builtins.str
+    links: _builtins.int
+    problem: _builtins.str
+    @_builtins.property
+    def heard_at(self) -> _timestamp_pb2.Timestamp: ...
+    def __init__(
+        self,
+        *,
+        peering: _builtins.str = ...,
+        links: _builtins.int = ...,
+        problem: _builtins.str = ...,
+        heard_at: _timestamp_pb2.Timestamp | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_heard_at", b"_heard_at", "heard_at", b"heard_at"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_heard_at", b"_heard_at", "heard_at", b"heard_at", "links", b"links", "peering", b"peering", "problem", b"problem"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__heard_at: _TypeAlias = _typing.Literal["heard_at"]  # noqa: Y015
+    _WhichOneofArgType__heard_at: _TypeAlias = _typing.Literal["_heard_at", b"_heard_at"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__heard_at) -> _WhichOneofReturnType__heard_at | None: ...
+
+Global___ImportSourceView: _TypeAlias = ImportSourceView  # noqa: Y015
+
+@_typing.final
+class ImportView(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SPEC_FIELD_NUMBER: _builtins.int
+    VERSION_FIELD_NUMBER: _builtins.int
+    VIP_FIELD_NUMBER: _builtins.int
+    HAS_LOCAL_SERVICE_FIELD_NUMBER: _builtins.int
+    LOCAL_TASKS_FIELD_NUMBER: _builtins.int
+    PEERING_FIELD_NUMBER: _builtins.int
+    PEER_PERCENT_FIELD_NUMBER: _builtins.int
+    SOURCES_FIELD_NUMBER: _builtins.int
+    WARNINGS_FIELD_NUMBER: _builtins.int
+    PROVENANCE_FIELD_NUMBER: _builtins.int
+    version: _builtins.int
+    vip: _builtins.str
+    has_local_service: _builtins.bool
+    local_tasks: _builtins.int
+    peering: _builtins.str
+    peer_percent: _builtins.int
+    @_builtins.property
+    def spec(self) -> Global___ImportSpec: ...
+    @_builtins.property
+    def sources(self) -> _containers.RepeatedCompositeFieldContainer[Global___ImportSourceView]: ...
+    @_builtins.property
+    def warnings(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def provenance(self) -> Global___Provenance: ...
+    def __init__(
+        self,
+        *,
+        spec: Global___ImportSpec | None = ...,
+        version: _builtins.int = ...,
+        vip: _builtins.str = ...,
+        has_local_service: _builtins.bool = ...,
+        local_tasks: _builtins.int = ...,
+        peering: _builtins.str = ...,
+        peer_percent: _builtins.int = ...,
+        sources: _abc.Iterable[Global___ImportSourceView] | None = ...,
+        warnings: _abc.Iterable[_builtins.str] | None = ...,
+        provenance: Global___Provenance | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_provenance", b"_provenance", "provenance", b"provenance", "spec", b"spec"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_provenance", b"_provenance", "has_local_service", b"has_local_service", "local_tasks", b"local_tasks", "peer_percent", b"peer_percent", "peering", b"peering", "provenance", b"provenance", "sources", b"sources", "spec", b"spec", "version", b"version", "vip", b"vip", "warnings", b"warnings"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__provenance: _TypeAlias = _typing.Literal["provenance"]  # noqa: Y015
+    _WhichOneofArgType__provenance: _TypeAlias = _typing.Literal["_provenance", b"_provenance"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__provenance) -> _WhichOneofReturnType__provenance | None: ...
+
+Global___ImportView: _TypeAlias = ImportView  # noqa: Y015
 
 @_typing.final
 class ScalingStep(_message.Message):
@@ -15926,6 +16892,7 @@ class Peer(_message.Message):
     NEXT_PUBLIC_KEY_FIELD_NUMBER: _builtins.int
     SWITCHING_FIELD_NUMBER: _builtins.int
     SEEN_ENDPOINT_FIELD_NUMBER: _builtins.int
+    NETWORKS_FIELD_NUMBER: _builtins.int
     node_id: _builtins.str
     name: _builtins.str
     public_key: _builtins.str
@@ -15935,6 +16902,8 @@ class Peer(_message.Message):
     next_public_key: _builtins.str
     switching: _builtins.bool
     seen_endpoint: _builtins.str
+    @_builtins.property
+    def networks(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -15947,10 +16916,11 @@ class Peer(_message.Message):
         next_public_key: _builtins.str = ...,
         switching: _builtins.bool = ...,
         seen_endpoint: _builtins.str = ...,
+        networks: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["address", b"address", "endpoint", b"endpoint", "name", b"name", "next_public_key", b"next_public_key", "node_id", b"node_id", "public_key", b"public_key", "seen_endpoint", b"seen_endpoint", "subnet", b"subnet", "switching", b"switching"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["address", b"address", "endpoint", b"endpoint", "name", b"name", "networks", b"networks", "next_public_key", b"next_public_key", "node_id", b"node_id", "public_key", b"public_key", "seen_endpoint", b"seen_endpoint", "subnet", b"subnet", "switching", b"switching"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -16139,6 +17109,7 @@ class ServiceTraffic(_message.Message):
     PROXIED_FIELD_NUMBER: _builtins.int
     MTLS_FIELD_NUMBER: _builtins.int
     TRAFFIC_POLICY_FIELD_NUMBER: _builtins.int
+    IMPORTED_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     vip: _builtins.str
     affinity: Global___Affinity.ValueType
@@ -16170,6 +17141,8 @@ class ServiceTraffic(_message.Message):
     def labels(self) -> _containers.ScalarMap[_builtins.str, _builtins.str]: ...
     @_builtins.property
     def traffic_policy(self) -> Global___TrafficPolicy: ...
+    @_builtins.property
+    def imported(self) -> Global___ImportedTraffic: ...
     def __init__(
         self,
         *,
@@ -16193,15 +17166,20 @@ class ServiceTraffic(_message.Message):
         proxied: _builtins.bool = ...,
         mtls: Global___MtlsMode.ValueType = ...,
         traffic_policy: Global___TrafficPolicy | None = ...,
+        imported: Global___ImportedTraffic | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_pin", b"_pin", "_traffic_policy", b"_traffic_policy", "pin", b"pin", "traffic_policy", b"traffic_policy"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_imported", b"_imported", "_pin", b"_pin", "_traffic_policy", b"_traffic_policy", "imported", b"imported", "pin", b"pin", "traffic_policy", b"traffic_policy"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_pin", b"_pin", "_traffic_policy", b"_traffic_policy", "affinity", b"affinity", "aliases", b"aliases", "allow_from", b"allow_from", "divided", b"divided", "draining", b"draining", "endpoints", b"endpoints", "holders", b"holders", "labels", b"labels", "mtls", b"mtls", "name", b"name", "new_revision", b"new_revision", "open_ports", b"open_ports", "pin", b"pin", "ports", b"ports", "proxied", b"proxied", "scoped_ports", b"scoped_ports", "stack", b"stack", "starting", b"starting", "traffic_policy", b"traffic_policy", "vip", b"vip"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_imported", b"_imported", "_pin", b"_pin", "_traffic_policy", b"_traffic_policy", "affinity", b"affinity", "aliases", b"aliases", "allow_from", b"allow_from", "divided", b"divided", "draining", b"draining", "endpoints", b"endpoints", "holders", b"holders", "imported", b"imported", "labels", b"labels", "mtls", b"mtls", "name", b"name", "new_revision", b"new_revision", "open_ports", b"open_ports", "pin", b"pin", "ports", b"ports", "proxied", b"proxied", "scoped_ports", b"scoped_ports", "stack", b"stack", "starting", b"starting", "traffic_policy", b"traffic_policy", "vip", b"vip"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__imported: _TypeAlias = _typing.Literal["imported"]  # noqa: Y015
+    _WhichOneofArgType__imported: _TypeAlias = _typing.Literal["_imported", b"_imported"]  # noqa: Y015
     _WhichOneofReturnType__pin: _TypeAlias = _typing.Literal["pin"]  # noqa: Y015
     _WhichOneofArgType__pin: _TypeAlias = _typing.Literal["_pin", b"_pin"]  # noqa: Y015
     _WhichOneofReturnType__traffic_policy: _TypeAlias = _typing.Literal["traffic_policy"]  # noqa: Y015
     _WhichOneofArgType__traffic_policy: _TypeAlias = _typing.Literal["_traffic_policy", b"_traffic_policy"]  # noqa: Y015
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__imported) -> _WhichOneofReturnType__imported | None: ...
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__pin) -> _WhichOneofReturnType__pin | None: ...
     @_typing.overload
@@ -16636,6 +17614,7 @@ class Assignment(_message.Message):
     VOLUMES_FIELD_NUMBER: _builtins.int
     EDGE_FIELD_NUMBER: _builtins.int
     IMAGES_FIELD_NUMBER: _builtins.int
+    BORDER_FIELD_NUMBER: _builtins.int
     index: _builtins.int
     mtu: _builtins.int
     weight: _builtins.int
@@ -16664,6 +17643,8 @@ class Assignment(_message.Message):
     def edge(self) -> Global___EdgeTable: ...
     @_builtins.property
     def images(self) -> _containers.RepeatedCompositeFieldContainer[Global___ImageSource]: ...
+    @_builtins.property
+    def border(self) -> Global___BorderTable: ...
     def __init__(
         self,
         *,
@@ -16683,13 +17664,19 @@ class Assignment(_message.Message):
         volumes: _abc.Iterable[Global___Volume] | None = ...,
         edge: Global___EdgeTable | None = ...,
         images: _abc.Iterable[Global___ImageSource] | None = ...,
+        border: Global___BorderTable | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_edge", b"_edge", "edge", b"edge", "mesh", b"mesh", "mesh_keepalive", b"mesh_keepalive", "spec", b"spec"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_border", b"_border", "_edge", b"_edge", "border", b"border", "edge", b"edge", "mesh", b"mesh", "mesh_keepalive", b"mesh_keepalive", "spec", b"spec"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_edge", b"_edge", "edge", b"edge", "images", b"images", "index", b"index", "labels", b"labels", "managers", b"managers", "mesh", b"mesh", "mesh_keepalive", b"mesh_keepalive", "mtu", b"mtu", "peers", b"peers", "roles", b"roles", "services", b"services", "spec", b"spec", "tasks", b"tasks", "tells_draining", b"tells_draining", "volumes", b"volumes", "weight", b"weight"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_border", b"_border", "_edge", b"_edge", "border", b"border", "edge", b"edge", "images", b"images", "index", b"index", "labels", b"labels", "managers", b"managers", "mesh", b"mesh", "mesh_keepalive", b"mesh_keepalive", "mtu", b"mtu", "peers", b"peers", "roles", b"roles", "services", b"services", "spec", b"spec", "tasks", b"tasks", "tells_draining", b"tells_draining", "volumes", b"volumes", "weight", b"weight"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__border: _TypeAlias = _typing.Literal["border"]  # noqa: Y015
+    _WhichOneofArgType__border: _TypeAlias = _typing.Literal["_border", b"_border"]  # noqa: Y015
     _WhichOneofReturnType__edge: _TypeAlias = _typing.Literal["edge"]  # noqa: Y015
     _WhichOneofArgType__edge: _TypeAlias = _typing.Literal["_edge", b"_edge"]  # noqa: Y015
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__border) -> _WhichOneofReturnType__border | None: ...
+    @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__edge) -> _WhichOneofReturnType__edge | None: ...
 
 Global___Assignment: _TypeAlias = Assignment  # noqa: Y015

@@ -8,8 +8,10 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import timedelta
 
+from warren.model.catalogs import ExportedPort
 from warren.model.clusters import ClusterSpec
 from warren.model.edges import EdgeRoute, EdgeTable
+from warren.model.links import BorderTable
 from warren.model.nodes import NodeMesh, NodeRole
 from warren.model.proxies import MtlsMode, TrafficPolicy
 from warren.model.pushed_images import ImageSource
@@ -48,6 +50,8 @@ class Peer:
     """The endpoint that managers observe, if it differs from `endpoint`. The two are tried in
     turn.
     """
+    networks: tuple[str, ...] = ()
+    """The blocks of the links of a border node, which are routed to it as well."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -95,6 +99,20 @@ class PinnedSources:
     cookies: Mapping[str, str] = field(default_factory=dict)
     revision: int
     """The revision of the tasks that pinned clients are sent to."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ImportedTraffic:
+    """The addresses at which a peered cluster serves an import."""
+
+    peering: str = ""
+    """The peer that serves the import, or empty if none can."""
+    endpoints: tuple[Endpoint, ...] = ()
+    """The export's address on each usable link. `node_id` is the link's local border node."""
+    ports: tuple[ExportedPort, ...] = ()
+    open_ports: bool = False
+    share: int = 0
+    """The percentage of connections that go to `endpoints` although local tasks are ready."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -153,6 +171,8 @@ class ServiceTraffic:
     mtls: MtlsMode = MtlsMode.PERMISSIVE
     traffic_policy: TrafficPolicy | None = None
     """The `traffic_policy` of the service's spec, or None for the defaults."""
+    imported: ImportedTraffic | None = None
+    """The import with this name, if any. `endpoints` always lists local tasks only."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -194,6 +214,8 @@ class Assignment:
     """The ingress routing table, or None if the node is not an ingress node."""
     images: tuple[ImageSource, ...] = ()
     """The pushed images of the node's unfinished tasks, sorted by digest."""
+    border: BorderTable | None = None
+    """The node's links to peered clusters, or None if the node is not a border node."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

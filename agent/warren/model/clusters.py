@@ -7,9 +7,18 @@ from ipaddress import IPv4Network
 from typing import Annotated
 
 from warren.model.certificates import AcmeSettings
-from warren.model.constraints import DNS_LABEL, DNS_NAME, DurationRange, NameServer, Network, Range
+from warren.model.constraints import (
+    DNS_LABEL,
+    DNS_NAME,
+    DurationRange,
+    NameServer,
+    Network,
+    OrNothing,
+    Range,
+)
 from warren.model.identity_ca import DEFAULT_LIFETIME, IdentityCa
 from warren.model.ingress_settings import IngressSettings
+from warren.model.links import DEFAULT_BORDER_PORT, DEFAULT_LINK_NETWORK
 from warren.model.nodes import NodeRole
 from warren.model.provenance import Provenance
 from warren.model.services import Secret
@@ -80,6 +89,18 @@ class ClusterSpec:
     ingress: IngressSettings = IngressSettings()
     identity_lifetime: Annotated[timedelta, _IDENTITY_LIFETIMES] = timedelta()
     """The lifetime of the certificates of tasks, or 0 for 7 days."""
+    link_network: Annotated[str, OrNothing(Network())] = ""
+    """The network for the links to peered clusters, or empty for 10.94.0.0/15."""
+    border_port: Annotated[int, Range(0, 65535)] = 0
+    """The UDP port for links on border nodes, or 0 for 51821."""
+
+    @property
+    def effective_link_network(self) -> str:
+        return self.link_network or DEFAULT_LINK_NETWORK
+
+    @property
+    def effective_border_port(self) -> int:
+        return self.border_port or DEFAULT_BORDER_PORT
 
     @property
     def effective_identity_lifetime(self) -> timedelta:

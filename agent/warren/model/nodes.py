@@ -69,6 +69,10 @@ class NodeSpec:
     """
     edge: bool = False
     """True if the node is an ingress node, which serves routes on ports 80 and 443."""
+    border: bool = False
+    """True if the node is a border node, which carries the traffic to and from peered clusters."""
+    border_address: Annotated[str, OrNothing(Address())] = ""
+    """The address at which peers reach a border node, if it differs from the node's own."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -100,6 +104,8 @@ class NodeDescription:
     """The task features that the agent supports (`model/features.py`). Older agents report none."""
     devices: NodeDevices = NodeDevices()
     """The counted devices, such as GPUs. The worker also reports changes during a session."""
+    border_key: Annotated[str, OrNothing(MESH_KEY)] = ""
+    """The public WireGuard key for links. The worker reports it once the node is a border node."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -7,7 +7,7 @@ the specs. Versions are numbered from 1 and are immutable.
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from datetime import datetime
+from datetime import datetime, timedelta
 from enum import Enum
 from typing import Annotated
 
@@ -93,6 +93,12 @@ class SecretSpec:
     labels: Mapping[str, str] = field(default_factory=dict)
     keep_versions: Annotated[int, Range(1, 100)] = KEEP_VERSIONS
     """The number of recent versions to retain, in addition to any that a service may still need."""
+    export_to: tuple[Annotated[str, DNS_LABEL], ...] = ()
+    """The peered clusters that may import the secret."""
+    from_: Annotated[str, OrNothing(DNS_LABEL)] = ""
+    """The peered cluster that writes the secret's versions, or empty if users do."""
+    delay: timedelta = timedelta()
+    """The time that a new version from that cluster waits before it is stored."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -102,6 +108,12 @@ class ConfigSpec:
     name: Annotated[str, DNS_LABEL]
     labels: Mapping[str, str] = field(default_factory=dict)
     keep_versions: Annotated[int, Range(1, 100)] = KEEP_VERSIONS
+    export_to: tuple[Annotated[str, DNS_LABEL], ...] = ()
+    """The peered clusters that may import the config."""
+    from_: Annotated[str, OrNothing(DNS_LABEL)] = ""
+    """The peered cluster that writes the config's versions, or empty if users do."""
+    delay: timedelta = timedelta()
+    """The time that a new version from that cluster waits before it is stored."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -480,6 +480,10 @@ class ServiceSpec(TaskTemplate):
             since="0.2.0",
         ),
     ] = None
+    export_to: Annotated[
+        tuple[Annotated[str, DNS_LABEL], ...],
+        FieldDoc("the peered clusters that may call the service, by peering name", since="0.2.0"),
+    ] = ()
 
     def __post_init__(self) -> None:
         if self.job is None and self.mode is ServiceMode.JOB:

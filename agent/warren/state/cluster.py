@@ -8,8 +8,10 @@ from warren.model.audit import AuditLine
 from warren.model.certificates import Certificate
 from warren.model.clusters import Cluster, JoinToken
 from warren.model.errors import NotFound
+from warren.model.imports import Import
 from warren.model.leases import Lease
 from warren.model.nodes import Node
+from warren.model.peerings import Peering
 from warren.model.pushed_images import PushedImage
 from warren.model.records import replace
 from warren.model.routes import StoredRoute
@@ -57,6 +59,10 @@ class ClusterState(Cached):
     """The standalone routes by name."""
     certificates: Mapping[str, Certificate] = field(default_factory=dict)
     """The route certificates by secret name."""
+    peerings: Mapping[str, Peering] = field(default_factory=dict)
+    """The peerings with other clusters, by name."""
+    imports: Mapping[str, Import] = field(default_factory=dict)
+    """The imported services by name."""
     edge_problems: Mapping[str, str] = field(default_factory=dict)
     """The reasons why ingress nodes cannot serve something, by `route web.routes[0]` or `node
     w1`.

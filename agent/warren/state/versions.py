@@ -24,9 +24,11 @@ from warren.model.audit import AuditLine
 from warren.model.certificates import Certificate, CertificateOrder
 from warren.model.clusters import CaRotation, Cluster, ClusterSpec
 from warren.model.conditions import NodeCondition
+from warren.model.imports import Import
 from warren.model.jobs import Calendar, JobPolicy
 from warren.model.leases import Lease
 from warren.model.nodes import ImagePruning, Node, NodeDescription, NodeSpec, NodeStatus
+from warren.model.peerings import Peering
 from warren.model.provenance import Provenance
 from warren.model.pushed_images import PushedImage
 from warren.model.resources import ResourceReservations
@@ -34,10 +36,12 @@ from warren.model.rollouts import Pin, Rollout, UpdatePolicy
 from warren.model.routes import NamedRoute, Route, RouteProtocol, RouteTls, StoredRoute
 from warren.model.secrets import (
     ConfigReference,
+    ConfigSpec,
     KeyEncryptionKey,
     KeyLock,
     SecretKeys,
     SecretReference,
+    SecretSpec,
     VersionedConfig,
     VersionedSecret,
 )
@@ -77,6 +81,8 @@ SINCE: Mapping[type, int] = {
     AuditLine: 5,
     NodeCondition: 6,
     PushedImage: 6,
+    Peering: 6,
+    Import: 6,
 }
 """The version of each command and model type that was added after version 1."""
 _ROUTE_FIELDS_V6 = (
@@ -209,6 +215,12 @@ FIELDS_SINCE: Mapping[tuple[type, str], int] = {
     (ServiceSpec, "mtls"): 6,
     (ServiceSpec, "traffic_policy"): 6,
     (Port, "app_protocol"): 6,
+    (ServiceSpec, "export_to"): 6,
+    **{(NodeSpec, name): 6 for name in ("border", "border_address")},
+    (NodeDescription, "border_key"): 6,
+    **{(ClusterSpec, name): 6 for name in ("link_network", "border_port")},
+    **{(SecretSpec, name): 6 for name in ("export_to", "from_", "delay")},
+    **{(ConfigSpec, name): 6 for name in ("export_to", "from_", "delay")},
 }
 """The version of each field added after its type. It applies only to non-default values."""
 VALUES_SINCE: Mapping[Enum, int] = {RouteTls.PASSTHROUGH: 6, RouteProtocol.HTTPS: 6}

@@ -1,0 +1,1 @@
+"""Decides what peered clusters tell each other, which links they have, and who serves imports."""

@@ -1,0 +1,133 @@
+"""Defines peerings: the relationships with other clusters that share services and secrets.
+
+The two clusters are equals. Each stores its own `Peering` under a name that it chooses, and
+identifies the other by its cluster ID.
+"""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from datetime import datetime, timedelta
+from enum import Enum
+from typing import Annotated
+
+from warren.model.catalogs import Catalog
+from warren.model.constraints import DNS_LABEL
+from warren.model.links import Link, LinkReport, PeeringRole
+from warren.model.provenance import Provenance
+from warren.model.services import Secret
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PeeringSpec:
+    """The settings of a peering. Written by users only."""
+
+    name: Annotated[str, DNS_LABEL]
+    """The local name of the other cluster."""
+    paused: bool = False
+    """True if nothing is exchanged with the peer and no link carries traffic."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Invitation:
+    """An invitation that has not been redeemed. Only the hash of its secret is stored."""
+
+    secret_hash: str
+    expires_at: datetime
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class DialerCredential:
+    """What a dialer needs to connect to the acceptor's managers.
+
+    The API writes it when an invitation is accepted, and the leader keeps it current.
+    """
+
+    managers: tuple[str, ...]
+    """The `address:port` of each of the acceptor's managers."""
+    ca_certificates: str
+    certificate: str
+    key: Secret
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Peering:
+    """A peering as it is stored."""
+
+    spec: PeeringSpec
+    version: int = 0
+    """The log index of the last change by a user."""
+    role: PeeringRole
+    """The role of this cluster."""
+    created_at: datetime
+    cluster_id: str = ""
+    """The ID of the other cluster, or empty until the first invitation has been redeemed."""
+    invitation: Invitation | None = None
+    access_id: str = ""
+    """On an acceptor, the ID of the credential with which the dialer connects."""
+    credential: DialerCredential | None = None
+    catalog: Catalog | None = None
+    """The last valid catalog from the peer. It stays in effect while the peer is unreachable."""
+    problem: str = ""
+    """The reason why no catalogs are exchanged, or empty if they are. Written by the leader."""
+    links: tuple[Link, ...] = ()
+    """The links, sorted by block. Written by the leader."""
+    export_numbers: Mapping[str, int] = field(default_factory=dict)
+    """The number of each service that is exported to the peer. Written by the leader."""
+    provenance: Provenance | None = None
+
+
+class PeeringState(Enum):
+    """Summarizes the connection between the managers of two clusters."""
+
+    PENDING = "pending"
+    """The invitation has not been redeemed."""
+    CONNECTED = "connected"
+    DISCONNECTED = "disconnected"
+    PAUSED = "paused"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PeeringContact:
+    """What the leader knows about a peer from its own memory."""
+
+    connected: bool = False
+    heard_at: datetime | None = None
+    """The time of the peer's last message, or None if this leader has received none."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class LinkView:
+    """A link as users see it."""
+
+    block: str
+    node: str
+    """The name of the local border node."""
+    remote_node: str
+    up: bool
+    since: datetime | None = None
+    round_trip: timedelta = timedelta()
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PeeringView:
+    """A peering as users see it, without its credentials."""
+
+    spec: PeeringSpec
+    version: int = 0
+    role: PeeringRole
+    state: PeeringState
+    created_at: datetime
+    cluster_id: str = ""
+    invitation_expires_at: datetime | None = None
+    heard_at: datetime | None = None
+    problems: tuple[str, ...] = ()
+    """The reasons why catalogs are not exchanged or links are missing."""
+    links: tuple[LinkView, ...] = ()
+    exports: tuple[str, ...] = ()
+    """The local services that are exported to the peer."""
+    catalog: Catalog | None = None
+    provenance: Provenance | None = None
+
+
+LinkReports = Mapping[str, LinkReport]
+"""The latest report of each link, by block."""
