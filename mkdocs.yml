@@ -37,6 +37,7 @@ nav:
       - Start order: start-order.md
       - Sidecars and init containers: sidecars.md
       - Service mesh: service-mesh.md
+      - Federation: federation.md
       - Traffic between services: service-traffic.md
       - Container security: container-security.md
       - Placement: placement.md
@@ -119,6 +120,7 @@ nav:
           - Mesh: design/mesh.md
           - Ingress: design/ingress.md
           - Service mesh: design/service-mesh.md
+          - Federation: design/federation.md
           - Route certificates: design/certificates.md
           - Secrets: design/secrets.md
           - Volumes: design/volumes.md
