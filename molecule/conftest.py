@@ -7,6 +7,7 @@ import urllib.request
 from collections.abc import Callable, Iterator
 from datetime import timedelta
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import pytest
 import yaml
@@ -17,6 +18,9 @@ from xdist.scheduler import LoadScopeScheduling
 
 from tests.fleet import fleets, ssh
 from tests.speed import warm_python
+
+if TYPE_CHECKING:
+    from support.sites import Sites
 
 ROOT = Path(__file__).resolve().parent.parent
 FLEET = "molecule"
@@ -102,6 +106,22 @@ def _for_ansible() -> dict[str, str]:
 def addresses() -> dict[str, str]:
     """Returns the underlay address of each inventory host, by name."""
     return {name: fleets.existing(FLEET).host(name).address for name in HOSTS}
+
+
+@pytest.fixture(scope="session")
+def sites() -> Iterator["Sites"]:
+    """Yields the two clusters of the federation tests, which may or may not be peered."""
+    from support import sites  # It imports this module.
+
+    with sites.running() as both:
+        yield both
+
+
+@pytest.fixture(scope="module")
+def peered(sites: "Sites") -> "Sites":
+    """Returns the two clusters once they are peered and all their links are up."""
+    sites.ensure_peered()
+    return sites
 
 
 def on_host(host: str, *command: str) -> str:

@@ -36,6 +36,10 @@ class FleetCluster:
     ansible_playbook: Path = Path("ansible-playbook")
 
     @property
+    def fleet_name(self) -> str:
+        return self.name
+
+    @property
     def hosts(self) -> tuple[str, ...]:
         return (*self.managers, *self.workers)
 
@@ -46,7 +50,7 @@ class FleetCluster:
     @property
     def directory(self) -> Path:
         """Holds the inventory and the output of the playbooks, also after the hosts are gone."""
-        return ROOT / "dist" / "fleets" / self.name
+        return ROOT / "dist" / "fleets" / self.fleet_name
 
     def create_hosts(self, variables: dict[str, Any]) -> None:
         """Replaces any earlier fleet of this name with bare hosts, a registry and an inventory."""
@@ -54,7 +58,7 @@ class FleetCluster:
         shutil.rmtree(self.directory, ignore_errors=True)
         Path(os.environ["WARREN_CONFIG_DIR"], f"contexts/{self.name}.yml").unlink(missing_ok=True)
         self.boot(*self.hosts)
-        run("python3", "-m", "tests.fleet", "registry", "up", "--name", self.name)
+        run("python3", "-m", "tests.fleet", "registry", "up", "--name", self.fleet_name)
         inventory = self.directory / "inventory"
         groups = ("--managers", ",".join(self.managers), "--workers", ",".join(self.hosts))
         self.fleet("inventory", "--out", str(inventory), *groups)
@@ -84,16 +88,16 @@ class FleetCluster:
     def destroy_host(self, host: str) -> None:
         """Cuts the power and deletes the disk. `boot` then creates a bare host of that name."""
         self.fleet("kill", host)
-        shutil.rmtree(fleets.existing(self.name).host(host).root)
+        shutil.rmtree(fleets.existing(self.fleet_name).host(host).root)
 
     def fleet(self, verb: str, *arguments: str) -> None:
-        run("python3", "-m", "tests.fleet", verb, "--name", self.name, *arguments)
+        run("python3", "-m", "tests.fleet", verb, "--name", self.fleet_name, *arguments)
 
     def address(self, host: str) -> str:
-        return fleets.existing(self.name).host(host).address
+        return fleets.existing(self.fleet_name).host(host).address
 
     def ssh(self, host: str, command: str) -> str:
-        fleet = fleets.existing(self.name)
+        fleet = fleets.existing(self.fleet_name)
         return run(*ssh.argv(fleet, fleet.host(host), command)).stdout.strip()
 
     def client(self) -> Client:

@@ -31,6 +31,7 @@ from tests.fleet import (
 )
 from tests.fleet.errors import FleetError
 from tests.fleet.fleets import Fleet, Host
+from tests.fleet.router import Router
 
 Verbs: TypeAlias = "argparse._SubParsersAction[argparse.ArgumentParser]"
 Result = TypeVar("Result")
@@ -60,6 +61,8 @@ def up(options: argparse.Namespace) -> int:
         for release, vm in sorted({(h.release, h.vm) for h in hosts if not h.root.is_dir()}):
             base.ready(release, vm=vm)
         network.create(fleet)
+        if options.behind_nat:
+            Router(name).create(fleet, fleets.existing(options.behind_nat))
         ssh.create_key(fleet)
         _each(hosts, lambda each: host.create(fleet, each, compile_once=options.compile_once))
         ssh.write_config(fleet)
@@ -82,6 +85,7 @@ def down(options: argparse.Namespace) -> int:
         empty = Fleet(name=name, subnet=fleets.DEFAULT_SUBNET, hosts=())
         steps: list[Callable[[], None]] = [
             *(functools.partial(cgroups.kill, group) for group in sorted(cgroups.groups(name))),
+            Router(name).remove,
             lambda: network.remove(name, empty.bridge),
             lambda: host.clean_up(empty),
             lambda: mounts.remove_tree(empty.directory),
@@ -200,6 +204,8 @@ def _claim(options: argparse.Namespace) -> tuple[Fleet, tuple[str, ...]]:
         fleet = fleets.named(options.name, options.subnet)
         wanted = _wanted(options, fleet)
         fleet = fleets.extend(fleet, wanted, options.release, vm=options.vm)
+        if options.behind_nat:
+            fleet = dataclasses.replace(fleet, behind_nat=True)
         network.refuse_overlap(fleet)
         fleets.save(fleet)
     return fleet, wanted
@@ -246,6 +252,9 @@ def _add_fleet_verbs(verbs: Verbs) -> None:
     )
     verb.add_argument(
         "--vm", action="store_true", help="new hosts are virtual machines with Debian's kernel"
+    )
+    verb.add_argument(
+        "--behind-nat", metavar="FLEET", help="new hosts reach that fleet through a NAT router"
     )
     verb.add_argument("--no-boot", action="store_true", help="create the hosts without booting")
     _verb(verbs, "down", down, "remove the fleet completely")

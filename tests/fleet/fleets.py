@@ -85,6 +85,8 @@ class Fleet:
     name: str
     subnet: str
     hosts: tuple[Host, ...]
+    behind_nat: bool = False
+    """True if new hosts get a default route through the fleet's router."""
 
     @property
     def directory(self) -> Path:
@@ -180,7 +182,8 @@ def load(name: str) -> Fleet | None:
         text = (STATE / check_name(name) / "hosts.json").read_text(encoding="utf-8")
         document = json.loads(text)
         hosts = tuple(Host(fleet=name, **entry) for entry in document["hosts"])
-        return Fleet(name=name, subnet=document["subnet"], hosts=hosts)
+        behind_nat = document.get("behind_nat", False)
+        return Fleet(name=name, subnet=document["subnet"], hosts=hosts, behind_nat=behind_nat)
     except (FileNotFoundError, KeyError, TypeError, ValueError):
         return None
 
@@ -199,6 +202,8 @@ def save(fleet: Fleet) -> None:
         for host in fleet.hosts
     ]
     document = {"name": fleet.name, "subnet": fleet.subnet, "hosts": hosts}
+    if fleet.behind_nat:
+        document["behind_nat"] = True
     write_atomically(fleet.directory / "hosts.json", json.dumps(document, indent=2) + "\n")
 
 

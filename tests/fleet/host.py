@@ -13,7 +13,7 @@ import time
 import uuid
 from pathlib import Path
 
-from tests.fleet import base, cgroups, commands, mounts, network, qemu, ssh, vm_disks
+from tests.fleet import base, cgroups, commands, mounts, network, qemu, router, ssh, vm_disks
 from tests.fleet.errors import FleetError
 from tests.fleet.fleets import Fleet, Host
 
@@ -23,6 +23,7 @@ COMPILE_ONCE = Path(__file__).parents[1] / "speed/compile_once.py"
 
 POWER_OFF = signal.SIGRTMIN + 4  # systemd powers off on this signal
 
+NETWORK_FILE = "etc/systemd/network/10-host0.network"
 NETWORK = """\
 [Match]
 Name=host0
@@ -45,6 +46,9 @@ def create(fleet: Fleet, host: Host, *, compile_once: bool = False) -> None:
     image = base.ready(host.release, vm=host.vm)
     commands.run(["cp", "--archive", "--no-target-directory", str(image), str(part)])
     _personalise(host, part)
+    if fleet.behind_nat:
+        with (part / NETWORK_FILE).open("a", encoding="ascii") as settings:
+            settings.write(f"Gateway={router.address_in(fleet.subnet)}\n")
     if compile_once:
         _let_compile_once(part)
     ssh.admit(fleet, host, part)
@@ -56,7 +60,7 @@ def _personalise(host: Host, root: Path) -> None:
     (root / "etc/hostname").write_text(f"{host.name}\n", encoding="ascii")
     hosts = f"127.0.0.1 localhost\n127.0.1.1 {host.name}\n::1 localhost ip6-localhost\n"
     (root / "etc/hosts").write_text(hosts, encoding="ascii")
-    network = root / "etc/systemd/network/10-host0.network"
+    network = root / NETWORK_FILE
     network.write_text(NETWORK.format(address=host.address), encoding="ascii")
 
 
@@ -88,7 +92,8 @@ def boot(fleet: Fleet, host: Host) -> None:
         return
     vm_disks.create(host)
     network.create_tap(fleet, host)
-    cgroups.start(host.cgroup, qemu.argv(host), host.console)
+    gateway = router.address_in(fleet.subnet) if fleet.behind_nat else ""
+    cgroups.start(host.cgroup, qemu.argv(host, gateway), host.console)
     cgroups.prioritize(host.cgroup)
 
 

@@ -36,7 +36,7 @@ MASKED_UNITS = (
 )
 
 
-def argv(host: Host) -> list[str]:
+def argv(host: Host, gateway: str = "") -> list[str]:
     """Returns the command that runs the host until it powers off, with its console on stdout."""
     mac = "52:54:" + ":".join(f"{int(part):02x}" for part in host.address.split("."))
     # `cache=unsafe` still loses the guest's page cache when qemu is killed, as a power cut does.
@@ -45,7 +45,7 @@ def argv(host: Host) -> list[str]:
     return [
         *(*machine, *HEADLESS, "-m", str(MEMORY_MIB)),
         *("-kernel", str(vm_disks.kernel(host)), "-initrd", str(host.initrd)),
-        *("-append", " ".join(_kernel_arguments(host)), "-serial", "stdio"),
+        *("-append", " ".join(_kernel_arguments(host, gateway)), "-serial", "stdio"),
         *("-drive", f"file={host.disk},{drive}", "-drive", f"file={host.swap},{drive}"),
         *("-netdev", f"tap,id=net,ifname={network.tap(host)},script=no,downscript=no"),
         *("-device", f"virtio-net-pci,netdev=net,romfile=,mac={mac}", "-device", "virtio-rng-pci"),
@@ -79,11 +79,12 @@ def _kvm_boots(kernel: Path) -> bool:
     return b"Unable to mount root fs" in done.stdout
 
 
-def _kernel_arguments(host: Host) -> list[str]:
+def _kernel_arguments(host: Host, gateway: str) -> list[str]:
     return [
         "console=ttyAMA0" if host.is_arm64 else "console=ttyS0",
         *("quiet", "fstab=no", "systemd.gpt_auto=0", "systemd.ssh_auto=0"),
         *FAST_KERNEL,
         *(f"systemd.mask={unit}" for unit in MASKED_UNITS),
         f"address={host.address}/24",
+        *([f"gateway={gateway}"] if gateway else []),
     ]

@@ -18,7 +18,7 @@ SWAP_BYTES = 512 * 2**20
 BOOT_MODULES = ("virtio_pci", "virtio_blk", "virtio_net", "virtio_rng", "ext4")
 
 # udev is masked because it takes most of an emulated boot, and systemd-networkd waits for udev.
-# The initrd therefore configures the network itself. The kernel passes `address` as a variable.
+# The initrd therefore configures the network itself. The kernel passes the variables.
 INIT = """\
 #!/busybox sh
 for module in /modules/*; do /busybox insmod "$module"; done
@@ -27,6 +27,7 @@ for module in /modules/*; do /busybox insmod "$module"; done
 /busybox swapon /dev/vdb
 /busybox ip address add "$address" dev eth0
 /busybox ip link set eth0 up
+[ -z "$gateway" ] || /busybox ip route add default via "$gateway"
 exec /busybox switch_root /root /sbin/init
 """
 
