@@ -31,6 +31,7 @@ class Feature(Enum):
     PUSHED_IMAGES = "pushed images"
     IDENTITIES = "workload identities"
     PROXIES = "sidecar proxies"
+    PEERING = "cluster peering"
 
 
 ALL_FEATURES = tuple(sorted(each.value for each in Feature))

@@ -69,6 +69,15 @@ class LinkReport:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class BorderReport:
+    """What a border node tells the leader. Another node's report is empty."""
+
+    public_key: str = ""
+    links: tuple[LinkReport, ...] = ()
+    """The links whose state the node knows. Any other link keeps its stored state."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class BorderLink:
     """A link as it is assigned to its border node."""
 

@@ -73,6 +73,8 @@ class Peering:
     """The links, sorted by block. Written by the leader."""
     export_numbers: Mapping[str, int] = field(default_factory=dict)
     """The number of each service that is exported to the peer. Written by the leader."""
+    freed_numbers: tuple[int, ...] = ()
+    """The numbers of former exports, in the order of their release. Written by the leader."""
     provenance: Provenance | None = None
 
 

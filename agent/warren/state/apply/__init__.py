@@ -23,6 +23,7 @@ from warren.state.apply import (
     images,
     jobs,
     leases,
+    links,
     nodes,
     rollouts,
     routes,
@@ -205,6 +206,10 @@ def _apply(state: ClusterState, command: c.Command) -> ClusterState:  # noqa: C9
             return images.remove(state, command)
         case c.SetImageCopies():
             return images.set_copies(state, command)
+        case c.SetLinks():
+            return links.set_links(state, command)
+        case c.SetExportNumbers():
+            return links.set_export_numbers(state, command)
         case c.StartRun():
             service = services.require_active(state, command.service)
             return services.with_service(state, jobs.start(service, command))

@@ -32,6 +32,8 @@ from warren.state.commands.jobs import StartRun as StartRun
 from warren.state.commands.leases import ReleaseLease as ReleaseLease
 from warren.state.commands.leases import RenewLease as RenewLease
 from warren.state.commands.leases import TakeLease as TakeLease
+from warren.state.commands.links import SetExportNumbers as SetExportNumbers
+from warren.state.commands.links import SetLinks as SetLinks
 from warren.state.commands.nodes import AddNode as AddNode
 from warren.state.commands.nodes import AllowKeySwitch as AllowKeySwitch
 from warren.state.commands.nodes import FinishKeyRotation as FinishKeyRotation
@@ -208,5 +210,7 @@ Command = (
     | PutImage
     | RemoveImage
     | SetImageCopies
+    | SetLinks
+    | SetExportNumbers
     | Transaction
 )
