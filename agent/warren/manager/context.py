@@ -15,6 +15,7 @@ from warren.bootstrap.node_files import Membership
 from warren.config import Config
 from warren.core import assignment
 from warren.core.cluster.managers import ManagerSet
+from warren.manager.federation.peers import PeerClusters
 from warren.manager.planning import PlanExecutor
 from warren.manager.write_coalescer import WriteCoalescer
 from warren.model.assignments import ManagerAddress
@@ -64,6 +65,8 @@ class ManagerContext:
     """Holds the unlock key for autolock, once a user has supplied it."""
     backups: Watch[datetime | None] = field(default_factory=lambda: Watch(None))
     """The time of the last complete backup that this manager has sent since it started."""
+    peers: PeerClusters = field(default_factory=PeerClusters)
+    """The leader's contact with peer clusters."""
 
     def managers(self) -> tuple[ManagerAddress, ...]:
         """Returns all managers, from the state, or from node.json until there is a cluster."""
