@@ -17,6 +17,8 @@ VIEWER = "viewer"
 """A read-only user, who never sees secret values."""
 BACKUP = "backup"
 """A user, typically a scheduled job, that can create backups and read what they require."""
+PEER = "peer"
+"""The leader of a peered cluster that dials this one."""
 MANAGER = NodeRole.MANAGER.value
 WORKER = NodeRole.WORKER.value
 
@@ -168,6 +170,7 @@ METHODS: tuple[Method, ...] = (
     # A follower redirects the worker to the leader, where the worker opens its session.
     Method("Dispatcher", "Session", NODES, changes=True, leader=False, repeatable=False),
     Method("Dispatcher", "ExecStream", NODES, changes=True, leader=False, repeatable=False),
+    Method("Peers", "Exchange", frozenset({PEER}), changes=True, leader=False, repeatable=False),
 )
 
 BY_NAME: Mapping[tuple[str, str], Method] = {

@@ -8949,6 +8949,9 @@ class Command(_message.Message):
     SET_IMAGE_COPIES_FIELD_NUMBER: _builtins.int
     SET_LINKS_FIELD_NUMBER: _builtins.int
     SET_EXPORT_NUMBERS_FIELD_NUMBER: _builtins.int
+    SET_PEERING_CATALOG_FIELD_NUMBER: _builtins.int
+    SET_PEERING_PROBLEM_FIELD_NUMBER: _builtins.int
+    SET_DIALER_CREDENTIAL_FIELD_NUMBER: _builtins.int
     TRANSACTION_FIELD_NUMBER: _builtins.int
     @_builtins.property
     def create_cluster(self) -> Global___CreateCluster: ...
@@ -9101,6 +9104,12 @@ class Command(_message.Message):
     @_builtins.property
     def set_export_numbers(self) -> Global___SetExportNumbers: ...
     @_builtins.property
+    def set_peering_catalog(self) -> Global___SetPeeringCatalog: ...
+    @_builtins.property
+    def set_peering_problem(self) -> Global___SetPeeringProblem: ...
+    @_builtins.property
+    def set_dialer_credential(self) -> Global___SetDialerCredential: ...
+    @_builtins.property
     def transaction(self) -> Global___Transaction: ...
     def __init__(
         self,
@@ -9180,13 +9189,16 @@ class Command(_message.Message):
         set_image_copies: Global___SetImageCopies | None = ...,
         set_links: Global___SetLinks | None = ...,
         set_export_numbers: Global___SetExportNumbers | None = ...,
+        set_peering_catalog: Global___SetPeeringCatalog | None = ...,
+        set_peering_problem: Global___SetPeeringProblem | None = ...,
+        set_dialer_credential: Global___SetDialerCredential | None = ...,
         transaction: Global___Transaction | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["add_join_token", b"add_join_token", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "batch", b"batch", "begin_store_move", b"begin_store_move", "begin_volume_move", b"begin_volume_move", "cancel_volume_move", b"cancel_volume_move", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_service", b"forget_service", "forget_volume", b"forget_volume", "forget_volume_leftover", b"forget_volume_leftover", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_image", b"put_image", "put_node_spec", b"put_node_spec", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "record_analysis", b"record_analysis", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_config", b"remove_config", "remove_image", b"remove_image", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "scale_service", b"scale_service", "set_autoscale_problem", b"set_autoscale_problem", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_edge_problems", b"set_edge_problems", "set_export_numbers", b"set_export_numbers", "set_held_ports", b"set_held_ports", "set_identity_ca", b"set_identity_ca", "set_image_copies", b"set_image_copies", "set_image_pruning", b"set_image_pruning", "set_links", b"set_links", "set_node_conditions", b"set_node_conditions", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_preemption", b"set_preemption", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "set_volume_move", b"set_volume_move", "start_rollout", b"start_rollout", "start_run", b"start_run", "take_lease", b"take_lease", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["add_join_token", b"add_join_token", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "batch", b"batch", "begin_store_move", b"begin_store_move", "begin_volume_move", b"begin_volume_move", "cancel_volume_move", b"cancel_volume_move", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_service", b"forget_service", "forget_volume", b"forget_volume", "forget_volume_leftover", b"forget_volume_leftover", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_image", b"put_image", "put_node_spec", b"put_node_spec", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "record_analysis", b"record_analysis", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_config", b"remove_config", "remove_image", b"remove_image", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "scale_service", b"scale_service", "set_autoscale_problem", b"set_autoscale_problem", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_dialer_credential", b"set_dialer_credential", "set_edge_problems", b"set_edge_problems", "set_export_numbers", b"set_export_numbers", "set_held_ports", b"set_held_ports", "set_identity_ca", b"set_identity_ca", "set_image_copies", b"set_image_copies", "set_image_pruning", b"set_image_pruning", "set_links", b"set_links", "set_node_conditions", b"set_node_conditions", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_peering_catalog", b"set_peering_catalog", "set_peering_problem", b"set_peering_problem", "set_preemption", b"set_preemption", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "set_volume_move", b"set_volume_move", "start_rollout", b"start_rollout", "start_run", b"start_run", "take_lease", b"take_lease", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["add_join_token", b"add_join_token", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "batch", b"batch", "begin_store_move", b"begin_store_move", "begin_volume_move", b"begin_volume_move", "cancel_volume_move", b"cancel_volume_move", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_service", b"forget_service", "forget_volume", b"forget_volume", "forget_volume_leftover", b"forget_volume_leftover", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_image", b"put_image", "put_node_spec", b"put_node_spec", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "record_analysis", b"record_analysis", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_config", b"remove_config", "remove_image", b"remove_image", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "scale_service", b"scale_service", "set_autoscale_problem", b"set_autoscale_problem", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_edge_problems", b"set_edge_problems", "set_export_numbers", b"set_export_numbers", "set_held_ports", b"set_held_ports", "set_identity_ca", b"set_identity_ca", "set_image_copies", b"set_image_copies", "set_image_pruning", b"set_image_pruning", "set_links", b"set_links", "set_node_conditions", b"set_node_conditions", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_preemption", b"set_preemption", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "set_volume_move", b"set_volume_move", "start_rollout", b"start_rollout", "start_run", b"start_run", "take_lease", b"take_lease", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["add_join_token", b"add_join_token", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "batch", b"batch", "begin_store_move", b"begin_store_move", "begin_volume_move", b"begin_volume_move", "cancel_volume_move", b"cancel_volume_move", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_service", b"forget_service", "forget_volume", b"forget_volume", "forget_volume_leftover", b"forget_volume_leftover", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_image", b"put_image", "put_node_spec", b"put_node_spec", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "record_analysis", b"record_analysis", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_config", b"remove_config", "remove_image", b"remove_image", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "scale_service", b"scale_service", "set_autoscale_problem", b"set_autoscale_problem", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_dialer_credential", b"set_dialer_credential", "set_edge_problems", b"set_edge_problems", "set_export_numbers", b"set_export_numbers", "set_held_ports", b"set_held_ports", "set_identity_ca", b"set_identity_ca", "set_image_copies", b"set_image_copies", "set_image_pruning", b"set_image_pruning", "set_links", b"set_links", "set_node_conditions", b"set_node_conditions", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_peering_catalog", b"set_peering_catalog", "set_peering_problem", b"set_peering_problem", "set_preemption", b"set_preemption", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "set_volume_move", b"set_volume_move", "start_rollout", b"start_rollout", "start_run", b"start_run", "take_lease", b"take_lease", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    _WhichOneofReturnType_command: _TypeAlias = _typing.Literal["create_cluster", "put_cluster_spec", "put_service", "remove_service", "forget_service", "add_node", "put_node_spec", "set_node_description", "set_node_status", "set_node_public_key", "remove_node", "create_task", "assign_task", "set_task_desired", "set_task_status", "remove_task", "add_join_token", "remove_join_token", "batch", "withdraw_task", "set_service_vip", "set_node_seen_address", "request_key_rotation", "offer_node_key", "allow_key_switch", "finish_key_rotation", "set_held_ports", "replace_task", "start_rollout", "set_rollout", "record_analysis", "set_secret_keys", "put_secret", "remove_secret", "put_config", "remove_config", "add_secret_key", "reseal_secrets", "put_volume", "remove_volume", "forget_volume", "release_volume", "begin_volume_move", "set_volume_move", "cancel_volume_move", "forget_volume_leftover", "lock_secret_keys", "set_image_pruning", "put_access", "remove_access", "set_ca", "set_identity_ca", "set_preemption", "start_run", "set_calendar", "add_run_tasks", "end_run", "take_lease", "renew_lease", "release_lease", "put_route", "remove_route", "put_certificate", "forget_certificate", "rename_node", "set_edge_problems", "set_node_conditions", "begin_store_move", "scale_service", "set_autoscale_problem", "put_image", "remove_image", "set_image_copies", "set_links", "set_export_numbers", "transaction"]  # noqa: Y015
+    _WhichOneofReturnType_command: _TypeAlias = _typing.Literal["create_cluster", "put_cluster_spec", "put_service", "remove_service", "forget_service", "add_node", "put_node_spec", "set_node_description", "set_node_status", "set_node_public_key", "remove_node", "create_task", "assign_task", "set_task_desired", "set_task_status", "remove_task", "add_join_token", "remove_join_token", "batch", "withdraw_task", "set_service_vip", "set_node_seen_address", "request_key_rotation", "offer_node_key", "allow_key_switch", "finish_key_rotation", "set_held_ports", "replace_task", "start_rollout", "set_rollout", "record_analysis", "set_secret_keys", "put_secret", "remove_secret", "put_config", "remove_config", "add_secret_key", "reseal_secrets", "put_volume", "remove_volume", "forget_volume", "release_volume", "begin_volume_move", "set_volume_move", "cancel_volume_move", "forget_volume_leftover", "lock_secret_keys", "set_image_pruning", "put_access", "remove_access", "set_ca", "set_identity_ca", "set_preemption", "start_run", "set_calendar", "add_run_tasks", "end_run", "take_lease", "renew_lease", "release_lease", "put_route", "remove_route", "put_certificate", "forget_certificate", "rename_node", "set_edge_problems", "set_node_conditions", "begin_store_move", "scale_service", "set_autoscale_problem", "put_image", "remove_image", "set_image_copies", "set_links", "set_export_numbers", "set_peering_catalog", "set_peering_problem", "set_dialer_credential", "transaction"]  # noqa: Y015
     _WhichOneofArgType_command: _TypeAlias = _typing.Literal["command", b"command"]  # noqa: Y015
     def WhichOneof(self, oneof_group: _WhichOneofArgType_command) -> _WhichOneofReturnType_command | None: ...
 
@@ -9490,11 +9502,13 @@ class Catalog(_message.Message):
     FILES_FIELD_NUMBER: _builtins.int
     IMPORTED_SERVICES_FIELD_NUMBER: _builtins.int
     ACME_THUMBPRINT_FIELD_NUMBER: _builtins.int
+    CREDENTIAL_CA_FIELD_NUMBER: _builtins.int
     cluster_id: _builtins.str
     cluster_name: _builtins.str
     ca_certificates: _builtins.str
     link_network: _builtins.str
     acme_thumbprint: _builtins.str
+    credential_ca: _builtins.str
     @_builtins.property
     def features(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
@@ -9527,10 +9541,11 @@ class Catalog(_message.Message):
         files: _abc.Iterable[Global___ExportedFile] | None = ...,
         imported_services: _abc.Iterable[_builtins.str] | None = ...,
         acme_thumbprint: _builtins.str = ...,
+        credential_ca: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["acme_thumbprint", b"acme_thumbprint", "border_nodes", b"border_nodes", "ca_certificates", b"ca_certificates", "cluster_id", b"cluster_id", "cluster_name", b"cluster_name", "features", b"features", "files", b"files", "imported_services", b"imported_services", "link_network", b"link_network", "links", b"links", "managers", b"managers", "services", b"services", "taken_blocks", b"taken_blocks"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["acme_thumbprint", b"acme_thumbprint", "border_nodes", b"border_nodes", "ca_certificates", b"ca_certificates", "cluster_id", b"cluster_id", "cluster_name", b"cluster_name", "credential_ca", b"credential_ca", "features", b"features", "files", b"files", "imported_services", b"imported_services", "link_network", b"link_network", "links", b"links", "managers", b"managers", "services", b"services", "taken_blocks", b"taken_blocks"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -10198,6 +10213,83 @@ class SetExportNumbers(_message.Message):
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___SetExportNumbers: _TypeAlias = SetExportNumbers  # noqa: Y015
+
+@_typing.final
+class SetPeeringCatalog(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NAME_FIELD_NUMBER: _builtins.int
+    ACCESS_ID_FIELD_NUMBER: _builtins.int
+    CATALOG_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
+    access_id: _builtins.str
+    @_builtins.property
+    def catalog(self) -> Global___Catalog: ...
+    def __init__(
+        self,
+        *,
+        name: _builtins.str = ...,
+        access_id: _builtins.str = ...,
+        catalog: Global___Catalog | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["catalog", b"catalog"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["access_id", b"access_id", "catalog", b"catalog", "name", b"name"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___SetPeeringCatalog: _TypeAlias = SetPeeringCatalog  # noqa: Y015
+
+@_typing.final
+class SetPeeringProblem(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NAME_FIELD_NUMBER: _builtins.int
+    ACCESS_ID_FIELD_NUMBER: _builtins.int
+    PROBLEM_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
+    access_id: _builtins.str
+    problem: _builtins.str
+    def __init__(
+        self,
+        *,
+        name: _builtins.str = ...,
+        access_id: _builtins.str = ...,
+        problem: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["access_id", b"access_id", "name", b"name", "problem", b"problem"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___SetPeeringProblem: _TypeAlias = SetPeeringProblem  # noqa: Y015
+
+@_typing.final
+class SetDialerCredential(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NAME_FIELD_NUMBER: _builtins.int
+    ACCESS_ID_FIELD_NUMBER: _builtins.int
+    CREDENTIAL_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
+    access_id: _builtins.str
+    @_builtins.property
+    def credential(self) -> Global___DialerCredential: ...
+    def __init__(
+        self,
+        *,
+        name: _builtins.str = ...,
+        access_id: _builtins.str = ...,
+        credential: Global___DialerCredential | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["credential", b"credential"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["access_id", b"access_id", "credential", b"credential", "name", b"name"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___SetDialerCredential: _TypeAlias = SetDialerCredential  # noqa: Y015
 
 @_typing.final
 class ScalingStep(_message.Message):
@@ -11267,6 +11359,7 @@ class CaRotationView(_message.Message):
     USERS_UNTIL_FIELD_NUMBER: _builtins.int
     NODES_LEFT_FIELD_NUMBER: _builtins.int
     USERS_LEFT_FIELD_NUMBER: _builtins.int
+    PEERINGS_LEFT_FIELD_NUMBER: _builtins.int
     phase: Global___CaPhase.ValueType
     @_builtins.property
     def since(self) -> _timestamp_pb2.Timestamp: ...
@@ -11276,6 +11369,8 @@ class CaRotationView(_message.Message):
     def nodes_left(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
     def users_left(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def peerings_left(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -11284,10 +11379,11 @@ class CaRotationView(_message.Message):
         users_until: _timestamp_pb2.Timestamp | None = ...,
         nodes_left: _abc.Iterable[_builtins.str] | None = ...,
         users_left: _abc.Iterable[_builtins.str] | None = ...,
+        peerings_left: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["since", b"since", "users_until", b"users_until"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["nodes_left", b"nodes_left", "phase", b"phase", "since", b"since", "users_left", b"users_left", "users_until", b"users_until"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["nodes_left", b"nodes_left", "peerings_left", b"peerings_left", "phase", b"phase", "since", b"since", "users_left", b"users_left", "users_until", b"users_until"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -19510,3 +19606,132 @@ class ManagerMessage(_message.Message):
     def WhichOneof(self, oneof_group: _WhichOneofArgType_message) -> _WhichOneofReturnType_message | None: ...
 
 Global___ManagerMessage: _TypeAlias = ManagerMessage  # noqa: Y015
+
+@_typing.final
+class PeerMessage(_message.Message):
+    """---------------------------------------------------------------- Peers: between two clusters
+
+    Both leaders send the same messages. A receiver ignores a kind that it does not know.
+    """
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    CATALOG_FIELD_NUMBER: _builtins.int
+    HEARTBEAT_FIELD_NUMBER: _builtins.int
+    FILE_REQUEST_FIELD_NUMBER: _builtins.int
+    FILE_RESPONSE_FIELD_NUMBER: _builtins.int
+    CATALOG_ERROR_FIELD_NUMBER: _builtins.int
+    PAUSED_FIELD_NUMBER: _builtins.int
+    catalog: _builtins.bytes
+    """A serialized Catalog, so that its size can be checked before it is parsed. It is the first
+    message, and is sent again whenever it changes.
+    """
+    catalog_error: _builtins.str
+    """Why the receiver's last catalog was dropped, or empty once a later one has been accepted."""
+    @_builtins.property
+    def heartbeat(self) -> Global___PeerHeartbeat: ...
+    @_builtins.property
+    def file_request(self) -> Global___PeerFileRequest: ...
+    @_builtins.property
+    def file_response(self) -> Global___PeerFileResponse: ...
+    @_builtins.property
+    def paused(self) -> Global___PeerPaused:
+        """The last message of a cluster that has paused the peering."""
+
+    def __init__(
+        self,
+        *,
+        catalog: _builtins.bytes = ...,
+        heartbeat: Global___PeerHeartbeat | None = ...,
+        file_request: Global___PeerFileRequest | None = ...,
+        file_response: Global___PeerFileResponse | None = ...,
+        catalog_error: _builtins.str = ...,
+        paused: Global___PeerPaused | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["catalog", b"catalog", "catalog_error", b"catalog_error", "file_request", b"file_request", "file_response", b"file_response", "heartbeat", b"heartbeat", "kind", b"kind", "paused", b"paused"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["catalog", b"catalog", "catalog_error", b"catalog_error", "file_request", b"file_request", "file_response", b"file_response", "heartbeat", b"heartbeat", "kind", b"kind", "paused", b"paused"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType_kind: _TypeAlias = _typing.Literal["catalog", "heartbeat", "file_request", "file_response", "catalog_error", "paused"]  # noqa: Y015
+    _WhichOneofArgType_kind: _TypeAlias = _typing.Literal["kind", b"kind"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType_kind) -> _WhichOneofReturnType_kind | None: ...
+
+Global___PeerMessage: _TypeAlias = PeerMessage  # noqa: Y015
+
+@_typing.final
+class PeerHeartbeat(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    def __init__(
+        self,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___PeerHeartbeat: _TypeAlias = PeerHeartbeat  # noqa: Y015
+
+@_typing.final
+class PeerPaused(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    def __init__(
+        self,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___PeerPaused: _TypeAlias = PeerPaused  # noqa: Y015
+
+@_typing.final
+class PeerFileRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ID_FIELD_NUMBER: _builtins.int
+    FILE_FIELD_NUMBER: _builtins.int
+    id: _builtins.int
+    @_builtins.property
+    def file(self) -> Global___ExportedFile: ...
+    def __init__(
+        self,
+        *,
+        id: _builtins.int = ...,
+        file: Global___ExportedFile | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["file", b"file"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["file", b"file", "id", b"id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___PeerFileRequest: _TypeAlias = PeerFileRequest  # noqa: Y015
+
+@_typing.final
+class PeerFileResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ID_FIELD_NUMBER: _builtins.int
+    VALUE_FIELD_NUMBER: _builtins.int
+    ERROR_FIELD_NUMBER: _builtins.int
+    id: _builtins.int
+    value: _builtins.bytes
+    error: _builtins.str
+    def __init__(
+        self,
+        *,
+        id: _builtins.int = ...,
+        value: _builtins.bytes = ...,
+        error: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["error", b"error", "id", b"id", "value", b"value"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___PeerFileResponse: _TypeAlias = PeerFileResponse  # noqa: Y015

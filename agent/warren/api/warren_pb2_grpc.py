@@ -4764,3 +4764,76 @@ class Dispatcher:
             timeout,
             metadata,
             _registered_method=True)
+
+
+class PeersStub:
+    """Missing associated documentation comment in .proto file."""
+
+    def __init__(self, channel):
+        """Constructor.
+
+        Args:
+            channel: A grpc.Channel.
+        """
+        self.Exchange = channel.stream_stream(
+                '/warren.v1.Peers/Exchange',
+                request_serializer=warren_dot_api_dot_warren__pb2.PeerMessage.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.PeerMessage.FromString,
+                _registered_method=True)
+
+
+class PeersServicer:
+    """Missing associated documentation comment in .proto file."""
+
+    def Exchange(self, request_iterator, context):
+        """The dialer's leader keeps this stream open. A follower redirects it to the leader.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+
+def add_PeersServicer_to_server(servicer, server):
+    rpc_method_handlers = {
+            'Exchange': grpc.stream_stream_rpc_method_handler(
+                    servicer.Exchange,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.PeerMessage.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.PeerMessage.SerializeToString,
+            ),
+    }
+    generic_handler = grpc.method_handlers_generic_handler(
+            'warren.v1.Peers', rpc_method_handlers)
+    server.add_generic_rpc_handlers((generic_handler,))
+    server.add_registered_method_handlers('warren.v1.Peers', rpc_method_handlers)
+
+
+ # This class is part of an EXPERIMENTAL API.
+class Peers:
+    """Missing associated documentation comment in .proto file."""
+
+    @staticmethod
+    def Exchange(request_iterator,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.stream_stream(
+            request_iterator,
+            target,
+            '/warren.v1.Peers/Exchange',
+            warren_dot_api_dot_warren__pb2.PeerMessage.SerializeToString,
+            warren_dot_api_dot_warren__pb2.PeerMessage.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)

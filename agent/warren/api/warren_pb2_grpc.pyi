@@ -1127,3 +1127,28 @@ class DispatcherServicer(metaclass=_abc_1.ABCMeta):
         """Carries one exec stream to the leader, separately from the session so that it cannot block it."""
 
 def add_DispatcherServicer_to_server(servicer: DispatcherServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...
+
+class PeersStub:
+    @_typing.overload
+    def __new__(cls, channel: _grpc.Channel) -> _Self: ...
+    @_typing.overload
+    def __new__(cls, channel: _aio.Channel) -> PeersAsyncStub: ...
+    Exchange: _grpc.StreamStreamMultiCallable[_warren_pb2.PeerMessage, _warren_pb2.PeerMessage]
+    """The dialer's leader keeps this stream open. A follower redirects it to the leader."""
+
+@_typing.type_check_only
+class PeersAsyncStub(PeersStub):
+    def __init__(self, channel: _aio.Channel) -> None: ...
+    Exchange: _aio.StreamStreamMultiCallable[_warren_pb2.PeerMessage, _warren_pb2.PeerMessage]  # type: ignore[assignment]
+    """The dialer's leader keeps this stream open. A follower redirects it to the leader."""
+
+class PeersServicer(metaclass=_abc_1.ABCMeta):
+    @_abc_1.abstractmethod
+    def Exchange(
+        self,
+        request_iterator: _MaybeAsyncIterator[_warren_pb2.PeerMessage],
+        context: _ServicerContext,
+    ) -> _typing.Union[_abc.Iterator[_warren_pb2.PeerMessage], _abc.AsyncIterator[_warren_pb2.PeerMessage]]:
+        """The dialer's leader keeps this stream open. A follower redirects it to the leader."""
+
+def add_PeersServicer_to_server(servicer: PeersServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...

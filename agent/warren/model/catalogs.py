@@ -65,6 +65,8 @@ class Catalog:
     """The `address:port` of each manager's API. Only an acceptor lists them."""
     ca_certificates: str = ""
     """The PEM certificates of the CAs that sign the managers' certificates, from an acceptor."""
+    credential_ca: str = ""
+    """From a dialer, the digest of the acceptor's CA that has signed the dialer's certificate."""
     link_network: str = ""
     taken_blocks: tuple[str, ...] = ()
     """The blocks that a dialer cannot use. It lists them only while a link lacks a block."""

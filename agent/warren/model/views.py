@@ -330,6 +330,8 @@ class CaRotationView:
     """The names of the nodes that have not applied the current step yet."""
     users_left: tuple[str, ...] = ()
     """The names of the users who have no certificate from the new CA yet."""
+    peerings_left: tuple[str, ...] = ()
+    """The names of the peers that dial this cluster and have none either."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -18,6 +18,7 @@ from warren.state import audit, maps, provenances
 from warren.state import commands as c
 from warren.state.apply import (
     autoscaling,
+    catalogs,
     certificates,
     cluster,
     images,
@@ -164,6 +165,8 @@ def _apply(state: ClusterState, command: c.Command) -> ClusterState:  # noqa: C9
             return certificates.put(state, command)
         case c.ForgetCertificate():
             return certificates.delete(state, command)
+        case c.SetPeeringCatalog() | c.SetPeeringProblem() | c.SetDialerCredential():
+            return catalogs.update(state, command)
         case c.BeginStoreMove():
             return state
         case c.SetCa():

@@ -11,6 +11,9 @@ from datetime import datetime
 from warren.model.provenance import ManifestKeys, ObjectKey
 from warren.state.commands.autoscaling import ScaleService as ScaleService
 from warren.state.commands.autoscaling import SetAutoscaleProblem as SetAutoscaleProblem
+from warren.state.commands.catalogs import SetDialerCredential as SetDialerCredential
+from warren.state.commands.catalogs import SetPeeringCatalog as SetPeeringCatalog
+from warren.state.commands.catalogs import SetPeeringProblem as SetPeeringProblem
 from warren.state.commands.certificates import ForgetCertificate as ForgetCertificate
 from warren.state.commands.certificates import PutCertificate as PutCertificate
 from warren.state.commands.cluster import AddJoinToken as AddJoinToken
@@ -212,5 +215,8 @@ Command = (
     | SetImageCopies
     | SetLinks
     | SetExportNumbers
+    | SetDialerCredential
+    | SetPeeringCatalog
+    | SetPeeringProblem
     | Transaction
 )
