@@ -27,6 +27,7 @@ from warren.model.services import Secret
 CA_LIFETIME = timedelta(days=3650)
 NODE_LIFETIME = timedelta(days=90)
 OPERATOR_LIFETIME = timedelta(days=365)
+PEER_LIFETIME = timedelta(days=365)
 
 OPERATOR = methods.OPERATOR
 """The role in an operator's certificate. Nodes have the roles of `NodeRole`."""
@@ -130,6 +131,12 @@ def sign_user(ca: ClusterCa, request: str, access: Access, now: datetime) -> str
     """Issues a user's certificate, which is valid for client authentication only."""
     subject = _name(access.name, ca.cluster_id, (access.role.value,), access.id)
     return _sign(ca, request, subject, now, access.valid)
+
+
+def sign_peer(ca: ClusterCa, request: str, *, name: str, access_id: str, now: datetime) -> str:
+    """Issues the client certificate of a peering's dialer. `name` is the peering's name."""
+    subject = _name(name, ca.cluster_id, (methods.PEER,), access_id)
+    return _sign(ca, request, subject, now, PEER_LIFETIME)
 
 
 @lru_cache(maxsize=256)

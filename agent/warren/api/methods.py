@@ -131,7 +131,7 @@ METHODS: tuple[Method, ...] = (
     Method("Control", "ListJoinTokens", READERS),
     Method("Control", "DeleteJoinToken", USERS, changes=True),
     Method("Control", "IssueOperatorCertificate", USERS, changes=True),
-    Method("Control", "RenewAccess", frozenset({OPERATOR, VIEWER, BACKUP}), changes=True),
+    Method("Control", "RenewAccess", frozenset({OPERATOR, VIEWER, BACKUP, PEER}), changes=True),
     Method("Control", "ListAccesses", READERS),
     Method("Control", "RevokeAccess", USERS, changes=True),
     Method("Control", "CreateToken", USERS, changes=True),
@@ -160,7 +160,7 @@ METHODS: tuple[Method, ...] = (
     Method("Managers", "RenewCertificate", NODES),
     Method("Managers", "GetImageNeeds", NODES),
     Method("Managers", "ReportImagePruning", NODES, changes=True),
-    Method("Managers", "GetLeader", NODES | READERS | {BACKUP}, leader=False),
+    Method("Managers", "GetLeader", NODES | READERS | {BACKUP, PEER}, leader=False),
     Method("Managers", "GetMember", NODES | READERS | {BACKUP}, leader=False),
     Method("Managers", "UnlockMember", frozenset({MANAGER}), changes=True, leader=False),
     # The response contains the key that encrypts the log in etcd.

@@ -13,11 +13,13 @@ from urllib.parse import quote, unquote
 import grpc
 
 from warren.api import certificates, status
-from warren.api.methods import MANAGER, OPERATOR, WORKER, Method
+from warren.api.methods import MANAGER, OPERATOR, PEER, WORKER, Method
 from warren.model import provenance
 from warren.model.accesses import id_before
 from warren.model.errors import PermissionDenied, Unauthenticated, Unavailable
+from warren.model.links import PeeringRole
 from warren.model.nodes import NodeRole
+from warren.model.peerings import Peering
 from warren.state.cluster import ClusterState
 
 FORWARDED_KEY = "warren-forwarded-for"
@@ -31,7 +33,7 @@ class ApiCaller:
     """The identity of the client that makes a call, and the call's retry metadata."""
 
     name: str = ""
-    """The node ID or user name. It is empty without a certificate, which allows only joining."""
+    """The node ID, user name or peering name. It is empty without a certificate."""
     roles: frozenset[str] = frozenset()
     access: str = ""
     """The ID of the credential that a user's certificate belongs to. Legacy ones have none."""
@@ -128,9 +130,25 @@ def with_current_roles(caller: ApiCaller, state: ClusterState) -> ApiCaller:
         via = state.nodes.get(caller.via)
         if via is None or NodeRole.MANAGER not in via.spec.roles:
             raise Unavailable("this node is no longer a manager; try another manager")
+    if PEER in caller.roles:
+        peering_of(caller, state)
+        return replace(caller, roles=frozenset({PEER}))
     if not caller.roles & {MANAGER, WORKER}:
         return _user_with_current_roles(caller, state)
     return replace(caller, roles=caller.roles & _roles_of(caller.name, state))
+
+
+def peering_of(caller: ApiCaller, state: ClusterState) -> Peering:
+    """Returns the peering whose dialer the caller is.
+
+    Raises PermissionDenied if the peering was removed, or a newer invitation has been redeemed.
+    """
+    peering = state.peerings.get(caller.name)
+    if peering is None or peering.role is not PeeringRole.ACCEPTOR or PEER not in caller.roles:
+        raise PermissionDenied(f"the peering with {caller.name} was removed")
+    if not caller.access or peering.access_id != caller.access:
+        raise PermissionDenied(f"the credential of peering {caller.name} was revoked")
+    return peering
 
 
 def _user_with_current_roles(caller: ApiCaller, state: ClusterState) -> ApiCaller:
