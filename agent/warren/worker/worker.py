@@ -38,6 +38,7 @@ from warren.model.cdi import CdiSpecs
 from warren.model.conditions import Subsystem
 from warren.model.edges import EdgeReport
 from warren.model.errors import WarrenError
+from warren.model.links import BorderReport
 from warren.model.nodes import HeldPort
 from warren.model.proxy_stats import ProxyStats
 from warren.model.tasks import Task
@@ -154,6 +155,7 @@ class Worker:
         self._files = TaskFileStore(drivers.files, self._node_facts)
         self._identities = IdentityStore(drivers.files, drivers.runtime, _now)
         self._edge_report = LatestValue[EdgeReport]()
+        self._border_report = LatestValue[BorderReport]()
         self._edge = self._new_edge(drivers.traffic.ingress)
         self._proxies = self._new_proxies(drivers.proxies) if drivers.proxies else None
         self._features = FeatureMonitor(self._proxies.can_run if self._proxies else lambda: False)
@@ -246,6 +248,7 @@ class Worker:
                 ca_followed=self._ca_followed,
                 held_ports=self._held_ports,
                 edge_report=self._edge_report,
+                border_report=self._border_report,
                 conditions=self._conditions.updates,
                 host_runtime=self._host_runtime.updates,
                 devices=self._devices.updates,

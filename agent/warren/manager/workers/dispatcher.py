@@ -25,7 +25,7 @@ from warren.manager.workers.liveness import NodeLiveness
 from warren.manager.workers.publisher import AssignmentPublisher
 from warren.manager.workers.reports import StatusBatcher
 from warren.manager.workers.sessions import Session, Sessions
-from warren.model.constraints import Address
+from warren.model.constraints import MESH_KEY, Address
 from warren.model.devices import NodeDevices
 from warren.model.edges import EdgeReport
 from warren.model.errors import (
@@ -37,6 +37,7 @@ from warren.model.errors import (
 )
 from warren.model.host_runtimes import HostRuntime
 from warren.model.identity_ca import IdentityReport
+from warren.model.links import BorderReport
 from warren.model.nodes import HeldPort, Node, NodeDescription, NodeState
 from warren.model.security import Allowances
 from warren.model.tasks import TaskStatus
@@ -59,11 +60,16 @@ _DOWNGRADES: tuple[Callable[[NodeDescription], NodeDescription], ...] = (
         host_runtime=HostRuntime(),
         features=(),
         devices=NodeDevices(),
+        border_key="",
     ),
     lambda node: replace(node, allows=Allowances()),
     lambda node: replace(node, volume_drivers=(), bind_paths=()),
 )
 """The functions that strip node fields unknown to older managers, newest fields first."""
+_REPORT_KINDS = frozenset(
+    {"conditions", "host_runtime", "devices", "features", "edge", "ca_followed", "identity_report"}
+)
+"""The worker messages that are only recorded in the session."""
 _RESPONSE_KINDS = frozenset(
     {
         "measured",
@@ -132,7 +138,7 @@ class Dispatcher:
         session.copies_files = hello.copies_files
         session.is_incremental, session.term = hello.incremental, self._context.store.status.term
         session.resume_index, session.resume_token = hello.resume_index, hello.resume_token
-        session.description = convert.from_message(hello.description, NodeDescription)
+        session.description = _description(node, hello)
         session.conditions = conditions.read(hello.conditions)
         # Conditions are stored before the node counts as ready, or it could get tasks too early.
         await conditions.save(self._context.store, session)
@@ -201,7 +207,7 @@ class Dispatcher:
     def _hello_commands(self, node: Node, hello: warren_pb2.Hello) -> list[Command]:
         """Returns the commands that store a Hello's changed details. The address is optional."""
         commands: list[Command] = []
-        description = convert.from_message(hello.description, NodeDescription)
+        description = _description(node, hello)
         if not description.address:
             description = replace(description, address=node.description.address)
         elif error := Address().check(description.address):
@@ -267,10 +273,10 @@ class Dispatcher:
                     await self._store_keys(session, message.mesh_keys)
                 case "held_ports":
                     await self._store_held_ports(session, message.held_ports)
-                case "conditions" | "host_runtime" | "devices" | "features" as kind:
+                case kind if kind in _REPORT_KINDS:
                     _record_report(session, kind, message)
-                case "edge" | "ca_followed" | "identity_report" as kind:
-                    _record_report(session, kind, message)
+                case "border":
+                    self._record_border(session, convert.from_message(message.border, BorderReport))
                 case "identity_requests":
                     self.identities.request(session, message.identity_requests)
                 case "away":
@@ -281,6 +287,17 @@ class Dispatcher:
                     await session.deliver(response.request_id, response)
                 case other:
                     logger.warning("%s sent an unknown message: %s", session.node_name, other)
+
+    def _record_border(self, session: Session, report: BorderReport) -> None:
+        """Keeps a border node's report. A new round-trip time alone wakes nothing."""
+        if report.public_key and (error := MESH_KEY.check(report.public_key)):
+            raise InvalidInput(error, path="border.public_key")
+        if report.public_key != session.description.border_key:
+            session.description = replace(session.description, border_key=report.public_key)
+            session.description_changed.set()
+        before, session.links = session.links, report.links
+        if {(r.block, r.up) for r in before} != {(r.block, r.up) for r in report.links}:
+            self._sessions.link_changes.set(session.node_id)
 
     def _answer_heartbeat(self, session: Session) -> None:
         """Responds to a heartbeat, unless the term has ended and the worker must move on."""
@@ -314,6 +331,12 @@ class Dispatcher:
         message = f"the leader is {leader.name}, at {leader.api}"
         metadata = ((status.ERROR_KEY, "FailedPrecondition"), (status.LEADER_KEY, leader.api))
         await stream.abort(grpc.StatusCode.FAILED_PRECONDITION, message, metadata)
+
+
+def _description(node: Node, hello: warren_pb2.Hello) -> NodeDescription:
+    """Reads a Hello's description. The key for links stays, so that a restart removes no link."""
+    description = convert.from_message(hello.description, NodeDescription)
+    return replace(description, border_key=node.description.border_key)
 
 
 def _record_report(session: Session, kind: str, message: warren_pb2.WorkerMessage) -> None:

@@ -18,11 +18,14 @@ from warren.model.edges import EdgeReport
 from warren.model.errors import DeadlineExceeded, FailedPrecondition, Unavailable, WarrenError
 from warren.model.identity_ca import IdentityReport
 from warren.model.images import ImageFindings
+from warren.model.links import LinkReport
 from warren.model.nodes import NodeDescription
+from warren.model.peerings import LinkReports, Peering
 from warren.model.pushed_images import HoldAction, HoldOrder, ImageSource
 from warren.model.services import PullPolicy, RegistryAuth, TaskTemplate
 from warren.model.volume_moves import TransferOrder, TransferStatus
 from warren.model.volumes import Volume
+from warren.store.watch import Watch
 
 logger = logging.getLogger(__name__)
 
@@ -99,6 +102,8 @@ class Session:
         """The latest report on the certificates of the node's tasks."""
         self.edge: EdgeReport | None = None
         """The latest report of an ingress node on its routes."""
+        self.links: tuple[LinkReport, ...] = ()
+        """The latest report of a border node on its links."""
         self.conditions: tuple[NodeCondition, ...] = ()
         """The conditions that the worker last reported. Older releases report none."""
         self.conditions_changed = asyncio.Event()
@@ -453,6 +458,8 @@ class Sessions:
     def __init__(self) -> None:
         self._sessions: dict[str, Session] = {}
         self._added = asyncio.Event()
+        self.link_changes: Watch[str] = Watch("")
+        """The watch that is set to a node's ID when it reports that a link is up or down."""
 
     def __len__(self) -> int:
         return len(self._sessions)
@@ -495,6 +502,16 @@ class Sessions:
     def edge_applied_indexes(self) -> dict[str, int]:
         """Returns the applied index of each ingress node that has reported, keyed by node name."""
         return {s.node_name: s.applied_index for s in self._sessions.values() if s.edge is not None}
+
+    def link_reports(self, peering: Peering) -> LinkReports:
+        """Returns the latest report of each link, from the link's own border node only."""
+        return {
+            link.block: report
+            for link in peering.links
+            if (session := self._sessions.get(link.node_id)) is not None
+            for report in session.links
+            if report.block == link.block
+        }
 
     def identity_reports(self) -> dict[str, IdentityReport]:
         """Returns the latest identity report of each connected node, keyed by node ID."""

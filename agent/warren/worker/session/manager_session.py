@@ -29,6 +29,7 @@ from warren.model.edges import EdgeReport
 from warren.model.errors import InvalidInput, WarrenError
 from warren.model.host_runtimes import HostRuntime
 from warren.model.identity_ca import IdentityRequest, IdentityTrust, IssuedIdentity
+from warren.model.links import BorderReport
 from warren.model.nodes import HeldPort
 from warren.model.tasks import TaskStatus
 from warren.worker import failures
@@ -76,6 +77,7 @@ class SessionContext:
     """The published ports that this node leaves to host processes that are using them."""
     edge_report: LatestValue[EdgeReport]
     """The ingress status, on an edge node."""
+    border_report: LatestValue[BorderReport]
     conditions: LatestValue[tuple[NodeCondition, ...]]
     host_runtime: LatestValue[HostRuntime]
     devices: LatestValue[NodeDevices]
@@ -281,6 +283,7 @@ class ManagerSession:
                 group.create_task(self._send_held_ports(sender)),
                 group.create_task(self._send_ca_followed(sender)),
                 group.create_task(self._send_edge_report(sender)),
+                group.create_task(self._send_border_report(sender)),
                 group.create_task(self._send_conditions(sender)),
                 group.create_task(self._send_host_runtime(sender)),
                 group.create_task(self._send_devices(sender)),
@@ -443,6 +446,12 @@ class ManagerSession:
         while True:
             report = await self._context.edge_report.wait_update()
             await sender.send(warren_pb2.WorkerMessage(edge=convert.to_message(report)))
+
+    async def _send_border_report(self, sender: "_Sender") -> None:
+        self._context.border_report.begin_session()
+        while True:
+            report = await self._context.border_report.wait_update()
+            await sender.send(warren_pb2.WorkerMessage(border=convert.to_message(report)))
 
     async def _send_conditions(self, sender: "_Sender") -> None:
         self._context.conditions.begin_session()
