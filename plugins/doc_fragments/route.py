@@ -223,6 +223,16 @@ options:
       - segments
       - prefix
       - exact
+  tls_export_to:
+    description:
+      - Peered clusters that may import the certificate that this cluster orders.
+    type: list
+    elements: str
+  tls_from:
+    description:
+      - Peered cluster that orders the host's certificate; this cluster imports
+        it, and answers that cluster's ACME challenges for the host.
+    type: str
   service:
     description:
       - Service that receives the requests.

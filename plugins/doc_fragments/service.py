@@ -713,6 +713,16 @@ options:
           - prefix
           - exact
         default: segments
+      tls_export_to:
+        description:
+          - Peered clusters that may import the certificate that this cluster orders.
+        type: list
+        elements: str
+      tls_from:
+        description:
+          - Peered cluster that orders the host's certificate; this cluster imports
+            it, and answers that cluster's ACME challenges for the host.
+        type: str
   aliases:
     description:
       - Additional DNS names by which tasks in the same stack resolve the service.

@@ -35,6 +35,8 @@ ROUTE_ARGUMENTS: dict[str, dict[str, Any]] = {
     "hsts": {"type": "dict"},
     "error_pages": {"type": "dict"},
     "path_match": {"type": "str", "choices": ["segments", "prefix", "exact"]},
+    "tls_export_to": {"type": "list", "elements": "str"},
+    "tls_from": {"type": "str"},
     "service": {"type": "str"},
     "redirect": {"type": "str"},
     "labels": {"type": "dict"},

@@ -1866,6 +1866,8 @@ class Route(_message.Message):
     HSTS_FIELD_NUMBER: _builtins.int
     ERROR_PAGES_FIELD_NUMBER: _builtins.int
     PATH_MATCH_FIELD_NUMBER: _builtins.int
+    TLS_EXPORT_TO_FIELD_NUMBER: _builtins.int
+    TLS_FROM_FIELD_NUMBER: _builtins.int
     host: _builtins.str
     path: _builtins.str
     strip_path: _builtins.bool
@@ -1886,6 +1888,7 @@ class Route(_message.Message):
     max_body_size: _builtins.int
     compression: _builtins.bool
     path_match: Global___PathMatch.ValueType
+    tls_from: _builtins.str
     @_builtins.property
     def allow(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
@@ -1902,6 +1905,8 @@ class Route(_message.Message):
     def hsts(self) -> Global___Hsts: ...
     @_builtins.property
     def error_pages(self) -> _containers.ScalarMap[_builtins.str, _builtins.str]: ...
+    @_builtins.property
+    def tls_export_to(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -1933,10 +1938,12 @@ class Route(_message.Message):
         hsts: Global___Hsts | None = ...,
         error_pages: _abc.Mapping[_builtins.str, _builtins.str] | None = ...,
         path_match: Global___PathMatch.ValueType = ...,
+        tls_export_to: _abc.Iterable[_builtins.str] | None = ...,
+        tls_from: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_forward_auth", b"_forward_auth", "_hsts", b"_hsts", "_rate_limit", b"_rate_limit", "forward_auth", b"forward_auth", "hsts", b"hsts", "rate_limit", b"rate_limit", "timeout", b"timeout"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_forward_auth", b"_forward_auth", "_hsts", b"_hsts", "_rate_limit", b"_rate_limit", "affinity", b"affinity", "allow", b"allow", "allow_preflight", b"allow_preflight", "client_ca_secret", b"client_ca_secret", "compression", b"compression", "default_certificate", b"default_certificate", "error_pages", b"error_pages", "forward_auth", b"forward_auth", "host", b"host", "hsts", b"hsts", "maintenance", b"maintenance", "max_body_size", b"max_body_size", "max_requests", b"max_requests", "path", b"path", "path_match", b"path_match", "port", b"port", "protocol", b"protocol", "proxy_protocol", b"proxy_protocol", "rate_limit", b"rate_limit", "request_headers", b"request_headers", "response_headers", b"response_headers", "strip_path", b"strip_path", "task_ca_secret", b"task_ca_secret", "task_server_name", b"task_server_name", "timeout", b"timeout", "tls", b"tls", "tls_secret", b"tls_secret", "users_secret", b"users_secret"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_forward_auth", b"_forward_auth", "_hsts", b"_hsts", "_rate_limit", b"_rate_limit", "affinity", b"affinity", "allow", b"allow", "allow_preflight", b"allow_preflight", "client_ca_secret", b"client_ca_secret", "compression", b"compression", "default_certificate", b"default_certificate", "error_pages", b"error_pages", "forward_auth", b"forward_auth", "host", b"host", "hsts", b"hsts", "maintenance", b"maintenance", "max_body_size", b"max_body_size", "max_requests", b"max_requests", "path", b"path", "path_match", b"path_match", "port", b"port", "protocol", b"protocol", "proxy_protocol", b"proxy_protocol", "rate_limit", b"rate_limit", "request_headers", b"request_headers", "response_headers", b"response_headers", "strip_path", b"strip_path", "task_ca_secret", b"task_ca_secret", "task_server_name", b"task_server_name", "timeout", b"timeout", "tls", b"tls", "tls_export_to", b"tls_export_to", "tls_from", b"tls_from", "tls_secret", b"tls_secret", "users_secret", b"users_secret"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__forward_auth: _TypeAlias = _typing.Literal["forward_auth"]  # noqa: Y015
     _WhichOneofArgType__forward_auth: _TypeAlias = _typing.Literal["_forward_auth", b"_forward_auth"]  # noqa: Y015
@@ -9503,6 +9510,7 @@ class Catalog(_message.Message):
     IMPORTED_SERVICES_FIELD_NUMBER: _builtins.int
     ACME_THUMBPRINT_FIELD_NUMBER: _builtins.int
     CREDENTIAL_CA_FIELD_NUMBER: _builtins.int
+    ORDERED_HOSTS_FIELD_NUMBER: _builtins.int
     cluster_id: _builtins.str
     cluster_name: _builtins.str
     ca_certificates: _builtins.str
@@ -9525,6 +9533,8 @@ class Catalog(_message.Message):
     def files(self) -> _containers.RepeatedCompositeFieldContainer[Global___ExportedFile]: ...
     @_builtins.property
     def imported_services(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def ordered_hosts(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -9542,10 +9552,11 @@ class Catalog(_message.Message):
         imported_services: _abc.Iterable[_builtins.str] | None = ...,
         acme_thumbprint: _builtins.str = ...,
         credential_ca: _builtins.str = ...,
+        ordered_hosts: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["acme_thumbprint", b"acme_thumbprint", "border_nodes", b"border_nodes", "ca_certificates", b"ca_certificates", "cluster_id", b"cluster_id", "cluster_name", b"cluster_name", "credential_ca", b"credential_ca", "features", b"features", "files", b"files", "imported_services", b"imported_services", "link_network", b"link_network", "links", b"links", "managers", b"managers", "services", b"services", "taken_blocks", b"taken_blocks"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["acme_thumbprint", b"acme_thumbprint", "border_nodes", b"border_nodes", "ca_certificates", b"ca_certificates", "cluster_id", b"cluster_id", "cluster_name", b"cluster_name", "credential_ca", b"credential_ca", "features", b"features", "files", b"files", "imported_services", b"imported_services", "link_network", b"link_network", "links", b"links", "managers", b"managers", "ordered_hosts", b"ordered_hosts", "services", b"services", "taken_blocks", b"taken_blocks"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -13574,6 +13585,7 @@ class RouteApplied(_message.Message):
     AFTER_FIELD_NUMBER: _builtins.int
     CHANGES_FIELD_NUMBER: _builtins.int
     VERSION_FIELD_NUMBER: _builtins.int
+    WARNINGS_FIELD_NUMBER: _builtins.int
     changed: _builtins.bool
     version: _builtins.int
     @_builtins.property
@@ -13582,6 +13594,8 @@ class RouteApplied(_message.Message):
     def after(self) -> Global___NamedRoute: ...
     @_builtins.property
     def changes(self) -> _containers.RepeatedCompositeFieldContainer[Global___Change]: ...
+    @_builtins.property
+    def warnings(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -13590,10 +13604,11 @@ class RouteApplied(_message.Message):
         after: Global___NamedRoute | None = ...,
         changes: _abc.Iterable[Global___Change] | None = ...,
         version: _builtins.int = ...,
+        warnings: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_before", b"_before", "after", b"after", "before", b"before"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_before", b"_before", "after", b"after", "before", b"before", "changed", b"changed", "changes", b"changes", "version", b"version"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_before", b"_before", "after", b"after", "before", b"before", "changed", b"changed", "changes", b"changes", "version", b"version", "warnings", b"warnings"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__before: _TypeAlias = _typing.Literal["before"]  # noqa: Y015
     _WhichOneofArgType__before: _TypeAlias = _typing.Literal["_before", b"_before"]  # noqa: Y015
@@ -17511,6 +17526,8 @@ class NamedRoute(_message.Message):
     SERVICE_FIELD_NUMBER: _builtins.int
     REDIRECT_FIELD_NUMBER: _builtins.int
     LABELS_FIELD_NUMBER: _builtins.int
+    TLS_EXPORT_TO_FIELD_NUMBER: _builtins.int
+    TLS_FROM_FIELD_NUMBER: _builtins.int
     host: _builtins.str
     path: _builtins.str
     strip_path: _builtins.bool
@@ -17534,6 +17551,7 @@ class NamedRoute(_message.Message):
     name: _builtins.str
     service: _builtins.str
     redirect: _builtins.str
+    tls_from: _builtins.str
     @_builtins.property
     def allow(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
@@ -17552,6 +17570,8 @@ class NamedRoute(_message.Message):
     def error_pages(self) -> _containers.ScalarMap[_builtins.str, _builtins.str]: ...
     @_builtins.property
     def labels(self) -> _containers.ScalarMap[_builtins.str, _builtins.str]: ...
+    @_builtins.property
+    def tls_export_to(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -17587,10 +17607,12 @@ class NamedRoute(_message.Message):
         service: _builtins.str = ...,
         redirect: _builtins.str = ...,
         labels: _abc.Mapping[_builtins.str, _builtins.str] | None = ...,
+        tls_export_to: _abc.Iterable[_builtins.str] | None = ...,
+        tls_from: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_forward_auth", b"_forward_auth", "_hsts", b"_hsts", "_rate_limit", b"_rate_limit", "forward_auth", b"forward_auth", "hsts", b"hsts", "rate_limit", b"rate_limit", "timeout", b"timeout"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_forward_auth", b"_forward_auth", "_hsts", b"_hsts", "_rate_limit", b"_rate_limit", "affinity", b"affinity", "allow", b"allow", "allow_preflight", b"allow_preflight", "client_ca_secret", b"client_ca_secret", "compression", b"compression", "default_certificate", b"default_certificate", "error_pages", b"error_pages", "forward_auth", b"forward_auth", "host", b"host", "hsts", b"hsts", "labels", b"labels", "maintenance", b"maintenance", "max_body_size", b"max_body_size", "max_requests", b"max_requests", "name", b"name", "path", b"path", "path_match", b"path_match", "port", b"port", "protocol", b"protocol", "proxy_protocol", b"proxy_protocol", "rate_limit", b"rate_limit", "redirect", b"redirect", "request_headers", b"request_headers", "response_headers", b"response_headers", "service", b"service", "strip_path", b"strip_path", "task_ca_secret", b"task_ca_secret", "task_server_name", b"task_server_name", "timeout", b"timeout", "tls", b"tls", "tls_secret", b"tls_secret", "users_secret", b"users_secret"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_forward_auth", b"_forward_auth", "_hsts", b"_hsts", "_rate_limit", b"_rate_limit", "affinity", b"affinity", "allow", b"allow", "allow_preflight", b"allow_preflight", "client_ca_secret", b"client_ca_secret", "compression", b"compression", "default_certificate", b"default_certificate", "error_pages", b"error_pages", "forward_auth", b"forward_auth", "host", b"host", "hsts", b"hsts", "labels", b"labels", "maintenance", b"maintenance", "max_body_size", b"max_body_size", "max_requests", b"max_requests", "name", b"name", "path", b"path", "path_match", b"path_match", "port", b"port", "protocol", b"protocol", "proxy_protocol", b"proxy_protocol", "rate_limit", b"rate_limit", "redirect", b"redirect", "request_headers", b"request_headers", "response_headers", b"response_headers", "service", b"service", "strip_path", b"strip_path", "task_ca_secret", b"task_ca_secret", "task_server_name", b"task_server_name", "timeout", b"timeout", "tls", b"tls", "tls_export_to", b"tls_export_to", "tls_from", b"tls_from", "tls_secret", b"tls_secret", "users_secret", b"users_secret"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__forward_auth: _TypeAlias = _typing.Literal["forward_auth"]  # noqa: Y015
     _WhichOneofArgType__forward_auth: _TypeAlias = _typing.Literal["_forward_auth", b"_forward_auth"]  # noqa: Y015
@@ -17655,11 +17677,15 @@ class EdgeRoute(_message.Message):
     REDIRECT_FIELD_NUMBER: _builtins.int
     CERTIFICATE_FIELD_NUMBER: _builtins.int
     EXTENDED_FIELD_NUMBER: _builtins.int
+    IS_IMPORTED_FIELD_NUMBER: _builtins.int
+    THUMBPRINT_FIELD_NUMBER: _builtins.int
     id: _builtins.str
     service: _builtins.str
     target: _builtins.int
     redirect: _builtins.str
     certificate: _builtins.str
+    is_imported: _builtins.bool
+    thumbprint: _builtins.str
     @_builtins.property
     def route(self) -> Global___Route: ...
     @_builtins.property
@@ -17674,10 +17700,12 @@ class EdgeRoute(_message.Message):
         redirect: _builtins.str = ...,
         certificate: _builtins.str = ...,
         extended: Global___Route | None = ...,
+        is_imported: _builtins.bool = ...,
+        thumbprint: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_extended", b"_extended", "extended", b"extended", "route", b"route"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_extended", b"_extended", "certificate", b"certificate", "extended", b"extended", "id", b"id", "redirect", b"redirect", "route", b"route", "service", b"service", "target", b"target"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_extended", b"_extended", "certificate", b"certificate", "extended", b"extended", "id", b"id", "is_imported", b"is_imported", "redirect", b"redirect", "route", b"route", "service", b"service", "target", b"target", "thumbprint", b"thumbprint"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__extended: _TypeAlias = _typing.Literal["extended"]  # noqa: Y015
     _WhichOneofArgType__extended: _TypeAlias = _typing.Literal["_extended", b"_extended"]  # noqa: Y015

@@ -79,6 +79,8 @@ class Catalog:
     """The receiver's services that the sender imports, so that plans can show who uses them."""
     acme_thumbprint: str = ""
     """The thumbprint of the sender's ACME account, if it exports a certificate that it orders."""
+    ordered_hosts: tuple[str, ...] = ()
+    """The hosts of the sender's exports for which it orders certificates."""
 
     def service(self, name: str) -> ExportedService | None:
         """Returns the exported service with this name, if any."""

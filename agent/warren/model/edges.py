@@ -30,6 +30,10 @@ class EdgeRoute:
 
     `route` is then a placeholder in maintenance mode, so those workers return 503.
     """
+    is_imported: bool = False
+    """True if `service` is an import without a local service."""
+    thumbprint: str = ""
+    """The ACME account thumbprint of the peer in the route's `tls_from`, once it is known."""
 
     @property
     def declared(self) -> Route:

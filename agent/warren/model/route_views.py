@@ -39,3 +39,4 @@ class RouteApplied:
     after: NamedRoute
     changes: tuple[Change, ...] = ()
     version: int = 0
+    warnings: tuple[str, ...] = ()

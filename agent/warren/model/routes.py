@@ -272,6 +272,18 @@ class Route:
             "or as the exact path"
         ),
     ] = PathMatch.SEGMENTS
+    tls_export_to: Annotated[
+        tuple[Annotated[str, DNS_LABEL], ...],
+        FieldDoc("peered clusters that may import the certificate that this cluster orders"),
+    ] = ()
+    tls_from: Annotated[
+        str,
+        OrNothing(DNS_LABEL),
+        FieldDoc(
+            "peered cluster that orders the host's certificate; this cluster imports it, and "
+            "answers that cluster's ACME challenges for the host"
+        ),
+    ] = ""
 
     def __post_init__(self) -> None:
         """Normalizes the host and path, so that they are stored and compared in one form."""

@@ -98,6 +98,8 @@ _ROUTE_FIELDS_V6 = (
     "compression",
     "hsts",
     "error_pages",
+    "tls_export_to",
+    "tls_from",
 )
 FIELDS_SINCE: Mapping[tuple[type, str], int] = {
     **COMMAND_FIELDS_SINCE,
