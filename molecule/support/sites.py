@@ -5,7 +5,7 @@
 
 Both use the default networks, so their task addresses collide. Only east can open connections.
 
-With WARREN_TEST_KEEP_FLEET=1, existing clusters are reused and left running. With WARREN_TEST_VM=1,
+With WARREN_KEEP_FLEET=1, existing clusters are reused and left running. With WARREN_TEST_VM=1,
 east's border node is a virtual machine with kernel WireGuard.
 """
 
@@ -24,8 +24,8 @@ from support.fleet_cluster import FleetCluster
 from tests.fleet import fleets
 from tests.fleet.router import Router
 
-KEEP_FLEET = os.environ.get("WARREN_TEST_KEEP_FLEET") == "1"
-USES_VM = os.environ.get("WARREN_TEST_VM") == "1"
+KEEP_FLEET = bool(os.environ.get("WARREN_KEEP_FLEET"))
+USES_VM = bool(os.environ.get("WARREN_TEST_VM"))
 FLEET_PREFIX = "site"
 PATIENCE_SECONDS = 400 if USES_VM else 90
 """The time after which a test stops waiting for a condition."""
