@@ -8959,6 +8959,11 @@ class Command(_message.Message):
     SET_PEERING_CATALOG_FIELD_NUMBER: _builtins.int
     SET_PEERING_PROBLEM_FIELD_NUMBER: _builtins.int
     SET_DIALER_CREDENTIAL_FIELD_NUMBER: _builtins.int
+    ACCEPT_INVITATION_FIELD_NUMBER: _builtins.int
+    PUT_INVITATION_FIELD_NUMBER: _builtins.int
+    PUT_PEERING_SPEC_FIELD_NUMBER: _builtins.int
+    REDEEM_INVITATION_FIELD_NUMBER: _builtins.int
+    REMOVE_PEERING_FIELD_NUMBER: _builtins.int
     TRANSACTION_FIELD_NUMBER: _builtins.int
     @_builtins.property
     def create_cluster(self) -> Global___CreateCluster: ...
@@ -9117,6 +9122,16 @@ class Command(_message.Message):
     @_builtins.property
     def set_dialer_credential(self) -> Global___SetDialerCredential: ...
     @_builtins.property
+    def accept_invitation(self) -> Global___AcceptInvitation: ...
+    @_builtins.property
+    def put_invitation(self) -> Global___PutInvitation: ...
+    @_builtins.property
+    def put_peering_spec(self) -> Global___PutPeeringSpec: ...
+    @_builtins.property
+    def redeem_invitation(self) -> Global___RedeemInvitation: ...
+    @_builtins.property
+    def remove_peering(self) -> Global___RemovePeering: ...
+    @_builtins.property
     def transaction(self) -> Global___Transaction: ...
     def __init__(
         self,
@@ -9199,13 +9214,18 @@ class Command(_message.Message):
         set_peering_catalog: Global___SetPeeringCatalog | None = ...,
         set_peering_problem: Global___SetPeeringProblem | None = ...,
         set_dialer_credential: Global___SetDialerCredential | None = ...,
+        accept_invitation: Global___AcceptInvitation | None = ...,
+        put_invitation: Global___PutInvitation | None = ...,
+        put_peering_spec: Global___PutPeeringSpec | None = ...,
+        redeem_invitation: Global___RedeemInvitation | None = ...,
+        remove_peering: Global___RemovePeering | None = ...,
         transaction: Global___Transaction | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["add_join_token", b"add_join_token", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "batch", b"batch", "begin_store_move", b"begin_store_move", "begin_volume_move", b"begin_volume_move", "cancel_volume_move", b"cancel_volume_move", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_service", b"forget_service", "forget_volume", b"forget_volume", "forget_volume_leftover", b"forget_volume_leftover", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_image", b"put_image", "put_node_spec", b"put_node_spec", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "record_analysis", b"record_analysis", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_config", b"remove_config", "remove_image", b"remove_image", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "scale_service", b"scale_service", "set_autoscale_problem", b"set_autoscale_problem", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_dialer_credential", b"set_dialer_credential", "set_edge_problems", b"set_edge_problems", "set_export_numbers", b"set_export_numbers", "set_held_ports", b"set_held_ports", "set_identity_ca", b"set_identity_ca", "set_image_copies", b"set_image_copies", "set_image_pruning", b"set_image_pruning", "set_links", b"set_links", "set_node_conditions", b"set_node_conditions", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_peering_catalog", b"set_peering_catalog", "set_peering_problem", b"set_peering_problem", "set_preemption", b"set_preemption", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "set_volume_move", b"set_volume_move", "start_rollout", b"start_rollout", "start_run", b"start_run", "take_lease", b"take_lease", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["accept_invitation", b"accept_invitation", "add_join_token", b"add_join_token", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "batch", b"batch", "begin_store_move", b"begin_store_move", "begin_volume_move", b"begin_volume_move", "cancel_volume_move", b"cancel_volume_move", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_service", b"forget_service", "forget_volume", b"forget_volume", "forget_volume_leftover", b"forget_volume_leftover", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_image", b"put_image", "put_invitation", b"put_invitation", "put_node_spec", b"put_node_spec", "put_peering_spec", b"put_peering_spec", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "record_analysis", b"record_analysis", "redeem_invitation", b"redeem_invitation", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_config", b"remove_config", "remove_image", b"remove_image", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_peering", b"remove_peering", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "scale_service", b"scale_service", "set_autoscale_problem", b"set_autoscale_problem", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_dialer_credential", b"set_dialer_credential", "set_edge_problems", b"set_edge_problems", "set_export_numbers", b"set_export_numbers", "set_held_ports", b"set_held_ports", "set_identity_ca", b"set_identity_ca", "set_image_copies", b"set_image_copies", "set_image_pruning", b"set_image_pruning", "set_links", b"set_links", "set_node_conditions", b"set_node_conditions", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_peering_catalog", b"set_peering_catalog", "set_peering_problem", b"set_peering_problem", "set_preemption", b"set_preemption", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "set_volume_move", b"set_volume_move", "start_rollout", b"start_rollout", "start_run", b"start_run", "take_lease", b"take_lease", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["add_join_token", b"add_join_token", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "batch", b"batch", "begin_store_move", b"begin_store_move", "begin_volume_move", b"begin_volume_move", "cancel_volume_move", b"cancel_volume_move", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_service", b"forget_service", "forget_volume", b"forget_volume", "forget_volume_leftover", b"forget_volume_leftover", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_image", b"put_image", "put_node_spec", b"put_node_spec", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "record_analysis", b"record_analysis", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_config", b"remove_config", "remove_image", b"remove_image", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "scale_service", b"scale_service", "set_autoscale_problem", b"set_autoscale_problem", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_dialer_credential", b"set_dialer_credential", "set_edge_problems", b"set_edge_problems", "set_export_numbers", b"set_export_numbers", "set_held_ports", b"set_held_ports", "set_identity_ca", b"set_identity_ca", "set_image_copies", b"set_image_copies", "set_image_pruning", b"set_image_pruning", "set_links", b"set_links", "set_node_conditions", b"set_node_conditions", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_peering_catalog", b"set_peering_catalog", "set_peering_problem", b"set_peering_problem", "set_preemption", b"set_preemption", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "set_volume_move", b"set_volume_move", "start_rollout", b"start_rollout", "start_run", b"start_run", "take_lease", b"take_lease", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["accept_invitation", b"accept_invitation", "add_join_token", b"add_join_token", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "batch", b"batch", "begin_store_move", b"begin_store_move", "begin_volume_move", b"begin_volume_move", "cancel_volume_move", b"cancel_volume_move", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_service", b"forget_service", "forget_volume", b"forget_volume", "forget_volume_leftover", b"forget_volume_leftover", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_image", b"put_image", "put_invitation", b"put_invitation", "put_node_spec", b"put_node_spec", "put_peering_spec", b"put_peering_spec", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "record_analysis", b"record_analysis", "redeem_invitation", b"redeem_invitation", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_config", b"remove_config", "remove_image", b"remove_image", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_peering", b"remove_peering", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "scale_service", b"scale_service", "set_autoscale_problem", b"set_autoscale_problem", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_dialer_credential", b"set_dialer_credential", "set_edge_problems", b"set_edge_problems", "set_export_numbers", b"set_export_numbers", "set_held_ports", b"set_held_ports", "set_identity_ca", b"set_identity_ca", "set_image_copies", b"set_image_copies", "set_image_pruning", b"set_image_pruning", "set_links", b"set_links", "set_node_conditions", b"set_node_conditions", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_peering_catalog", b"set_peering_catalog", "set_peering_problem", b"set_peering_problem", "set_preemption", b"set_preemption", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "set_volume_move", b"set_volume_move", "start_rollout", b"start_rollout", "start_run", b"start_run", "take_lease", b"take_lease", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    _WhichOneofReturnType_command: _TypeAlias = _typing.Literal["create_cluster", "put_cluster_spec", "put_service", "remove_service", "forget_service", "add_node", "put_node_spec", "set_node_description", "set_node_status", "set_node_public_key", "remove_node", "create_task", "assign_task", "set_task_desired", "set_task_status", "remove_task", "add_join_token", "remove_join_token", "batch", "withdraw_task", "set_service_vip", "set_node_seen_address", "request_key_rotation", "offer_node_key", "allow_key_switch", "finish_key_rotation", "set_held_ports", "replace_task", "start_rollout", "set_rollout", "record_analysis", "set_secret_keys", "put_secret", "remove_secret", "put_config", "remove_config", "add_secret_key", "reseal_secrets", "put_volume", "remove_volume", "forget_volume", "release_volume", "begin_volume_move", "set_volume_move", "cancel_volume_move", "forget_volume_leftover", "lock_secret_keys", "set_image_pruning", "put_access", "remove_access", "set_ca", "set_identity_ca", "set_preemption", "start_run", "set_calendar", "add_run_tasks", "end_run", "take_lease", "renew_lease", "release_lease", "put_route", "remove_route", "put_certificate", "forget_certificate", "rename_node", "set_edge_problems", "set_node_conditions", "begin_store_move", "scale_service", "set_autoscale_problem", "put_image", "remove_image", "set_image_copies", "set_links", "set_export_numbers", "set_peering_catalog", "set_peering_problem", "set_dialer_credential", "transaction"]  # noqa: Y015
+    _WhichOneofReturnType_command: _TypeAlias = _typing.Literal["create_cluster", "put_cluster_spec", "put_service", "remove_service", "forget_service", "add_node", "put_node_spec", "set_node_description", "set_node_status", "set_node_public_key", "remove_node", "create_task", "assign_task", "set_task_desired", "set_task_status", "remove_task", "add_join_token", "remove_join_token", "batch", "withdraw_task", "set_service_vip", "set_node_seen_address", "request_key_rotation", "offer_node_key", "allow_key_switch", "finish_key_rotation", "set_held_ports", "replace_task", "start_rollout", "set_rollout", "record_analysis", "set_secret_keys", "put_secret", "remove_secret", "put_config", "remove_config", "add_secret_key", "reseal_secrets", "put_volume", "remove_volume", "forget_volume", "release_volume", "begin_volume_move", "set_volume_move", "cancel_volume_move", "forget_volume_leftover", "lock_secret_keys", "set_image_pruning", "put_access", "remove_access", "set_ca", "set_identity_ca", "set_preemption", "start_run", "set_calendar", "add_run_tasks", "end_run", "take_lease", "renew_lease", "release_lease", "put_route", "remove_route", "put_certificate", "forget_certificate", "rename_node", "set_edge_problems", "set_node_conditions", "begin_store_move", "scale_service", "set_autoscale_problem", "put_image", "remove_image", "set_image_copies", "set_links", "set_export_numbers", "set_peering_catalog", "set_peering_problem", "set_dialer_credential", "accept_invitation", "put_invitation", "put_peering_spec", "redeem_invitation", "remove_peering", "transaction"]  # noqa: Y015
     _WhichOneofArgType_command: _TypeAlias = _typing.Literal["command", b"command"]  # noqa: Y015
     def WhichOneof(self, oneof_group: _WhichOneofArgType_command) -> _WhichOneofReturnType_command | None: ...
 
@@ -9289,17 +9309,21 @@ class PeeringSpec(_message.Message):
 
     NAME_FIELD_NUMBER: _builtins.int
     PAUSED_FIELD_NUMBER: _builtins.int
+    MANAGER_ADDRESSES_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     paused: _builtins.bool
+    @_builtins.property
+    def manager_addresses(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
         name: _builtins.str = ...,
         paused: _builtins.bool = ...,
+        manager_addresses: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["name", b"name", "paused", b"paused"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["manager_addresses", b"manager_addresses", "name", b"name", "paused", b"paused"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -9311,7 +9335,9 @@ class Invitation(_message.Message):
 
     SECRET_HASH_FIELD_NUMBER: _builtins.int
     EXPIRES_AT_FIELD_NUMBER: _builtins.int
+    REDEEMED_FIELD_NUMBER: _builtins.int
     secret_hash: _builtins.str
+    redeemed: _builtins.bool
     @_builtins.property
     def expires_at(self) -> _timestamp_pb2.Timestamp: ...
     def __init__(
@@ -9319,10 +9345,11 @@ class Invitation(_message.Message):
         *,
         secret_hash: _builtins.str = ...,
         expires_at: _timestamp_pb2.Timestamp | None = ...,
+        redeemed: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["expires_at", b"expires_at"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["expires_at", b"expires_at", "secret_hash", b"secret_hash"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["expires_at", b"expires_at", "redeemed", b"redeemed", "secret_hash", b"secret_hash"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -9633,13 +9660,14 @@ class Peering(_message.Message):
     PROBLEM_FIELD_NUMBER: _builtins.int
     LINKS_FIELD_NUMBER: _builtins.int
     EXPORT_NUMBERS_FIELD_NUMBER: _builtins.int
-    PROVENANCE_FIELD_NUMBER: _builtins.int
     FREED_NUMBERS_FIELD_NUMBER: _builtins.int
+    RESTORED_FIELD_NUMBER: _builtins.int
     version: _builtins.int
     role: Global___PeeringRole.ValueType
     cluster_id: _builtins.str
     access_id: _builtins.str
     problem: _builtins.str
+    restored: _builtins.bool
     @_builtins.property
     def spec(self) -> Global___PeeringSpec: ...
     @_builtins.property
@@ -9654,8 +9682,6 @@ class Peering(_message.Message):
     def links(self) -> _containers.RepeatedCompositeFieldContainer[Global___Link]: ...
     @_builtins.property
     def export_numbers(self) -> _containers.ScalarMap[_builtins.str, _builtins.int]: ...
-    @_builtins.property
-    def provenance(self) -> Global___Provenance: ...
     @_builtins.property
     def freed_numbers(self) -> _containers.RepeatedScalarFieldContainer[_builtins.int]: ...
     def __init__(
@@ -9673,12 +9699,12 @@ class Peering(_message.Message):
         problem: _builtins.str = ...,
         links: _abc.Iterable[Global___Link] | None = ...,
         export_numbers: _abc.Mapping[_builtins.str, _builtins.int] | None = ...,
-        provenance: Global___Provenance | None = ...,
         freed_numbers: _abc.Iterable[_builtins.int] | None = ...,
+        restored: _builtins.bool = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_catalog", b"_catalog", "_credential", b"_credential", "_invitation", b"_invitation", "_provenance", b"_provenance", "catalog", b"catalog", "created_at", b"created_at", "credential", b"credential", "invitation", b"invitation", "provenance", b"provenance", "spec", b"spec"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_catalog", b"_catalog", "_credential", b"_credential", "_invitation", b"_invitation", "catalog", b"catalog", "created_at", b"created_at", "credential", b"credential", "invitation", b"invitation", "spec", b"spec"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_catalog", b"_catalog", "_credential", b"_credential", "_invitation", b"_invitation", "_provenance", b"_provenance", "access_id", b"access_id", "catalog", b"catalog", "cluster_id", b"cluster_id", "created_at", b"created_at", "credential", b"credential", "export_numbers", b"export_numbers", "freed_numbers", b"freed_numbers", "invitation", b"invitation", "links", b"links", "problem", b"problem", "provenance", b"provenance", "role", b"role", "spec", b"spec", "version", b"version"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_catalog", b"_catalog", "_credential", b"_credential", "_invitation", b"_invitation", "access_id", b"access_id", "catalog", b"catalog", "cluster_id", b"cluster_id", "created_at", b"created_at", "credential", b"credential", "export_numbers", b"export_numbers", "freed_numbers", b"freed_numbers", "invitation", b"invitation", "links", b"links", "problem", b"problem", "restored", b"restored", "role", b"role", "spec", b"spec", "version", b"version"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__catalog: _TypeAlias = _typing.Literal["catalog"]  # noqa: Y015
     _WhichOneofArgType__catalog: _TypeAlias = _typing.Literal["_catalog", b"_catalog"]  # noqa: Y015
@@ -9686,16 +9712,12 @@ class Peering(_message.Message):
     _WhichOneofArgType__credential: _TypeAlias = _typing.Literal["_credential", b"_credential"]  # noqa: Y015
     _WhichOneofReturnType__invitation: _TypeAlias = _typing.Literal["invitation"]  # noqa: Y015
     _WhichOneofArgType__invitation: _TypeAlias = _typing.Literal["_invitation", b"_invitation"]  # noqa: Y015
-    _WhichOneofReturnType__provenance: _TypeAlias = _typing.Literal["provenance"]  # noqa: Y015
-    _WhichOneofArgType__provenance: _TypeAlias = _typing.Literal["_provenance", b"_provenance"]  # noqa: Y015
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__catalog) -> _WhichOneofReturnType__catalog | None: ...
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__credential) -> _WhichOneofReturnType__credential | None: ...
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__invitation) -> _WhichOneofReturnType__invitation | None: ...
-    @_typing.overload
-    def WhichOneof(self, oneof_group: _WhichOneofArgType__provenance) -> _WhichOneofReturnType__provenance | None: ...
 
 Global___Peering: _TypeAlias = Peering  # noqa: Y015
 
@@ -9932,11 +9954,12 @@ class PeeringView(_message.Message):
     LINKS_FIELD_NUMBER: _builtins.int
     EXPORTS_FIELD_NUMBER: _builtins.int
     CATALOG_FIELD_NUMBER: _builtins.int
-    PROVENANCE_FIELD_NUMBER: _builtins.int
+    ACCESS_ID_FIELD_NUMBER: _builtins.int
     version: _builtins.int
     role: Global___PeeringRole.ValueType
     state: Global___PeeringState.ValueType
     cluster_id: _builtins.str
+    access_id: _builtins.str
     @_builtins.property
     def spec(self) -> Global___PeeringSpec: ...
     @_builtins.property
@@ -9953,8 +9976,6 @@ class PeeringView(_message.Message):
     def exports(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
     def catalog(self) -> Global___Catalog: ...
-    @_builtins.property
-    def provenance(self) -> Global___Provenance: ...
     def __init__(
         self,
         *,
@@ -9970,11 +9991,11 @@ class PeeringView(_message.Message):
         links: _abc.Iterable[Global___LinkView] | None = ...,
         exports: _abc.Iterable[_builtins.str] | None = ...,
         catalog: Global___Catalog | None = ...,
-        provenance: Global___Provenance | None = ...,
+        access_id: _builtins.str = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_catalog", b"_catalog", "_heard_at", b"_heard_at", "_invitation_expires_at", b"_invitation_expires_at", "_provenance", b"_provenance", "catalog", b"catalog", "created_at", b"created_at", "heard_at", b"heard_at", "invitation_expires_at", b"invitation_expires_at", "provenance", b"provenance", "spec", b"spec"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_catalog", b"_catalog", "_heard_at", b"_heard_at", "_invitation_expires_at", b"_invitation_expires_at", "catalog", b"catalog", "created_at", b"created_at", "heard_at", b"heard_at", "invitation_expires_at", b"invitation_expires_at", "spec", b"spec"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_catalog", b"_catalog", "_heard_at", b"_heard_at", "_invitation_expires_at", b"_invitation_expires_at", "_provenance", b"_provenance", "catalog", b"catalog", "cluster_id", b"cluster_id", "created_at", b"created_at", "exports", b"exports", "heard_at", b"heard_at", "invitation_expires_at", b"invitation_expires_at", "links", b"links", "problems", b"problems", "provenance", b"provenance", "role", b"role", "spec", b"spec", "state", b"state", "version", b"version"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_catalog", b"_catalog", "_heard_at", b"_heard_at", "_invitation_expires_at", b"_invitation_expires_at", "access_id", b"access_id", "catalog", b"catalog", "cluster_id", b"cluster_id", "created_at", b"created_at", "exports", b"exports", "heard_at", b"heard_at", "invitation_expires_at", b"invitation_expires_at", "links", b"links", "problems", b"problems", "role", b"role", "spec", b"spec", "state", b"state", "version", b"version"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__catalog: _TypeAlias = _typing.Literal["catalog"]  # noqa: Y015
     _WhichOneofArgType__catalog: _TypeAlias = _typing.Literal["_catalog", b"_catalog"]  # noqa: Y015
@@ -9982,16 +10003,12 @@ class PeeringView(_message.Message):
     _WhichOneofArgType__heard_at: _TypeAlias = _typing.Literal["_heard_at", b"_heard_at"]  # noqa: Y015
     _WhichOneofReturnType__invitation_expires_at: _TypeAlias = _typing.Literal["invitation_expires_at"]  # noqa: Y015
     _WhichOneofArgType__invitation_expires_at: _TypeAlias = _typing.Literal["_invitation_expires_at", b"_invitation_expires_at"]  # noqa: Y015
-    _WhichOneofReturnType__provenance: _TypeAlias = _typing.Literal["provenance"]  # noqa: Y015
-    _WhichOneofArgType__provenance: _TypeAlias = _typing.Literal["_provenance", b"_provenance"]  # noqa: Y015
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__catalog) -> _WhichOneofReturnType__catalog | None: ...
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__heard_at) -> _WhichOneofReturnType__heard_at | None: ...
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__invitation_expires_at) -> _WhichOneofReturnType__invitation_expires_at | None: ...
-    @_typing.overload
-    def WhichOneof(self, oneof_group: _WhichOneofArgType__provenance) -> _WhichOneofReturnType__provenance | None: ...
 
 Global___PeeringView: _TypeAlias = PeeringView  # noqa: Y015
 
@@ -10301,6 +10318,183 @@ class SetDialerCredential(_message.Message):
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___SetDialerCredential: _TypeAlias = SetDialerCredential  # noqa: Y015
+
+@_typing.final
+class PeeringChange(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    CHANGED_FIELD_NUMBER: _builtins.int
+    BEFORE_FIELD_NUMBER: _builtins.int
+    AFTER_FIELD_NUMBER: _builtins.int
+    TOKEN_FIELD_NUMBER: _builtins.int
+    changed: _builtins.bool
+    token: _builtins.str
+    @_builtins.property
+    def before(self) -> Global___PeeringView: ...
+    @_builtins.property
+    def after(self) -> Global___PeeringView: ...
+    def __init__(
+        self,
+        *,
+        changed: _builtins.bool = ...,
+        before: Global___PeeringView | None = ...,
+        after: Global___PeeringView | None = ...,
+        token: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_after", b"_after", "_before", b"_before", "after", b"after", "before", b"before"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_after", b"_after", "_before", b"_before", "after", b"after", "before", b"before", "changed", b"changed", "token", b"token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__after: _TypeAlias = _typing.Literal["after"]  # noqa: Y015
+    _WhichOneofArgType__after: _TypeAlias = _typing.Literal["_after", b"_after"]  # noqa: Y015
+    _WhichOneofReturnType__before: _TypeAlias = _typing.Literal["before"]  # noqa: Y015
+    _WhichOneofArgType__before: _TypeAlias = _typing.Literal["_before", b"_before"]  # noqa: Y015
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__after) -> _WhichOneofReturnType__after | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__before) -> _WhichOneofReturnType__before | None: ...
+
+Global___PeeringChange: _TypeAlias = PeeringChange  # noqa: Y015
+
+@_typing.final
+class AcceptInvitation(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NAME_FIELD_NUMBER: _builtins.int
+    CLUSTER_ID_FIELD_NUMBER: _builtins.int
+    ACCESS_ID_FIELD_NUMBER: _builtins.int
+    CREDENTIAL_FIELD_NUMBER: _builtins.int
+    EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
+    NOW_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
+    cluster_id: _builtins.str
+    access_id: _builtins.str
+    expected_version: _builtins.int
+    @_builtins.property
+    def credential(self) -> Global___DialerCredential: ...
+    @_builtins.property
+    def now(self) -> _timestamp_pb2.Timestamp: ...
+    def __init__(
+        self,
+        *,
+        name: _builtins.str = ...,
+        cluster_id: _builtins.str = ...,
+        access_id: _builtins.str = ...,
+        credential: Global___DialerCredential | None = ...,
+        expected_version: _builtins.int = ...,
+        now: _timestamp_pb2.Timestamp | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["credential", b"credential", "now", b"now"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["access_id", b"access_id", "cluster_id", b"cluster_id", "credential", b"credential", "expected_version", b"expected_version", "name", b"name", "now", b"now"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___AcceptInvitation: _TypeAlias = AcceptInvitation  # noqa: Y015
+
+@_typing.final
+class PutInvitation(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SPEC_FIELD_NUMBER: _builtins.int
+    INVITATION_FIELD_NUMBER: _builtins.int
+    EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
+    NOW_FIELD_NUMBER: _builtins.int
+    expected_version: _builtins.int
+    @_builtins.property
+    def spec(self) -> Global___PeeringSpec: ...
+    @_builtins.property
+    def invitation(self) -> Global___Invitation: ...
+    @_builtins.property
+    def now(self) -> _timestamp_pb2.Timestamp: ...
+    def __init__(
+        self,
+        *,
+        spec: Global___PeeringSpec | None = ...,
+        invitation: Global___Invitation | None = ...,
+        expected_version: _builtins.int = ...,
+        now: _timestamp_pb2.Timestamp | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["invitation", b"invitation", "now", b"now", "spec", b"spec"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["expected_version", b"expected_version", "invitation", b"invitation", "now", b"now", "spec", b"spec"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___PutInvitation: _TypeAlias = PutInvitation  # noqa: Y015
+
+@_typing.final
+class PutPeeringSpec(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SPEC_FIELD_NUMBER: _builtins.int
+    EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
+    expected_version: _builtins.int
+    @_builtins.property
+    def spec(self) -> Global___PeeringSpec: ...
+    def __init__(
+        self,
+        *,
+        spec: Global___PeeringSpec | None = ...,
+        expected_version: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["spec", b"spec"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["expected_version", b"expected_version", "spec", b"spec"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___PutPeeringSpec: _TypeAlias = PutPeeringSpec  # noqa: Y015
+
+@_typing.final
+class RedeemInvitation(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NAME_FIELD_NUMBER: _builtins.int
+    CLUSTER_ID_FIELD_NUMBER: _builtins.int
+    ACCESS_ID_FIELD_NUMBER: _builtins.int
+    EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
+    cluster_id: _builtins.str
+    access_id: _builtins.str
+    expected_version: _builtins.int
+    def __init__(
+        self,
+        *,
+        name: _builtins.str = ...,
+        cluster_id: _builtins.str = ...,
+        access_id: _builtins.str = ...,
+        expected_version: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["access_id", b"access_id", "cluster_id", b"cluster_id", "expected_version", b"expected_version", "name", b"name"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___RedeemInvitation: _TypeAlias = RedeemInvitation  # noqa: Y015
+
+@_typing.final
+class RemovePeering(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NAME_FIELD_NUMBER: _builtins.int
+    EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
+    expected_version: _builtins.int
+    def __init__(
+        self,
+        *,
+        name: _builtins.str = ...,
+        expected_version: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["expected_version", b"expected_version", "name", b"name"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___RemovePeering: _TypeAlias = RemovePeering  # noqa: Y015
 
 @_typing.final
 class ScalingStep(_message.Message):

@@ -11,9 +11,8 @@ from enum import Enum
 from typing import Annotated
 
 from warren.model.catalogs import Catalog
-from warren.model.constraints import DNS_LABEL
+from warren.model.constraints import DNS_LABEL, Address
 from warren.model.links import Link, LinkReport, PeeringRole
-from warren.model.provenance import Provenance
 from warren.model.services import Secret
 
 
@@ -25,14 +24,17 @@ class PeeringSpec:
     """The local name of the other cluster."""
     paused: bool = False
     """True if nothing is exchanged with the peer and no link carries traffic."""
+    manager_addresses: tuple[Annotated[str, Address()], ...] = ()
+    """The addresses at which the dialer reaches an acceptor's managers, if not at their own."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Invitation:
-    """An invitation that has not been redeemed. Only the hash of its secret is stored."""
+    """An acceptor's latest invitation. Only the hash of its secret is stored."""
 
     secret_hash: str
     expires_at: datetime
+    redeemed: bool = False
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -63,7 +65,9 @@ class Peering:
     """The ID of the other cluster, or empty until the first invitation has been redeemed."""
     invitation: Invitation | None = None
     access_id: str = ""
-    """On an acceptor, the ID of the credential with which the dialer connects."""
+    """The ID in the dialer's certificates. A redeemed invitation changes it in both clusters."""
+    restored: bool = False
+    """True if the peering was paused by a restore from a backup, and has not been resumed."""
     credential: DialerCredential | None = None
     catalog: Catalog | None = None
     """The last valid catalog from the peer. It stays in effect while the peer is unreachable."""
@@ -75,7 +79,6 @@ class Peering:
     """The number of each service that is exported to the peer. Written by the leader."""
     freed_numbers: tuple[int, ...] = ()
     """The numbers of former exports, in the order of their release. Written by the leader."""
-    provenance: Provenance | None = None
 
 
 class PeeringState(Enum):
@@ -120,7 +123,10 @@ class PeeringView:
     state: PeeringState
     created_at: datetime
     cluster_id: str = ""
+    access_id: str = ""
+    """The ID of the dialer's credential, which is the same in both clusters while it is valid."""
     invitation_expires_at: datetime | None = None
+    """The expiry time of the invitation, or None if there is none or it has been redeemed."""
     heard_at: datetime | None = None
     problems: tuple[str, ...] = ()
     """The reasons why catalogs are not exchanged or links are missing."""
@@ -128,7 +134,17 @@ class PeeringView:
     exports: tuple[str, ...] = ()
     """The local services that are exported to the peer."""
     catalog: Catalog | None = None
-    provenance: Provenance | None = None
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PeeringChange:
+    """The result of a request that changes a peering, or the prediction of a dry run."""
+
+    changed: bool
+    before: PeeringView | None = None
+    after: PeeringView | None = None
+    token: Secret = Secret("")
+    """The invitation token. It is returned only when the invitation is created."""
 
 
 LinkReports = Mapping[str, LinkReport]

@@ -26,6 +26,7 @@ from warren.state.apply import (
     leases,
     links,
     nodes,
+    peerings,
     rollouts,
     routes,
     secrets,
@@ -167,6 +168,16 @@ def _apply(state: ClusterState, command: c.Command) -> ClusterState:  # noqa: C9
             return certificates.delete(state, command)
         case c.SetPeeringCatalog() | c.SetPeeringProblem() | c.SetDialerCredential():
             return catalogs.update(state, command)
+        case c.PutInvitation():
+            return peerings.put_invitation(state, command)
+        case c.RedeemInvitation():
+            return peerings.redeem(state, command)
+        case c.AcceptInvitation():
+            return peerings.accept(state, command)
+        case c.PutPeeringSpec():
+            return peerings.put_spec(state, command)
+        case c.RemovePeering():
+            return peerings.remove(state, command)
         case c.BeginStoreMove():
             return state
         case c.SetCa():

@@ -52,6 +52,11 @@ from warren.state.commands.nodes import SetNodeDescription as SetNodeDescription
 from warren.state.commands.nodes import SetNodePublicKey as SetNodePublicKey
 from warren.state.commands.nodes import SetNodeSeenAddress as SetNodeSeenAddress
 from warren.state.commands.nodes import SetNodeStatus as SetNodeStatus
+from warren.state.commands.peerings import AcceptInvitation as AcceptInvitation
+from warren.state.commands.peerings import PutInvitation as PutInvitation
+from warren.state.commands.peerings import PutPeeringSpec as PutPeeringSpec
+from warren.state.commands.peerings import RedeemInvitation as RedeemInvitation
+from warren.state.commands.peerings import RemovePeering as RemovePeering
 from warren.state.commands.rollouts import RecordAnalysis as RecordAnalysis
 from warren.state.commands.rollouts import SetRollout as SetRollout
 from warren.state.commands.rollouts import StartRollout as StartRollout
@@ -218,5 +223,10 @@ Command = (
     | SetDialerCredential
     | SetPeeringCatalog
     | SetPeeringProblem
+    | AcceptInvitation
+    | PutInvitation
+    | PutPeeringSpec
+    | RedeemInvitation
+    | RemovePeering
     | Transaction
 )
