@@ -195,6 +195,14 @@ class OrNothing:
 
 
 @dataclass(frozen=True, slots=True)
+class OneOrMore:
+    """Marks a list that a manifest may write as a single value. It restricts nothing."""
+
+    def check(self, _value: object) -> str | None:
+        return None
+
+
+@dataclass(frozen=True, slots=True)
 class WithPlaceholders:
     """Accepts text that `other` accepts if each `$(NAME)` in it stands for a digit.
 
@@ -393,6 +401,8 @@ MESH_KEY = Pattern(
     "a WireGuard public key (32 bytes in base64, as printed by wg pubkey)",
 )
 
+ONE_OR_MORE = OneOrMore()
+
 Constraint = (
     Range
     | DurationRange
@@ -406,6 +416,7 @@ Constraint = (
     | Alias
     | NameServer
     | OrNothing
+    | OneOrMore
     | WithPlaceholders
     | ImageName
     | Account

@@ -28,9 +28,10 @@ from typing import (
 
 from warren.model import dependencies, port_forms, typed, units
 from warren.model.clusters import ClusterSpec
-from warren.model.constraints import Constraint
+from warren.model.constraints import ONE_OR_MORE, Constraint
 from warren.model.errors import InvalidInput
 from warren.model.field_docs import FieldDoc, bare_type, is_switch
+from warren.model.imports import ImportSpec
 from warren.model.nodes import NodeSpec
 from warren.model.routes import NamedRoute
 from warren.model.secrets import ConfigSpec, SecretSpec
@@ -103,6 +104,19 @@ def parse_route(data: object) -> tuple[NamedRoute, tuple[str, ...]]:
     return parse(NamedRoute, data, "route")
 
 
+def parse_import(data: object) -> tuple[ImportSpec, tuple[str, ...]]:
+    """Returns the import spec and the keys present in `data`.
+
+    Error paths start with `imports`, because an import often has the name of a service.
+    """
+    return parse(ImportSpec, data, "import", within=("imports",))
+
+
+def key_of(field: str) -> str:
+    """Returns the manifest key of a field. A Python keyword, such as `from`, has a trailing _."""
+    return field.rstrip("_")
+
+
 def check(value: object, given: Container[str], path: Path) -> None:
     """Raises InvalidInput if a field in `given` has a value that a manifest would reject.
 
@@ -110,7 +124,7 @@ def check(value: object, given: Container[str], path: Path) -> None:
     """
     form = Form(omit_defaults=False, secrets=True)
     for name, entry in _plan(type(value)).items():
-        if name in given and (current := getattr(value, entry.field)) is not None:
+        if entry.field in given and (current := getattr(value, entry.field)) is not None:
             entry.read(entry.write(current, form), (*path, name))
 
 
@@ -165,19 +179,22 @@ def unknown_key(key: str, known: tuple[str, ...], path: Path) -> InvalidInput:
     return InvalidInput(f"unknown key ({hint})", path=format_path((*path, key)))
 
 
-def parse(kind: type[T], data: object, noun: str) -> tuple[T, tuple[str, ...]]:
-    """Returns an object of type `kind` and the keys present in `data`.
+def parse(
+    kind: type[T], data: object, noun: str, *, within: Path = ()
+) -> tuple[T, tuple[str, ...]]:
+    """Returns an object of type `kind` and the names of the fields whose keys are in `data`.
 
-    Error paths start with the object's name if it has one, and otherwise with `noun`.
+    Error paths start with `within` and the object's name if it has one, and otherwise with `noun`.
     """
     entries = _mapping(data, (noun,))
     name = entries.get("name")
-    path = (name if isinstance(name, str) and re.fullmatch(r"[a-z0-9-]+", name) else noun,)
+    is_named = isinstance(name, str) and re.fullmatch(r"[a-z0-9-]+", name)
+    path = (*within, str(name)) if is_named else (noun,)
     for key, entry in _plan(kind).items():
         if entry.default is None and not entry.is_switch and entries.get(key) == {}:
             entries[key] = None  # An empty mapping also clears an optional field.
     value = _read_fields(kind, entries, path)
-    return value, tuple(f.name for f in fields(kind) if f.name in entries)  # type: ignore[arg-type]
+    return value, tuple(entry.field for key, entry in _plan(kind).items() if key in entries)
 
 
 def _read_fields(kind: type[T], entries: dict[str, object], path: Path) -> T:
@@ -200,7 +217,7 @@ def _write_fields(value: Any, form: Form, only: Container[str] | None = None) ->
     written = {}
     plan = _plan(type(value))
     for name, entry in plan.items():
-        if only is not None and name not in only:
+        if only is not None and entry.field not in only:
             continue
         current = getattr(value, entry.field)
         if form.omit_defaults and not entry.required and current == entry.default:
@@ -224,8 +241,7 @@ def _plan(kind: type) -> dict[str, _FieldCodec]:
     plan = _plans.get(kind)
     if plan is None:
         hints = get_type_hints(kind, include_extras=True)
-        # A key that is a Python keyword, such as `with`, maps to a field with a trailing _.
-        plan = {f.name.rstrip("_"): _field_codec(f, hints[f.name]) for f in fields(kind)}
+        plan = {key_of(f.name): _field_codec(f, hints[f.name]) for f in fields(kind)}
         _plans[kind] = plan
     return plan
 
@@ -248,6 +264,8 @@ def _codec(hint: Any) -> tuple[Reader, Writer]:
         inner, *notes = get_args(hint)
         constraints = [note for note in notes if not isinstance(note, FieldDoc)]
         read, write = _codec(inner)
+        if ONE_OR_MORE in constraints:
+            read = _one_or_more(read)
         return _constrained(read, constraints), write
     if origin in (Union, types.UnionType):
         (inner,) = (arg for arg in get_args(hint) if arg is not type(None))
@@ -290,6 +308,10 @@ def _constrained(read: Reader, constraints: list[Constraint]) -> Reader:
         return parsed
 
     return read_checked
+
+
+def _one_or_more(read: Reader) -> Reader:
+    return lambda value, path: read([value] if value and isinstance(value, str) else value, path)
 
 
 def _list(read: Reader, write: Writer) -> tuple[Reader, Writer]:

@@ -106,6 +106,10 @@ class ClusterState(Cached):
         """Returns, for each service, the services that list it in `placement.apart_from`."""
         return self._service_index().avoiding
 
+    def exported_to(self, peer: str) -> frozenset[str]:
+        """Returns the services that list the peer in `export_to` and are not being removed."""
+        return self._service_index().by_peer.get(peer, frozenset())
+
     def holder_of_route(self, address: str) -> str:
         """Returns the service that has a route with this host and path, or an empty string."""
         return self._service_index().by_route.get(address, "")

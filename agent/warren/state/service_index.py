@@ -1,4 +1,4 @@
-"""Indexes services by virtual IP, live rollout, anti-affinity, route and published port.
+"""Indexes services by virtual IP, live rollout, anti-affinity, route, published port and peer.
 
 Like the task index, it lives in the state's cache and is updated incrementally, so its cost depends
 on the number of changed services and not on the total.
@@ -31,6 +31,8 @@ class ServiceIndex:
     """The service names by route address (host and path)."""
     by_port: Mapping[str, frozenset[str]] = field(default_factory=dict)
     """The names of the services that use a node port, by its number as text or by `_RANGES`."""
+    by_peer: Mapping[str, frozenset[str]] = field(default_factory=dict)
+    """The names of the services that list a peer in `export_to`, by the peer's name."""
 
     def port_users(self, first: int, last: int) -> frozenset[str]:
         """Returns the services that use one of these ports, and all services that use a range."""
@@ -48,6 +50,7 @@ def advance(before: ServiceIndex, services: Mapping[str, Service]) -> ServiceInd
     autoscaled: dict[str, Service | None] = {}
     avoiding: dict[str, frozenset[str]] = {}
     ports: dict[str, frozenset[str]] = {}
+    peers: dict[str, frozenset[str]] = {}
     removed_routes: dict[str, str | None] = {}
     added_routes: dict[str, str | None] = {}
     for name, old, service in maps.changes(before.services, services):
@@ -65,6 +68,8 @@ def advance(before: ServiceIndex, services: Mapping[str, Service]) -> ServiceInd
             avoiding[other] = names ^ {name}
         for port in _node_ports(old) ^ _node_ports(service):
             ports[port] = ports.get(port, before.by_port.get(port, frozenset())) ^ {name}
+        for peer in _export_to(old) ^ _export_to(service):
+            peers[peer] = peers.get(peer, before.by_peer.get(peer, frozenset())) ^ {name}
     return ServiceIndex(
         services=services,
         by_vip=maps.updated(before.by_vip, removed_vips | added_vips),
@@ -73,6 +78,7 @@ def advance(before: ServiceIndex, services: Mapping[str, Service]) -> ServiceInd
         avoiding=maps.updated(before.avoiding, {k: names or None for k, names in avoiding.items()}),
         by_route=maps.updated(before.by_route, removed_routes | added_routes),
         by_port=maps.updated(before.by_port, {k: names or None for k, names in ports.items()}),
+        by_peer=maps.updated(before.by_peer, {k: names or None for k, names in peers.items()}),
     )
 
 
@@ -93,6 +99,12 @@ def _node_ports(service: Service | None) -> frozenset[str]:
         return frozenset()
     spans = port_spans.of_service(service.spec).values()
     return frozenset(str(span.first) if span.first == span.last else _RANGES for span in spans)
+
+
+def _export_to(service: Service | None) -> frozenset[str]:
+    if service is None or service.removing:
+        return frozenset()
+    return frozenset(service.spec.export_to)
 
 
 def _apart_from(service: Service | None) -> frozenset[str]:

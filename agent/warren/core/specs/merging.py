@@ -90,7 +90,7 @@ def _serialize(
     brief = manifest.to_dict(spec, secrets=secrets, omit_defaults=True, only=briefly)
     full = manifest.to_dict(spec, secrets=secrets, only=set(only) - set(briefly))
     written = {**full, **brief}
-    return {name: written[name] for name in only if name in written}
+    return {name: written[name] for name in map(manifest.key_of, only) if name in written}
 
 
 def _is_empty_element_field(path: tuple[str | int, ...], one: Any, other: Any) -> bool:
