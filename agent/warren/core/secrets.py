@@ -3,7 +3,16 @@
 from collections.abc import Container, Iterable, Iterator
 from dataclasses import replace
 
-from warren.core.specs import file_references, merging, placeholders, security_specs
+from warren.core.federation import files
+from warren.core.specs import (
+    file_references,
+    merging,
+    placeholders,
+    registry_credentials,
+    route_secrets,
+    secret_variable_specs,
+    security_specs,
+)
 from warren.model import manifest
 from warren.model.errors import FailedPrecondition, InvalidInput, NotFound
 from warren.model.secrets import (
@@ -57,6 +66,16 @@ def check_value(kind: FileKind, name: str, value: bytes | None, *, is_new: bool)
     if len(value) > VALUE_BYTES_MAX:
         most = VALUE_BYTES_MAX // 1024
         raise InvalidInput(f"{len(value)} bytes exceeds the limit of {most} KiB", path=path)
+
+
+def check_users(state: ClusterState, kind: FileKind, name: str, value: bytes) -> None:
+    """Raises InvalidInput if a service or a route that would get the value cannot use it."""
+    if kind is FileKind.CONFIG:
+        check_followers(state, name, value)
+        return
+    registry_credentials.check_secret(state, name, value)
+    route_secrets.check_secret(state, name, value)
+    secret_variable_specs.check_secret(state, name, value)
 
 
 def check_followers(state: ClusterState, name: str, data: bytes) -> None:
@@ -167,8 +186,10 @@ def secret_view(state: ClusterState, name: str, uses: FileUses) -> SecretView:
                 services=_names(uses.by_key.get(_key(FileKind.SECRET, name, each.number))),
             )
             for each in found.versions
-        ),
+        )
+        or (SecretVersionView(number=0, created_at=found.created_at, size=0),),
         services=_names(uses.by_name.get((FileKind.SECRET, name))),
+        imported=files.view(state, found),
     )
 
 
@@ -190,8 +211,10 @@ def config_view(state: ClusterState, name: str, uses: FileUses) -> ConfigView:
                 services=_names(uses.by_key.get(_key(FileKind.CONFIG, name, each.number))),
             )
             for each in found.versions
-        ),
+        )
+        or (ConfigVersionView(number=0, created_at=found.created_at, data=b""),),
         services=_names(uses.by_name.get((FileKind.CONFIG, name))),
+        imported=files.view(state, found),
     )
 
 

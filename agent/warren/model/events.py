@@ -55,6 +55,21 @@ class EventKind(Enum):
     IMAGE_REMOVED = "image_removed"
     IMAGE_COPIED = "image_copied"
     IMAGE_COPY_LOST = "image_copy_lost"
+    PEERING_ESTABLISHED = "peering_established"
+    PEERING_CONNECTED = "peering_connected"
+    PEERING_DISCONNECTED = "peering_disconnected"
+    PEERING_PAUSED = "peering_paused"
+    PEERING_RESUMED = "peering_resumed"
+    PEERING_REMOVED = "peering_removed"
+    LINK_UP = "link_up"
+    LINK_DOWN = "link_down"
+    IMPORT_AVAILABLE = "import_available"
+    IMPORT_UNAVAILABLE = "import_unavailable"
+    IMPORT_FAILOVER = "import_failover"
+    IMPORT_FAILBACK = "import_failback"
+    FILE_IMPORTED = "file_imported"
+    FILE_IMPORT_FAILING = "file_import_failing"
+    EXPORT_WITHDRAWN = "export_withdrawn"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

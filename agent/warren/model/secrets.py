@@ -11,7 +11,15 @@ from datetime import datetime, timedelta
 from enum import Enum
 from typing import Annotated
 
-from warren.model.constraints import DNS_LABEL, ONE_LINE, VARIABLE, OrNothing, Pattern, Range
+from warren.model.constraints import (
+    DNS_LABEL,
+    ONE_LINE,
+    ONE_OR_MORE,
+    VARIABLE,
+    OrNothing,
+    Pattern,
+    Range,
+)
 from warren.model.provenance import Provenance
 
 VALUE_BYTES_MAX = 500 * 1024
@@ -93,7 +101,7 @@ class SecretSpec:
     labels: Mapping[str, str] = field(default_factory=dict)
     keep_versions: Annotated[int, Range(1, 100)] = KEEP_VERSIONS
     """The number of recent versions to retain, in addition to any that a service may still need."""
-    export_to: tuple[Annotated[str, DNS_LABEL], ...] = ()
+    export_to: Annotated[tuple[Annotated[str, DNS_LABEL], ...], ONE_OR_MORE] = ()
     """The peered clusters that may import the secret."""
     from_: Annotated[str, OrNothing(DNS_LABEL)] = ""
     """The peered cluster that writes the secret's versions, or empty if users do."""
@@ -108,12 +116,50 @@ class ConfigSpec:
     name: Annotated[str, DNS_LABEL]
     labels: Mapping[str, str] = field(default_factory=dict)
     keep_versions: Annotated[int, Range(1, 100)] = KEEP_VERSIONS
-    export_to: tuple[Annotated[str, DNS_LABEL], ...] = ()
+    export_to: Annotated[tuple[Annotated[str, DNS_LABEL], ...], ONE_OR_MORE] = ()
     """The peered clusters that may import the config."""
     from_: Annotated[str, OrNothing(DNS_LABEL)] = ""
     """The peered cluster that writes the config's versions, or empty if users do."""
     delay: timedelta = timedelta()
     """The time that a new version from that cluster waits before it is stored."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class FileImport:
+    """The progress of a secret or config that is imported from a peer. Written by the leader."""
+
+    revision: str = ""
+    """The peer's revision whose value is the latest version."""
+    pending: str = ""
+    """The peer's current revision, while it has not been stored."""
+    seen_at: datetime | None = None
+    """The time at which `pending` was first seen, and from which `delay` counts."""
+    outdated_since: datetime | None = None
+    """The time since which any revision has been pending."""
+    problem: str = ""
+    """The reason why the last attempt to store `pending` failed."""
+
+
+class FileImportState(Enum):
+    """Summarizes an imported secret or config."""
+
+    CURRENT = "current"
+    PENDING = "pending"
+    """The peer has a new version, which waits for `delay` or is being transferred."""
+    FAILING = "failing"
+    """The peer has a new version that cannot be transferred or stored."""
+    UNAVAILABLE = "unavailable"
+    """The peer does not export it, or the peering is missing or paused."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class FileImportView:
+    """The status of an imported secret or config, as users see it."""
+
+    state: FileImportState
+    message: str
+    due_at: datetime | None = None
+    """The time at which the delay of the pending version ends."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -150,13 +196,19 @@ class VersionedSecret:
     created_at: datetime
     updated_at: datetime
     versions: tuple[SecretVersion, ...]
-    """The versions, sorted by number. There is at least one."""
+    """The versions, sorted by number. Only an imported secret has none, until the first arrives."""
     provenance: Provenance | None = None
+    imported: FileImport | None = None
 
     @property
     def newest(self) -> SecretVersion:
         """The latest version, which is used unless another one is specified."""
         return self.versions[-1]
+
+    @property
+    def newest_number(self) -> int:
+        """The number of the latest version, or 0 if there is none yet."""
+        return self.versions[-1].number if self.versions else 0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -178,11 +230,17 @@ class VersionedConfig:
     updated_at: datetime
     versions: tuple[ConfigVersion, ...]
     provenance: Provenance | None = None
+    imported: FileImport | None = None
 
     @property
     def newest(self) -> ConfigVersion:
         """The latest version, which is used unless another one is specified."""
         return self.versions[-1]
+
+    @property
+    def newest_number(self) -> int:
+        """The number of the latest version, or 0 if there is none yet."""
+        return self.versions[-1].number if self.versions else 0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

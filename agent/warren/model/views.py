@@ -11,7 +11,7 @@ from warren.model.autoscaling import AutoscaleStatus
 from warren.model.clusters import CaPhase, ClusterSpec
 from warren.model.nodes import Node, NodeMesh, NodeRole, NodeState
 from warren.model.rollouts import Pin, Rollout, Strategy
-from warren.model.secrets import ConfigSpec, KeyLock, SecretSpec
+from warren.model.secrets import ConfigSpec, FileImportView, KeyLock, SecretSpec
 from warren.model.services import Bytes, Revision, Run, Service, ServiceMode, ServiceSpec
 from warren.model.stores import StoreView
 from warren.model.tasks import Task
@@ -486,9 +486,12 @@ class SecretView:
     created_at: datetime
     updated_at: datetime
     versions: tuple[SecretVersionView, ...]
-    """The versions, sorted by number, so the latest is last."""
+    """The versions, sorted by number, so the latest is last. An imported secret has an empty
+    version 0 until its first value arrives.
+    """
     services: tuple[str, ...] = ()
     """The services that need the secret. It cannot be removed while there are any."""
+    imported: FileImportView | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -545,6 +548,7 @@ class ConfigView:
     updated_at: datetime
     versions: tuple[ConfigVersionView, ...]
     services: tuple[str, ...] = ()
+    imported: FileImportView | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -560,6 +564,7 @@ class SecretApplied:
     """The number of the latest version."""
     rollouts: Mapping[str, str] = field(default_factory=dict)
     """The IDs of the rollouts that the new version starts, by service."""
+    warnings: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -575,6 +580,7 @@ class ConfigApplied:
     rollouts: Mapping[str, str] = field(default_factory=dict)
     data_before: bytes = field(default=b"", repr=False)
     data_after: bytes = field(default=b"", repr=False)
+    warnings: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

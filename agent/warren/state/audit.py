@@ -150,7 +150,7 @@ def _changed_fields(old: Any, new: Any) -> list[str]:
         if getattr(old.spec, field.name) != getattr(new.spec, field.name)
     ]
     is_versioned = isinstance(new, VersionedSecret | VersionedConfig)
-    if is_versioned and old.newest.number != new.newest.number:
+    if is_versioned and old.newest_number != new.newest_number:
         names.append("value")
     return names
 

@@ -175,7 +175,7 @@ def _files(state: ClusterState) -> Iterator[str]:
             numbers = [each.number for each in found.versions]
             if found.spec.name != name:
                 yield f"{kind.value} {found.spec.name} is stored as {name}"
-            if not numbers or numbers != sorted(set(numbers)):
+            if not (numbers or found.spec.from_) or numbers != sorted(set(numbers)):
                 yield f"{kind.value} {name} has versions {numbers}"
     if (keys := state.secret_keys) is not None:
         for each in keys.keys:

@@ -109,7 +109,7 @@ def attribute_to_cluster(before: Service, after: Service, now: datetime) -> Serv
 def _declared(found: Any) -> object:
     """Returns the user-declared part of an object."""
     if isinstance(found, VersionedSecret | VersionedConfig):
-        return found.spec, found.newest.number
+        return found.spec, found.newest_number
     return found.spec
 
 

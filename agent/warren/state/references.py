@@ -81,7 +81,7 @@ def follows(reference: Reference, name: str) -> bool:
 def newest_number(state: ClusterState, kind: FileKind, name: str) -> int:
     """Returns the number of the latest version, or 0 if there is none."""
     found = stored(state, kind).get(name)
-    return found.newest.number if found is not None else 0
+    return found.newest_number if found is not None else 0
 
 
 def version(state: ClusterState, key: FileKey) -> object | None:
@@ -97,7 +97,22 @@ def missing(state: ClusterState, template: TaskTemplate) -> str:
         if name not in state.secrets:
             return f"secret {name}"
     keys = map(key_of, all_of(template))
-    return next((str(key) for key in keys if version(state, key) is None), "")
+    absent = (key for key in keys if version(state, key) is None)
+    return next((str(key) for key in absent if not _is_awaited(state, key)), "")
+
+
+def awaited(state: ClusterState, template: TaskTemplate) -> tuple[FileKey, ...]:
+    """Returns the first versions of imported files that the template needs and that are missing."""
+    if not (template.secrets or template.configs or template.sidecars or template.registry_secret):
+        return ()
+    pulls = (FileKey(kind=FileKind.SECRET, name=name, number=1) for name in pull_secrets(template))
+    keys = dict.fromkeys((*map(key_of, all_of(template)), *pulls))
+    return tuple(key for key in keys if _is_awaited(state, key))
+
+
+def _is_awaited(state: ClusterState, key: FileKey) -> bool:
+    found = stored(state, key.kind).get(key.name)
+    return key.number == 1 and found is not None and not found.versions
 
 
 def users(state: ClusterState, kind: FileKind, name: str) -> tuple[str, ...]:

@@ -223,6 +223,7 @@ FIELDS_SINCE: Mapping[tuple[type, str], int] = {
     **{(ClusterSpec, name): 6 for name in ("link_network", "border_port")},
     **{(SecretSpec, name): 6 for name in ("export_to", "from_", "delay")},
     **{(ConfigSpec, name): 6 for name in ("export_to", "from_", "delay")},
+    **{(kind, "imported"): 6 for kind in (VersionedSecret, VersionedConfig)},
 }
 """The version of each field added after its type. It applies only to non-default values."""
 VALUES_SINCE: Mapping[Enum, int] = {RouteTls.PASSTHROUGH: 6, RouteProtocol.HTTPS: 6}

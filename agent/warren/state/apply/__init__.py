@@ -198,6 +198,8 @@ def _apply(state: ClusterState, command: c.Command) -> ClusterState:  # noqa: C9
             return secrets.put(state, command)
         case c.RemoveSecret() | c.RemoveConfig():
             return secrets.remove(state, command)
+        case c.SetFileImport():
+            return secrets.set_import(state, command)
         case c.PutVolume():
             return volumes.put(state, command)
         case c.RemoveVolume():

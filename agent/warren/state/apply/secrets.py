@@ -2,7 +2,8 @@
 
 These invariants hold:
 - A version is immutable, and its number is never reused.
-- Everything that a service's spec refers to exists, and cannot be removed while it is needed.
+- Everything that a service's spec refers to exists, and cannot be removed while it is needed. The
+  exception is version 1 of an imported secret or config, for which a service may wait.
 - A new version and the rollouts that it triggers are applied in one step.
 """
 
@@ -38,15 +39,15 @@ def put(state: ClusterState, command: Put) -> ClusterState:
     name = command.spec.name
     before = references.stored(state, kind).get(name)
     expect_version(before, command.expected_version, f"{kind.value} {name}")
-    numbers = [each.number for each in before.versions] if before is not None else [0]
+    newest = references.newest_number(state, kind, name)
     if command.value is None:
-        if before is None:
+        if not newest and not command.spec.from_:
             raise Rejection("InvalidInput", f"new {kind.value} {name} has no value")
-    elif command.value.number != numbers[-1] + 1:
+    elif command.value.number != newest + 1:
         number = command.value.number
         raise Rejection(
             "Conflict",
-            f"{kind.value} {name}: version {number} does not follow version {numbers[-1]}",
+            f"{kind.value} {name}: version {number} does not follow version {newest}",
         )
     state = _with_object(state, _updated_object(before, command, state.index))
     if command.value is not None:
@@ -68,6 +69,14 @@ def remove(state: ClusterState, command: Remove) -> ClusterState:
     if kind is FileKind.SECRET:
         return replace(state, secrets=maps.without(state.secrets, name))
     return replace(state, configs=maps.without(state.configs, name))
+
+
+def set_import(state: ClusterState, command: c.SetFileImport) -> ClusterState:
+    """Records the progress of an imported secret or config."""
+    noun = command.kind.value
+    before = existing(references.stored(state, command.kind), command.name, noun)
+    expect_version(before, command.expected_version, f"{noun} {command.name}")
+    return _with_object(state, replace(before, imported=command.progress))
 
 
 def add_key(state: ClusterState, command: c.AddSecretKey) -> ClusterState:
@@ -172,6 +181,8 @@ def _repinned(reference: R, key: FileKey) -> R:
 def _updated_object(before: Versioned | None, command: Put, index: int) -> Versioned:
     created_at = before.created_at if before is not None else command.now
     provenance = before.provenance if before is not None else None
+    has_same_writer = before is not None and before.spec.from_ == command.spec.from_
+    imported = before.imported if before is not None and has_same_writer else None
     if isinstance(command, c.PutSecret):
         secrets = before.versions if isinstance(before, VersionedSecret) else ()
         return VersionedSecret(
@@ -181,6 +192,7 @@ def _updated_object(before: Versioned | None, command: Put, index: int) -> Versi
             updated_at=command.now,
             versions=secrets if command.value is None else (*secrets, command.value),
             provenance=provenance,
+            imported=imported,
         )
     configs = before.versions if isinstance(before, VersionedConfig) else ()
     return VersionedConfig(
@@ -190,6 +202,7 @@ def _updated_object(before: Versioned | None, command: Put, index: int) -> Versi
         updated_at=command.now,
         versions=configs if command.value is None else (*configs, command.value),
         provenance=provenance,
+        imported=imported,
     )
 
 

@@ -71,6 +71,7 @@ from warren.state.commands.secrets import RemoveConfig as RemoveConfig
 from warren.state.commands.secrets import RemoveSecret as RemoveSecret
 from warren.state.commands.secrets import ResealedSecret as ResealedSecret
 from warren.state.commands.secrets import ResealSecrets as ResealSecrets
+from warren.state.commands.secrets import SetFileImport as SetFileImport
 from warren.state.commands.secrets import SetSecretKeys as SetSecretKeys
 from warren.state.commands.services import ForgetService as ForgetService
 from warren.state.commands.services import PutService as PutService
@@ -192,6 +193,7 @@ Command = (
     | CancelVolumeMove
     | ForgetVolumeLeftover
     | LockSecretKeys
+    | SetFileImport
     | SetImagePruning
     | PutAccess
     | RemoveAccess

@@ -6,6 +6,8 @@ from datetime import datetime
 from warren.model.secrets import (
     ConfigSpec,
     ConfigVersion,
+    FileImport,
+    FileKind,
     KeyEncryptionKey,
     KeyLock,
     SecretKeys,
@@ -126,3 +128,17 @@ class RemoveConfig:
 
     name: str
     expected_version: int = 0
+
+
+@since(6)
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SetFileImport:
+    """Records the progress of an imported secret or config. Proposed by the leader.
+
+    It does not change the object's version, because the user has changed nothing.
+    """
+
+    kind: FileKind
+    name: str
+    expected_version: int
+    progress: FileImport
