@@ -14,6 +14,7 @@ from enum import Enum
 DEFAULT_LINK_NETWORK = "10.94.0.0/15"
 DEFAULT_BORDER_PORT = 51821
 BORDER_NODES_MAX = 2
+BLOCK_PREFIX = 24
 BORDER_NUMBER = 1
 """The position of the border node's address in its half of a block."""
 EXPORT_NUMBERS = range(2, 127)

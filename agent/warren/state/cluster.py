@@ -122,6 +122,10 @@ class ClusterState(Cached):
         """Returns the nodes with the manager role, sorted by name."""
         return self._node_index().managers
 
+    def border_nodes(self) -> tuple[Node, ...]:
+        """Returns the border nodes, sorted by name."""
+        return self._node_index().border
+
     def ready_node_ids(self) -> frozenset[str]:
         """Returns the IDs of the ready nodes."""
         return self._node_index().ready

@@ -1,4 +1,4 @@
-"""Indexes nodes by name, by the manager role and by readiness.
+"""Indexes nodes by name, by the manager role, by the border setting and by readiness.
 
 Like the task index, it lives in the state's cache and is updated incrementally, so its cost depends
 on the number of changed nodes and not on the total.
@@ -19,6 +19,8 @@ class NodeIndex:
     by_name: Mapping[str, Node] = field(default_factory=dict)
     managers: tuple[Node, ...] = ()
     """The nodes with the manager role, sorted by name."""
+    border: tuple[Node, ...] = ()
+    """The border nodes, sorted by name."""
     ready: frozenset[str] = frozenset()
     """The IDs of the ready nodes."""
     offering: int = 0
@@ -32,6 +34,7 @@ def advance(before: NodeIndex, nodes: Mapping[str, Node]) -> NodeIndex:
     removed: dict[str, Node | None] = {}
     added: dict[str, Node | None] = {}
     managers = {node.id: node for node in before.managers}
+    border = {node.id: node for node in before.border}
     toggled: list[str] = []
     offering = before.offering
     for node_id, old, node in maps.changes(before.nodes, nodes):
@@ -40,16 +43,20 @@ def advance(before: NodeIndex, nodes: Mapping[str, Node]) -> NodeIndex:
         if old is not None:
             removed[old.spec.name] = None
             managers.pop(old.id, None)
+            border.pop(old.id, None)
             offering -= bool(old.mesh.next_public_key)
         if node is not None:
             added[node.spec.name] = node
             offering += bool(node.mesh.next_public_key)
             if NodeRole.MANAGER in node.spec.roles:
                 managers[node.id] = node
+            if node.spec.border:
+                border[node.id] = node
     return NodeIndex(
         nodes=nodes,
         by_name=maps.updated(before.by_name, removed | added),
         managers=tuple(sorted(managers.values(), key=lambda node: node.spec.name)),
+        border=tuple(sorted(border.values(), key=lambda node: node.spec.name)),
         ready=before.ready.symmetric_difference(toggled) if toggled else before.ready,
         offering=offering,
     )
