@@ -8,9 +8,11 @@ and `assignment_deltas.py` turns the difference into a delta.
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from itertools import chain
 
 from warren.core import index
 from warren.core.cluster import mesh
+from warren.core.federation import border_tables
 from warren.core.images import copies
 from warren.core.index import TaskIndex
 from warren.core.placement import eligibility
@@ -26,6 +28,7 @@ from warren.model.assignments import (
 from warren.model.clusters import ClusterSpec
 from warren.model.edges import EdgeTable
 from warren.model.errors import NotFound
+from warren.model.links import BorderTable
 from warren.model.nodes import Node, NodeState
 from warren.model.pushed_images import ImageSource
 from warren.model.services import NetworkMode, Service
@@ -47,6 +50,7 @@ class Assignments:
     mtu: int = 0
     references: network_policy.ReferenceCounts = field(default_factory=dict)
     edges: EdgeTables = EdgeTables()
+    borders: border_tables.BorderTables = field(default_factory=dict)
 
     @property
     def state(self) -> ClusterState:
@@ -97,6 +101,7 @@ class Assignments:
             labels=node.spec.labels,
             edge=EdgeTable(thumbprint=self.edge.thumbprint) if node.spec.edge else None,
             images=self.images_of(node_id),
+            border=self.borders.get(node_id, BorderTable()) if node.spec.border else None,
         )
 
     def images_of(self, node_id: str) -> tuple[ImageSource, ...]:
@@ -152,7 +157,7 @@ def advance(before: Assignments, state: ClusterState) -> Assignments:
         services = _with_traffic(services, state, name, own, references)
     edges = edge_tables.advance(before.edges, state)
     changed = replace(before, tasks=tasks, services=services, references=references, edges=edges)
-    if old.nodes is state.nodes and old.cluster is state.cluster:
+    if old.nodes is state.nodes and old.cluster is state.cluster and old.peerings is state.peerings:
         return changed
     return _with_nodes(changed, old)
 
@@ -307,7 +312,7 @@ def endpoint(
 
 
 def _with_nodes(assignments: Assignments, old: ClusterState) -> Assignments:
-    """Updates the peers, managers and MTU, which were computed for `old`.
+    """Updates the peers, border tables, managers and MTU, which were computed for `old`.
 
     Unchanged ones keep their object identity.
     """
@@ -317,15 +322,21 @@ def _with_nodes(assignments: Assignments, old: ClusterState) -> Assignments:
     spec = state.cluster.spec
     peers: dict[str, Peer | None] = {}
     is_same_mtu = old.cluster is state.cluster
-    for node_id, was, node in maps.changes(old.nodes, state.nodes):
-        peer = mesh.peer(node) if node is not None else None
+    borders = assignments.borders
+    if old.peerings is not state.peerings:
+        borders = border_tables.build(state.peerings, borders)
+    relinked = maps.changed_keys(assignments.borders, borders)
+    for node_id in chain(maps.changed_keys(old.nodes, state.nodes), relinked):
+        node, blocks = state.nodes.get(node_id), border_tables.blocks(borders.get(node_id))
+        peer = mesh.peer(node, blocks) if node is not None else None
         if peer != assignments.peers.get(node_id):
             peers[node_id] = peer
-        is_same_mtu &= _underlay_mtu(was) == _underlay_mtu(node)
+        is_same_mtu &= _underlay_mtu(old.nodes.get(node_id)) == _underlay_mtu(node)
     managers = tuple(manager_address(spec, node) for node in state.managers())
     return replace(
         assignments,
         peers=maps.updated(assignments.peers, peers),
+        borders=borders,
         managers=assignments.managers if managers == assignments.managers else managers,
         mtu=assignments.mtu if is_same_mtu else mesh.mtu(spec, state.nodes.values()),
     )

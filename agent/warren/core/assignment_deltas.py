@@ -39,6 +39,7 @@ def affected_nodes(sent: Assignments, newest: Assignments) -> frozenset[str] | N
         if before is None or image is None or before.holders != image.holders:
             return None
     found = set(maps.changed_keys(sent.tasks.tasks_on, newest.tasks.tasks_on))
+    found.update(maps.changed_keys(sent.borders, newest.borders))
     changed = maps.changed_keys(old.nodes, state.nodes)
     found.update(each for each in changed if not _have_same_node_settings(sent, newest, each))
     for _, was, volume in maps.changes(old.volumes, state.volumes):
@@ -149,6 +150,7 @@ def _changed_settings(sent: Assignments, newest: Assignments, node_id: str) -> A
         _have_same_node_settings(sent, newest, node_id)
         and _have_same_cluster_settings(sent, newest)
         and _have_same_images(sent, newest, node_id)
+        and sent.borders.get(node_id) is newest.borders.get(node_id)
     ):
         return None
     after = newest.settings(node_id)

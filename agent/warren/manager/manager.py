@@ -18,6 +18,7 @@ from warren.manager.api import ca, identities
 from warren.manager.api.command_streams import StreamRelays
 from warren.manager.context import ManagerContext
 from warren.manager.event_log import EventLog
+from warren.manager.federation.link_keeper import LinkKeeper
 from warren.manager.gateway.gateway import Gateway
 from warren.manager.handlers import api_handlers, session_handlers
 from warren.manager.leader.analysis import AnalysisLoop
@@ -111,6 +112,7 @@ class Manager:
             VolumeRemover(context, sessions).run,
             image_keeper.run,
             IngressMonitor(context, sessions).run,
+            LinkKeeper(context, sessions).run,
             IsolationMonitor(context, liveness, self._forwarder.member).run,
             lambda: remove_demoted(context),
             lambda: ca.run_rotation(context, sessions),

@@ -43,8 +43,8 @@ def mtu(spec: ClusterSpec, nodes: Iterable[Node]) -> int:
     return max(MTU_MIN, min(MTU_MAX, *known)) if known else 0
 
 
-def peer(node: Node) -> Peer:
-    """Returns the node as a mesh peer of the other nodes."""
+def peer(node: Node, networks: tuple[str, ...] = ()) -> Peer:
+    """Returns the node as a mesh peer of the other nodes. `networks` are its links' blocks."""
     mesh = node.mesh
     host, _, port = mesh.endpoint.rpartition(":")
     seen = mesh.seen_address
@@ -58,6 +58,7 @@ def peer(node: Node) -> Peer:
         next_public_key=mesh.next_public_key,
         switching=mesh.switching,
         seen_endpoint=f"{seen}:{port}" if seen and seen != host else "",
+        networks=networks,
     )
 
 
