@@ -921,6 +921,7 @@ class _ObjectKindEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_ObjectKind
     OBJECT_KIND_ROUTE: _ObjectKind.ValueType  # 5
     OBJECT_KIND_NODE: _ObjectKind.ValueType  # 6
     OBJECT_KIND_CLUSTER: _ObjectKind.ValueType  # 7
+    OBJECT_KIND_IMPORT: _ObjectKind.ValueType  # 8
 
 class ObjectKind(_ObjectKind, metaclass=_ObjectKindEnumTypeWrapper):
     """---------------------------------------------------------------- provenance (model/provenance.py)"""
@@ -933,6 +934,7 @@ OBJECT_KIND_VOLUME: ObjectKind.ValueType  # 4
 OBJECT_KIND_ROUTE: ObjectKind.ValueType  # 5
 OBJECT_KIND_NODE: ObjectKind.ValueType  # 6
 OBJECT_KIND_CLUSTER: ObjectKind.ValueType  # 7
+OBJECT_KIND_IMPORT: ObjectKind.ValueType  # 8
 Global___ObjectKind: _TypeAlias = ObjectKind  # noqa: Y015
 
 class _CertificateState:
@@ -6658,6 +6660,55 @@ class RemoveRoute(_message.Message):
 Global___RemoveRoute: _TypeAlias = RemoveRoute  # noqa: Y015
 
 @_typing.final
+class PutImport(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SPEC_FIELD_NUMBER: _builtins.int
+    EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
+    NOW_FIELD_NUMBER: _builtins.int
+    expected_version: _builtins.int
+    @_builtins.property
+    def spec(self) -> Global___ImportSpec: ...
+    @_builtins.property
+    def now(self) -> _timestamp_pb2.Timestamp: ...
+    def __init__(
+        self,
+        *,
+        spec: Global___ImportSpec | None = ...,
+        expected_version: _builtins.int = ...,
+        now: _timestamp_pb2.Timestamp | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["now", b"now", "spec", b"spec"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["expected_version", b"expected_version", "now", b"now", "spec", b"spec"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___PutImport: _TypeAlias = PutImport  # noqa: Y015
+
+@_typing.final
+class RemoveImport(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NAME_FIELD_NUMBER: _builtins.int
+    EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
+    expected_version: _builtins.int
+    def __init__(
+        self,
+        *,
+        name: _builtins.str = ...,
+        expected_version: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["expected_version", b"expected_version", "name", b"name"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___RemoveImport: _TypeAlias = RemoveImport  # noqa: Y015
+
+@_typing.final
 class SetEdgeProblems(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -9012,6 +9063,8 @@ class Command(_message.Message):
     RELEASE_LEASE_FIELD_NUMBER: _builtins.int
     PUT_ROUTE_FIELD_NUMBER: _builtins.int
     REMOVE_ROUTE_FIELD_NUMBER: _builtins.int
+    PUT_IMPORT_FIELD_NUMBER: _builtins.int
+    REMOVE_IMPORT_FIELD_NUMBER: _builtins.int
     PUT_CERTIFICATE_FIELD_NUMBER: _builtins.int
     FORGET_CERTIFICATE_FIELD_NUMBER: _builtins.int
     RENAME_NODE_FIELD_NUMBER: _builtins.int
@@ -9160,6 +9213,10 @@ class Command(_message.Message):
     @_builtins.property
     def remove_route(self) -> Global___RemoveRoute: ...
     @_builtins.property
+    def put_import(self) -> Global___PutImport: ...
+    @_builtins.property
+    def remove_import(self) -> Global___RemoveImport: ...
+    @_builtins.property
     def put_certificate(self) -> Global___PutCertificate: ...
     @_builtins.property
     def forget_certificate(self) -> Global___ForgetCertificate: ...
@@ -9270,6 +9327,8 @@ class Command(_message.Message):
         release_lease: Global___ReleaseLease | None = ...,
         put_route: Global___PutRoute | None = ...,
         remove_route: Global___RemoveRoute | None = ...,
+        put_import: Global___PutImport | None = ...,
+        remove_import: Global___RemoveImport | None = ...,
         put_certificate: Global___PutCertificate | None = ...,
         forget_certificate: Global___ForgetCertificate | None = ...,
         rename_node: Global___RenameNode | None = ...,
@@ -9294,11 +9353,11 @@ class Command(_message.Message):
         set_file_import: Global___SetFileImport | None = ...,
         transaction: Global___Transaction | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["accept_invitation", b"accept_invitation", "add_join_token", b"add_join_token", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "batch", b"batch", "begin_store_move", b"begin_store_move", "begin_volume_move", b"begin_volume_move", "cancel_volume_move", b"cancel_volume_move", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_service", b"forget_service", "forget_volume", b"forget_volume", "forget_volume_leftover", b"forget_volume_leftover", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_image", b"put_image", "put_invitation", b"put_invitation", "put_node_spec", b"put_node_spec", "put_peering_spec", b"put_peering_spec", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "record_analysis", b"record_analysis", "redeem_invitation", b"redeem_invitation", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_config", b"remove_config", "remove_image", b"remove_image", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_peering", b"remove_peering", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "scale_service", b"scale_service", "set_autoscale_problem", b"set_autoscale_problem", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_dialer_credential", b"set_dialer_credential", "set_edge_problems", b"set_edge_problems", "set_export_numbers", b"set_export_numbers", "set_file_import", b"set_file_import", "set_held_ports", b"set_held_ports", "set_identity_ca", b"set_identity_ca", "set_image_copies", b"set_image_copies", "set_image_pruning", b"set_image_pruning", "set_links", b"set_links", "set_node_conditions", b"set_node_conditions", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_peering_catalog", b"set_peering_catalog", "set_peering_problem", b"set_peering_problem", "set_preemption", b"set_preemption", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "set_volume_move", b"set_volume_move", "start_rollout", b"start_rollout", "start_run", b"start_run", "take_lease", b"take_lease", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["accept_invitation", b"accept_invitation", "add_join_token", b"add_join_token", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "batch", b"batch", "begin_store_move", b"begin_store_move", "begin_volume_move", b"begin_volume_move", "cancel_volume_move", b"cancel_volume_move", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_service", b"forget_service", "forget_volume", b"forget_volume", "forget_volume_leftover", b"forget_volume_leftover", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_image", b"put_image", "put_import", b"put_import", "put_invitation", b"put_invitation", "put_node_spec", b"put_node_spec", "put_peering_spec", b"put_peering_spec", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "record_analysis", b"record_analysis", "redeem_invitation", b"redeem_invitation", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_config", b"remove_config", "remove_image", b"remove_image", "remove_import", b"remove_import", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_peering", b"remove_peering", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "scale_service", b"scale_service", "set_autoscale_problem", b"set_autoscale_problem", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_dialer_credential", b"set_dialer_credential", "set_edge_problems", b"set_edge_problems", "set_export_numbers", b"set_export_numbers", "set_file_import", b"set_file_import", "set_held_ports", b"set_held_ports", "set_identity_ca", b"set_identity_ca", "set_image_copies", b"set_image_copies", "set_image_pruning", b"set_image_pruning", "set_links", b"set_links", "set_node_conditions", b"set_node_conditions", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_peering_catalog", b"set_peering_catalog", "set_peering_problem", b"set_peering_problem", "set_preemption", b"set_preemption", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "set_volume_move", b"set_volume_move", "start_rollout", b"start_rollout", "start_run", b"start_run", "take_lease", b"take_lease", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["accept_invitation", b"accept_invitation", "add_join_token", b"add_join_token", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "batch", b"batch", "begin_store_move", b"begin_store_move", "begin_volume_move", b"begin_volume_move", "cancel_volume_move", b"cancel_volume_move", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_service", b"forget_service", "forget_volume", b"forget_volume", "forget_volume_leftover", b"forget_volume_leftover", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_image", b"put_image", "put_invitation", b"put_invitation", "put_node_spec", b"put_node_spec", "put_peering_spec", b"put_peering_spec", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "record_analysis", b"record_analysis", "redeem_invitation", b"redeem_invitation", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_config", b"remove_config", "remove_image", b"remove_image", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_peering", b"remove_peering", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "scale_service", b"scale_service", "set_autoscale_problem", b"set_autoscale_problem", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_dialer_credential", b"set_dialer_credential", "set_edge_problems", b"set_edge_problems", "set_export_numbers", b"set_export_numbers", "set_file_import", b"set_file_import", "set_held_ports", b"set_held_ports", "set_identity_ca", b"set_identity_ca", "set_image_copies", b"set_image_copies", "set_image_pruning", b"set_image_pruning", "set_links", b"set_links", "set_node_conditions", b"set_node_conditions", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_peering_catalog", b"set_peering_catalog", "set_peering_problem", b"set_peering_problem", "set_preemption", b"set_preemption", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "set_volume_move", b"set_volume_move", "start_rollout", b"start_rollout", "start_run", b"start_run", "take_lease", b"take_lease", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["accept_invitation", b"accept_invitation", "add_join_token", b"add_join_token", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "batch", b"batch", "begin_store_move", b"begin_store_move", "begin_volume_move", b"begin_volume_move", "cancel_volume_move", b"cancel_volume_move", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_service", b"forget_service", "forget_volume", b"forget_volume", "forget_volume_leftover", b"forget_volume_leftover", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_image", b"put_image", "put_import", b"put_import", "put_invitation", b"put_invitation", "put_node_spec", b"put_node_spec", "put_peering_spec", b"put_peering_spec", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "record_analysis", b"record_analysis", "redeem_invitation", b"redeem_invitation", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_config", b"remove_config", "remove_image", b"remove_image", "remove_import", b"remove_import", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_peering", b"remove_peering", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "scale_service", b"scale_service", "set_autoscale_problem", b"set_autoscale_problem", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_dialer_credential", b"set_dialer_credential", "set_edge_problems", b"set_edge_problems", "set_export_numbers", b"set_export_numbers", "set_file_import", b"set_file_import", "set_held_ports", b"set_held_ports", "set_identity_ca", b"set_identity_ca", "set_image_copies", b"set_image_copies", "set_image_pruning", b"set_image_pruning", "set_links", b"set_links", "set_node_conditions", b"set_node_conditions", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_peering_catalog", b"set_peering_catalog", "set_peering_problem", b"set_peering_problem", "set_preemption", b"set_preemption", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "set_volume_move", b"set_volume_move", "start_rollout", b"start_rollout", "start_run", b"start_run", "take_lease", b"take_lease", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    _WhichOneofReturnType_command: _TypeAlias = _typing.Literal["create_cluster", "put_cluster_spec", "put_service", "remove_service", "forget_service", "add_node", "put_node_spec", "set_node_description", "set_node_status", "set_node_public_key", "remove_node", "create_task", "assign_task", "set_task_desired", "set_task_status", "remove_task", "add_join_token", "remove_join_token", "batch", "withdraw_task", "set_service_vip", "set_node_seen_address", "request_key_rotation", "offer_node_key", "allow_key_switch", "finish_key_rotation", "set_held_ports", "replace_task", "start_rollout", "set_rollout", "record_analysis", "set_secret_keys", "put_secret", "remove_secret", "put_config", "remove_config", "add_secret_key", "reseal_secrets", "put_volume", "remove_volume", "forget_volume", "release_volume", "begin_volume_move", "set_volume_move", "cancel_volume_move", "forget_volume_leftover", "lock_secret_keys", "set_image_pruning", "put_access", "remove_access", "set_ca", "set_identity_ca", "set_preemption", "start_run", "set_calendar", "add_run_tasks", "end_run", "take_lease", "renew_lease", "release_lease", "put_route", "remove_route", "put_certificate", "forget_certificate", "rename_node", "set_edge_problems", "set_node_conditions", "begin_store_move", "scale_service", "set_autoscale_problem", "put_image", "remove_image", "set_image_copies", "set_links", "set_export_numbers", "set_peering_catalog", "set_peering_problem", "set_dialer_credential", "accept_invitation", "put_invitation", "put_peering_spec", "redeem_invitation", "remove_peering", "set_file_import", "transaction"]  # noqa: Y015
+    _WhichOneofReturnType_command: _TypeAlias = _typing.Literal["create_cluster", "put_cluster_spec", "put_service", "remove_service", "forget_service", "add_node", "put_node_spec", "set_node_description", "set_node_status", "set_node_public_key", "remove_node", "create_task", "assign_task", "set_task_desired", "set_task_status", "remove_task", "add_join_token", "remove_join_token", "batch", "withdraw_task", "set_service_vip", "set_node_seen_address", "request_key_rotation", "offer_node_key", "allow_key_switch", "finish_key_rotation", "set_held_ports", "replace_task", "start_rollout", "set_rollout", "record_analysis", "set_secret_keys", "put_secret", "remove_secret", "put_config", "remove_config", "add_secret_key", "reseal_secrets", "put_volume", "remove_volume", "forget_volume", "release_volume", "begin_volume_move", "set_volume_move", "cancel_volume_move", "forget_volume_leftover", "lock_secret_keys", "set_image_pruning", "put_access", "remove_access", "set_ca", "set_identity_ca", "set_preemption", "start_run", "set_calendar", "add_run_tasks", "end_run", "take_lease", "renew_lease", "release_lease", "put_route", "remove_route", "put_import", "remove_import", "put_certificate", "forget_certificate", "rename_node", "set_edge_problems", "set_node_conditions", "begin_store_move", "scale_service", "set_autoscale_problem", "put_image", "remove_image", "set_image_copies", "set_links", "set_export_numbers", "set_peering_catalog", "set_peering_problem", "set_dialer_credential", "accept_invitation", "put_invitation", "put_peering_spec", "redeem_invitation", "remove_peering", "set_file_import", "transaction"]  # noqa: Y015
     _WhichOneofArgType_command: _TypeAlias = _typing.Literal["command", b"command"]  # noqa: Y015
     def WhichOneof(self, oneof_group: _WhichOneofArgType_command) -> _WhichOneofReturnType_command | None: ...
 
@@ -14142,6 +14201,198 @@ class DeleteRouteResponse(_message.Message):
 Global___DeleteRouteResponse: _TypeAlias = DeleteRouteResponse  # noqa: Y015
 
 @_typing.final
+class ApplyImportRequest(_message.Message):
+    """With `foresee`, a dry run accepts a `share` whose local service does not exist yet."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SPEC_FIELD_NUMBER: _builtins.int
+    FIELDS_FIELD_NUMBER: _builtins.int
+    EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
+    DRY_RUN_FIELD_NUMBER: _builtins.int
+    FORESEE_FIELD_NUMBER: _builtins.int
+    expected_version: _builtins.int
+    dry_run: _builtins.bool
+    foresee: _builtins.bool
+    @_builtins.property
+    def spec(self) -> Global___ImportSpec: ...
+    @_builtins.property
+    def fields(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    def __init__(
+        self,
+        *,
+        spec: Global___ImportSpec | None = ...,
+        fields: _abc.Iterable[_builtins.str] | None = ...,
+        expected_version: _builtins.int = ...,
+        dry_run: _builtins.bool = ...,
+        foresee: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["spec", b"spec"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "expected_version", b"expected_version", "fields", b"fields", "foresee", b"foresee", "spec", b"spec"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ApplyImportRequest: _TypeAlias = ApplyImportRequest  # noqa: Y015
+
+@_typing.final
+class ImportApplied(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    CHANGED_FIELD_NUMBER: _builtins.int
+    BEFORE_FIELD_NUMBER: _builtins.int
+    AFTER_FIELD_NUMBER: _builtins.int
+    VIEW_FIELD_NUMBER: _builtins.int
+    CHANGES_FIELD_NUMBER: _builtins.int
+    VERSION_FIELD_NUMBER: _builtins.int
+    PLAN_FIELD_NUMBER: _builtins.int
+    WARNINGS_FIELD_NUMBER: _builtins.int
+    changed: _builtins.bool
+    version: _builtins.int
+    @_builtins.property
+    def before(self) -> Global___ImportSpec: ...
+    @_builtins.property
+    def after(self) -> Global___ImportSpec: ...
+    @_builtins.property
+    def view(self) -> Global___ImportView: ...
+    @_builtins.property
+    def changes(self) -> _containers.RepeatedCompositeFieldContainer[Global___Change]: ...
+    @_builtins.property
+    def plan(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def warnings(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    def __init__(
+        self,
+        *,
+        changed: _builtins.bool = ...,
+        before: Global___ImportSpec | None = ...,
+        after: Global___ImportSpec | None = ...,
+        view: Global___ImportView | None = ...,
+        changes: _abc.Iterable[Global___Change] | None = ...,
+        version: _builtins.int = ...,
+        plan: _abc.Iterable[_builtins.str] | None = ...,
+        warnings: _abc.Iterable[_builtins.str] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_before", b"_before", "after", b"after", "before", b"before", "view", b"view"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_before", b"_before", "after", b"after", "before", b"before", "changed", b"changed", "changes", b"changes", "plan", b"plan", "version", b"version", "view", b"view", "warnings", b"warnings"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__before: _TypeAlias = _typing.Literal["before"]  # noqa: Y015
+    _WhichOneofArgType__before: _TypeAlias = _typing.Literal["_before", b"_before"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__before) -> _WhichOneofReturnType__before | None: ...
+
+Global___ImportApplied: _TypeAlias = ImportApplied  # noqa: Y015
+
+@_typing.final
+class GetImportRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NAME_FIELD_NUMBER: _builtins.int
+    STALE_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
+    stale: _builtins.bool
+    def __init__(
+        self,
+        *,
+        name: _builtins.str = ...,
+        stale: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["name", b"name", "stale", b"stale"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___GetImportRequest: _TypeAlias = GetImportRequest  # noqa: Y015
+
+@_typing.final
+class ListImportsRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    STALE_FIELD_NUMBER: _builtins.int
+    stale: _builtins.bool
+    def __init__(
+        self,
+        *,
+        stale: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["stale", b"stale"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ListImportsRequest: _TypeAlias = ListImportsRequest  # noqa: Y015
+
+@_typing.final
+class ListImportsResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    IMPORTS_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def imports(self) -> _containers.RepeatedCompositeFieldContainer[Global___ImportView]: ...
+    def __init__(
+        self,
+        *,
+        imports: _abc.Iterable[Global___ImportView] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["imports", b"imports"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ListImportsResponse: _TypeAlias = ListImportsResponse  # noqa: Y015
+
+@_typing.final
+class DeleteImportRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NAME_FIELD_NUMBER: _builtins.int
+    EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
+    DRY_RUN_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
+    expected_version: _builtins.int
+    dry_run: _builtins.bool
+    def __init__(
+        self,
+        *,
+        name: _builtins.str = ...,
+        expected_version: _builtins.int = ...,
+        dry_run: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "expected_version", b"expected_version", "name", b"name"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___DeleteImportRequest: _TypeAlias = DeleteImportRequest  # noqa: Y015
+
+@_typing.final
+class DeleteImportResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    CHANGED_FIELD_NUMBER: _builtins.int
+    PLAN_FIELD_NUMBER: _builtins.int
+    changed: _builtins.bool
+    @_builtins.property
+    def plan(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    def __init__(
+        self,
+        *,
+        changed: _builtins.bool = ...,
+        plan: _abc.Iterable[_builtins.str] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["changed", b"changed", "plan", b"plan"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___DeleteImportResponse: _TypeAlias = DeleteImportResponse  # noqa: Y015
+
+@_typing.final
 class GetVolumeRequest(_message.Message):
     """With `usage`, nodes report the size of their volumes. A node that responds late is omitted."""
 
@@ -15446,6 +15697,7 @@ class ApplyDeclarationRequest(_message.Message):
     DRY_RUN_FIELD_NUMBER: _builtins.int
     PRUNE_KEYS_FIELD_NUMBER: _builtins.int
     FORGET_KEYS_FIELD_NUMBER: _builtins.int
+    IMPORTS_FIELD_NUMBER: _builtins.int
     owner: _builtins.str
     prune: _builtins.bool
     prune_volumes: _builtins.bool
@@ -15468,6 +15720,8 @@ class ApplyDeclarationRequest(_message.Message):
     def services(self) -> _containers.RepeatedCompositeFieldContainer[Global___ApplyServiceRequest]: ...
     @_builtins.property
     def routes(self) -> _containers.RepeatedCompositeFieldContainer[Global___ApplyRouteRequest]: ...
+    @_builtins.property
+    def imports(self) -> _containers.RepeatedCompositeFieldContainer[Global___ApplyImportRequest]: ...
     def __init__(
         self,
         *,
@@ -15486,10 +15740,11 @@ class ApplyDeclarationRequest(_message.Message):
         dry_run: _builtins.bool = ...,
         prune_keys: _builtins.bool = ...,
         forget_keys: _builtins.bool = ...,
+        imports: _abc.Iterable[Global___ApplyImportRequest] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_cluster", b"_cluster", "cluster", b"cluster"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_cluster", b"_cluster", "allow_empty", b"allow_empty", "cluster", b"cluster", "configs", b"configs", "dry_run", b"dry_run", "forget_keys", b"forget_keys", "nodes", b"nodes", "owner", b"owner", "prune", b"prune", "prune_keys", b"prune_keys", "prune_volumes", b"prune_volumes", "routes", b"routes", "secrets", b"secrets", "services", b"services", "take_over", b"take_over", "volumes", b"volumes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_cluster", b"_cluster", "allow_empty", b"allow_empty", "cluster", b"cluster", "configs", b"configs", "dry_run", b"dry_run", "forget_keys", b"forget_keys", "imports", b"imports", "nodes", b"nodes", "owner", b"owner", "prune", b"prune", "prune_keys", b"prune_keys", "prune_volumes", b"prune_volumes", "routes", b"routes", "secrets", b"secrets", "services", b"services", "take_over", b"take_over", "volumes", b"volumes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__cluster: _TypeAlias = _typing.Literal["cluster"]  # noqa: Y015
     _WhichOneofArgType__cluster: _TypeAlias = _typing.Literal["_cluster", b"_cluster"]  # noqa: Y015
@@ -15509,11 +15764,14 @@ class PrunedObject(_message.Message):
     LATER_FIELD_NUMBER: _builtins.int
     STAYS_FIELD_NUMBER: _builtins.int
     VERSION_FIELD_NUMBER: _builtins.int
+    PLAN_FIELD_NUMBER: _builtins.int
     later: _builtins.bool
     stays: _builtins.str
     version: _builtins.int
     @_builtins.property
     def key(self) -> Global___ObjectKey: ...
+    @_builtins.property
+    def plan(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -15521,10 +15779,11 @@ class PrunedObject(_message.Message):
         later: _builtins.bool = ...,
         stays: _builtins.str = ...,
         version: _builtins.int = ...,
+        plan: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["key", b"key"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["key", b"key", "later", b"later", "stays", b"stays", "version", b"version"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["key", b"key", "later", b"later", "plan", b"plan", "stays", b"stays", "version", b"version"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -15570,6 +15829,7 @@ class DeclarationApplied(_message.Message):
     PRUNED_FIELD_NUMBER: _builtins.int
     PROVENANCES_FIELD_NUMBER: _builtins.int
     UNDECLARED_KEYS_FIELD_NUMBER: _builtins.int
+    IMPORTS_FIELD_NUMBER: _builtins.int
     changed: _builtins.bool
     @_builtins.property
     def secrets(self) -> _containers.RepeatedCompositeFieldContainer[Global___SecretApplied]: ...
@@ -15593,6 +15853,8 @@ class DeclarationApplied(_message.Message):
     def undeclared_keys(self) -> _containers.RepeatedCompositeFieldContainer[Global___ManifestKeys]:
         """Keys that the owner declared earlier, that this request omits, and that keep their values."""
 
+    @_builtins.property
+    def imports(self) -> _containers.RepeatedCompositeFieldContainer[Global___ImportApplied]: ...
     def __init__(
         self,
         *,
@@ -15607,10 +15869,11 @@ class DeclarationApplied(_message.Message):
         pruned: _abc.Iterable[Global___PrunedObject] | None = ...,
         provenances: _abc.Mapping[_builtins.str, Global___Provenance] | None = ...,
         undeclared_keys: _abc.Iterable[Global___ManifestKeys] | None = ...,
+        imports: _abc.Iterable[Global___ImportApplied] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_cluster", b"_cluster", "cluster", b"cluster"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_cluster", b"_cluster", "changed", b"changed", "cluster", b"cluster", "configs", b"configs", "nodes", b"nodes", "provenances", b"provenances", "pruned", b"pruned", "routes", b"routes", "secrets", b"secrets", "services", b"services", "undeclared_keys", b"undeclared_keys", "volumes", b"volumes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_cluster", b"_cluster", "changed", b"changed", "cluster", b"cluster", "configs", b"configs", "imports", b"imports", "nodes", b"nodes", "provenances", b"provenances", "pruned", b"pruned", "routes", b"routes", "secrets", b"secrets", "services", b"services", "undeclared_keys", b"undeclared_keys", "volumes", b"volumes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__cluster: _TypeAlias = _typing.Literal["cluster"]  # noqa: Y015
     _WhichOneofArgType__cluster: _TypeAlias = _typing.Literal["_cluster", b"_cluster"]  # noqa: Y015

@@ -249,6 +249,26 @@ class ControlStub:
                 request_serializer=warren_dot_api_dot_warren__pb2.DeleteRouteRequest.SerializeToString,
                 response_deserializer=warren_dot_api_dot_warren__pb2.DeleteRouteResponse.FromString,
                 _registered_method=True)
+        self.ApplyImport = channel.unary_unary(
+                '/warren.v1.Control/ApplyImport',
+                request_serializer=warren_dot_api_dot_warren__pb2.ApplyImportRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.ImportApplied.FromString,
+                _registered_method=True)
+        self.GetImport = channel.unary_unary(
+                '/warren.v1.Control/GetImport',
+                request_serializer=warren_dot_api_dot_warren__pb2.GetImportRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.ImportView.FromString,
+                _registered_method=True)
+        self.ListImports = channel.unary_unary(
+                '/warren.v1.Control/ListImports',
+                request_serializer=warren_dot_api_dot_warren__pb2.ListImportsRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.ListImportsResponse.FromString,
+                _registered_method=True)
+        self.DeleteImport = channel.unary_unary(
+                '/warren.v1.Control/DeleteImport',
+                request_serializer=warren_dot_api_dot_warren__pb2.DeleteImportRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.DeleteImportResponse.FromString,
+                _registered_method=True)
         self.ApplyNode = channel.unary_unary(
                 '/warren.v1.Control/ApplyNode',
                 request_serializer=warren_dot_api_dot_warren__pb2.ApplyNodeRequest.SerializeToString,
@@ -763,6 +783,30 @@ class ControlServicer:
         raise NotImplementedError('Method not implemented!')
 
     def DeleteRoute(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ApplyImport(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def GetImport(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ListImports(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def DeleteImport(self, request, context):
         """Missing associated documentation comment in .proto file."""
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -1296,6 +1340,26 @@ def add_ControlServicer_to_server(servicer, server):
                     servicer.DeleteRoute,
                     request_deserializer=warren_dot_api_dot_warren__pb2.DeleteRouteRequest.FromString,
                     response_serializer=warren_dot_api_dot_warren__pb2.DeleteRouteResponse.SerializeToString,
+            ),
+            'ApplyImport': grpc.unary_unary_rpc_method_handler(
+                    servicer.ApplyImport,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.ApplyImportRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.ImportApplied.SerializeToString,
+            ),
+            'GetImport': grpc.unary_unary_rpc_method_handler(
+                    servicer.GetImport,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.GetImportRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.ImportView.SerializeToString,
+            ),
+            'ListImports': grpc.unary_unary_rpc_method_handler(
+                    servicer.ListImports,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.ListImportsRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.ListImportsResponse.SerializeToString,
+            ),
+            'DeleteImport': grpc.unary_unary_rpc_method_handler(
+                    servicer.DeleteImport,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.DeleteImportRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.DeleteImportResponse.SerializeToString,
             ),
             'ApplyNode': grpc.unary_unary_rpc_method_handler(
                     servicer.ApplyNode,
@@ -2709,6 +2773,114 @@ class Control:
             '/warren.v1.Control/DeleteRoute',
             warren_dot_api_dot_warren__pb2.DeleteRouteRequest.SerializeToString,
             warren_dot_api_dot_warren__pb2.DeleteRouteResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ApplyImport(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/ApplyImport',
+            warren_dot_api_dot_warren__pb2.ApplyImportRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.ImportApplied.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def GetImport(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/GetImport',
+            warren_dot_api_dot_warren__pb2.GetImportRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.ImportView.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ListImports(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/ListImports',
+            warren_dot_api_dot_warren__pb2.ListImportsRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.ListImportsResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def DeleteImport(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/DeleteImport',
+            warren_dot_api_dot_warren__pb2.DeleteImportRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.DeleteImportResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -84,6 +84,10 @@ class ControlStub:
     GetRoute: _grpc.UnaryUnaryMultiCallable[_warren_pb2.GetRouteRequest, _warren_pb2.RouteView]
     ListRoutes: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ListRoutesRequest, _warren_pb2.ListRoutesResponse]
     DeleteRoute: _grpc.UnaryUnaryMultiCallable[_warren_pb2.DeleteRouteRequest, _warren_pb2.DeleteRouteResponse]
+    ApplyImport: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ApplyImportRequest, _warren_pb2.ImportApplied]
+    GetImport: _grpc.UnaryUnaryMultiCallable[_warren_pb2.GetImportRequest, _warren_pb2.ImportView]
+    ListImports: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ListImportsRequest, _warren_pb2.ListImportsResponse]
+    DeleteImport: _grpc.UnaryUnaryMultiCallable[_warren_pb2.DeleteImportRequest, _warren_pb2.DeleteImportResponse]
     ApplyNode: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ApplyNodeRequest, _warren_pb2.ApplyNodeResponse]
     GetNode: _grpc.UnaryUnaryMultiCallable[_warren_pb2.GetNodeRequest, _warren_pb2.NodeView]
     ListNodes: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ListNodesRequest, _warren_pb2.ListNodesResponse]
@@ -202,6 +206,10 @@ class ControlAsyncStub(ControlStub):
     GetRoute: _aio.UnaryUnaryMultiCallable[_warren_pb2.GetRouteRequest, _warren_pb2.RouteView]  # type: ignore[assignment]
     ListRoutes: _aio.UnaryUnaryMultiCallable[_warren_pb2.ListRoutesRequest, _warren_pb2.ListRoutesResponse]  # type: ignore[assignment]
     DeleteRoute: _aio.UnaryUnaryMultiCallable[_warren_pb2.DeleteRouteRequest, _warren_pb2.DeleteRouteResponse]  # type: ignore[assignment]
+    ApplyImport: _aio.UnaryUnaryMultiCallable[_warren_pb2.ApplyImportRequest, _warren_pb2.ImportApplied]  # type: ignore[assignment]
+    GetImport: _aio.UnaryUnaryMultiCallable[_warren_pb2.GetImportRequest, _warren_pb2.ImportView]  # type: ignore[assignment]
+    ListImports: _aio.UnaryUnaryMultiCallable[_warren_pb2.ListImportsRequest, _warren_pb2.ListImportsResponse]  # type: ignore[assignment]
+    DeleteImport: _aio.UnaryUnaryMultiCallable[_warren_pb2.DeleteImportRequest, _warren_pb2.DeleteImportResponse]  # type: ignore[assignment]
     ApplyNode: _aio.UnaryUnaryMultiCallable[_warren_pb2.ApplyNodeRequest, _warren_pb2.ApplyNodeResponse]  # type: ignore[assignment]
     GetNode: _aio.UnaryUnaryMultiCallable[_warren_pb2.GetNodeRequest, _warren_pb2.NodeView]  # type: ignore[assignment]
     ListNodes: _aio.UnaryUnaryMultiCallable[_warren_pb2.ListNodesRequest, _warren_pb2.ListNodesResponse]  # type: ignore[assignment]
@@ -575,6 +583,34 @@ class ControlServicer(metaclass=_abc_1.ABCMeta):
         request: _warren_pb2.DeleteRouteRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_warren_pb2.DeleteRouteResponse, _abc.Awaitable[_warren_pb2.DeleteRouteResponse]]: ...
+
+    @_abc_1.abstractmethod
+    def ApplyImport(
+        self,
+        request: _warren_pb2.ApplyImportRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.ImportApplied, _abc.Awaitable[_warren_pb2.ImportApplied]]: ...
+
+    @_abc_1.abstractmethod
+    def GetImport(
+        self,
+        request: _warren_pb2.GetImportRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.ImportView, _abc.Awaitable[_warren_pb2.ImportView]]: ...
+
+    @_abc_1.abstractmethod
+    def ListImports(
+        self,
+        request: _warren_pb2.ListImportsRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.ListImportsResponse, _abc.Awaitable[_warren_pb2.ListImportsResponse]]: ...
+
+    @_abc_1.abstractmethod
+    def DeleteImport(
+        self,
+        request: _warren_pb2.DeleteImportRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.DeleteImportResponse, _abc.Awaitable[_warren_pb2.DeleteImportResponse]]: ...
 
     @_abc_1.abstractmethod
     def ApplyNode(

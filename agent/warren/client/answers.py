@@ -9,6 +9,7 @@ from datetime import datetime
 
 from warren.model.clusters import ClusterSpec
 from warren.model.declarations import PrunedObject
+from warren.model.imports import ImportApplied
 from warren.model.leases import LeaseView
 from warren.model.nodes import NodeSpec, PinnedService
 from warren.model.provenance import ManifestKeys, Provenance
@@ -65,6 +66,7 @@ class DeclarationApplied:
     cluster: ClusterApplied | None = None
     services: tuple[ServiceApplied, ...] = ()
     routes: tuple[RouteApplied, ...] = ()
+    imports: tuple[ImportApplied, ...] = ()
     pruned: tuple[PrunedObject, ...] = ()
     provenances: Mapping[str, Provenance] = field(default_factory=dict)
     """The provenance of the objects that already existed, with keys such as `service web`."""

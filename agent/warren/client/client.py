@@ -25,6 +25,7 @@ from warren.client.connection import Connection, ConnectionOptions, resolve
 from warren.client.declaration_calls import DeclarationCalls
 from warren.client.identity_calls import IdentityCalls
 from warren.client.image_calls import ImageCalls
+from warren.client.import_calls import ImportCalls
 from warren.client.job_calls import JobCalls
 from warren.client.lease_calls import LeaseCalls
 from warren.client.node_calls import NodeCalls
@@ -93,6 +94,7 @@ class Client(
     JobCalls,
     SecretCalls,
     RouteCalls,
+    ImportCalls,
     VolumeCalls,
     ImageCalls,
     PushedImageCalls,

@@ -25,6 +25,7 @@ from warren.manager.api.declarations import DeclarationsApi, ResourceApis
 from warren.manager.api.events import EventsApi
 from warren.manager.api.identities import IdentitiesApi
 from warren.manager.api.images import ImagesApi
+from warren.manager.api.imports import ImportsApi
 from warren.manager.api.jobs import JobsApi
 from warren.manager.api.leases import LeasesApi
 from warren.manager.api.members import MembersApi, QueryMember, query_unavailable
@@ -94,6 +95,7 @@ def api_handlers(
             context, convergence, ImageInspector(sessions, context.now), autoscale_status
         ),
         routes=RoutesApi(context, sessions),
+        imports=ImportsApi(context),
     )
     apis = (
         parts.secrets,
@@ -103,6 +105,7 @@ def api_handlers(
         parts.cluster,
         parts.services,
         parts.routes,
+        parts.imports,
         AccessesApi(context),
         AuditApi(context),
         AutolockApi(context, query_member, unlock_member),

@@ -108,6 +108,8 @@ class PrunedObject:
     """True if a later request removes the object, once it is no longer in use."""
     stays: str = ""
     """The reason why the object is not removed."""
+    plan: tuple[str, ...] = ()
+    """The effects of the removal on imports and on peers, one line each."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -8,8 +8,9 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Annotated
 
-from warren.model.constraints import DNS_LABEL, Caller, OrNothing, Range
+from warren.model.constraints import DNS_LABEL, ONE_OR_MORE, Caller, OrNothing, Range
 from warren.model.provenance import Provenance
+from warren.model.views import Change
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -17,7 +18,7 @@ class ImportSpec:
     """The settings of an import. Written by users only."""
 
     name: Annotated[str, DNS_LABEL]
-    from_: tuple[Annotated[str, DNS_LABEL], ...] = ()
+    from_: Annotated[tuple[Annotated[str, DNS_LABEL], ...], ONE_OR_MORE] = ()
     """The peers in order of preference. The first with a ready task and a link gets all traffic."""
     service: Annotated[str, OrNothing(DNS_LABEL)] = ""
     """The name of the service in the peers, if it differs from `name`."""
@@ -76,3 +77,27 @@ class ImportView:
     """The status of each peer, in the order of `spec.from_`."""
     warnings: tuple[str, ...] = ()
     provenance: Provenance | None = None
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ImportApplied:
+    """The result of applying an import, or of a dry run."""
+
+    changed: bool
+    before: ImportSpec | None
+    after: ImportSpec
+    view: ImportView
+    """The import as the change leaves it."""
+    changes: tuple[Change, ...] = ()
+    version: int = 0
+    plan: tuple[str, ...] = ()
+    """The status of each peer, one line each, also if nothing changes."""
+    warnings: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ImportDeleted:
+    """The result of deleting an import. `changed` is False if it did not exist."""
+
+    changed: bool
+    plan: tuple[str, ...] = ()

@@ -23,6 +23,7 @@ class ObjectKind(Enum):
     ROUTE = "route"
     NODE = "node"
     CLUSTER = "cluster"
+    IMPORT = "import"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -25,6 +25,7 @@ from warren.model.constraints import (
     DNS_NAME,
     HOST_NAME,
     ONE_LINE,
+    ONE_OR_MORE,
     STACK,
     VARIABLE,
     Account,
@@ -482,6 +483,7 @@ class ServiceSpec(TaskTemplate):
     ] = None
     export_to: Annotated[
         tuple[Annotated[str, DNS_LABEL], ...],
+        ONE_OR_MORE,
         FieldDoc("the peered clusters that may call the service, by peering name", since="0.2.0"),
     ] = ()
 

@@ -31,6 +31,7 @@ _ACTIONS: Mapping[type, tuple[str, str, str]] = {
     c.PutImage: ("pushed", "image", "reference"),
     c.RemoveImage: ("removed", "image", "reference"),
     c.RemoveRoute: ("removed", "route", "name"),
+    c.RemoveImport: ("removed", "import", "name"),
     c.AddNode: ("joined", "node", "node.spec.name"),
     c.RenameNode: ("renamed", "node", "node_id"),
     c.RemoveNode: ("removed", "node", "node_id"),

@@ -113,6 +113,11 @@ def _addresses(state: ClusterState) -> Iterator[str]:
             yield f"services {owner} and {name} have address {service.vip}"
         if not _is_in_network(service.vip, pool):
             yield f"service {name} has address {service.vip}, which is not in {pool}"
+    for name, imported in sorted(state.imports.items()):
+        if (owner := owners.setdefault(imported.vip, name)) != name:
+            yield f"import {name} has address {imported.vip}, which belongs to {owner}"
+        if name in state.services and state.services[name].vip != imported.vip:
+            yield f"import {name} and service {name} have different addresses"
 
 
 @lru_cache

@@ -22,6 +22,7 @@ STATE_FIELDS: Mapping[ObjectKind, str] = {
     ObjectKind.CONFIG: "configs",
     ObjectKind.VOLUME: "volumes",
     ObjectKind.ROUTE: "routes",
+    ObjectKind.IMPORT: "imports",
     ObjectKind.NODE: "nodes",
 }
 """The `ClusterState` field that holds each kind of object. The cluster itself is in no mapping."""
@@ -48,6 +49,8 @@ def target_of(command: c.Command) -> ObjectKey | None:
             return ObjectKey(kind=ObjectKind.VOLUME, name=command.name)
         case c.PutRoute():
             return ObjectKey(kind=ObjectKind.ROUTE, name=command.spec.name)
+        case c.PutImport():
+            return ObjectKey(kind=ObjectKind.IMPORT, name=command.spec.name)
         case c.PutNodeSpec():
             return ObjectKey(kind=ObjectKind.NODE, name=command.node_id)
         case c.PutClusterSpec():

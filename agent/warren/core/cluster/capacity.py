@@ -1,7 +1,7 @@
 """Measures how full the cluster's networks are, and says what to do before they run out.
 
-Every node uses one mesh address and one task subnet, and every service one virtual IP, so the usage
-follows from the numbers of nodes and services.
+Every node uses one mesh address and one task subnet, and every name of a service or import one
+virtual IP, so the usage follows from their numbers.
 """
 
 from collections.abc import Iterable
@@ -9,6 +9,7 @@ from ipaddress import IPv4Network
 
 from warren.model.clusters import ClusterSpec
 from warren.model.views import NetworkUsage
+from warren.state import vips
 from warren.state.cluster import ClusterState
 
 WARNING_PERCENT = 80
@@ -28,7 +29,7 @@ def of_cluster(state: ClusterState) -> tuple[NetworkUsage, ...]:
     """Returns the usage of the cluster's networks, or nothing before the cluster is created."""
     if state.cluster is None:
         return ()
-    return usage(state.cluster.spec, nodes=len(state.nodes), services=len(state.services))
+    return usage(state.cluster.spec, nodes=len(state.nodes), services=vips.needed(state))
 
 
 def usage(spec: ClusterSpec, *, nodes: int, services: int) -> tuple[NetworkUsage, ...]:

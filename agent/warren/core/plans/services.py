@@ -19,6 +19,7 @@ from warren.core.specs import (
     autoscale_specs,
     dependency_specs,
     device_specs,
+    export_specs,
     file_references,
     health_specs,
     job_specs,
@@ -170,8 +171,8 @@ def check(spec: ServiceSpec, state: ClusterState) -> None:
     stack_specs.check(spec, state)
     if before is not None and before.removing:
         raise FailedPrecondition(f"service {spec.name} is being removed")
-    if before is None:
-        vips.check_capacity(state)
+    export_specs.check(spec, state)
+    vips.check_capacity(state, spec.name)
     port_specs.check_reserved(spec, state)
     route_specs.check_service(spec, state)
     port_specs.check_conflicts(spec, state)

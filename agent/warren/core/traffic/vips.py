@@ -1,18 +1,16 @@
 """Allocates each service an immutable virtual IP from the cluster's pool.
 
-The search for a free address starts at a hash of the service's name. A removed service's address is
-therefore unlikely to be reused while clients and caches still have it, and a recreated service
-usually gets its previous address.
+`state/vips.py` finds the free addresses. A service that has an import's name already has the
+import's address when it is created.
 """
 
-import zlib
-from collections.abc import Collection, Iterable
-from ipaddress import IPv4Network
+from collections.abc import Iterable
 
 from warren.core.cluster import capacity
 from warren.core.decisions import Decision
 from warren.model.errors import FailedPrecondition
 from warren.model.services import Service
+from warren.state import vips
 from warren.state.cluster import ClusterState
 from warren.state.commands import SetServiceVip
 
@@ -27,11 +25,12 @@ def decide(state: ClusterState, among: Iterable[str] | None = None) -> Decision:
     without = [service for service in services if not service.vip and not service.removing]
     if state.cluster is None or not without:
         return Decision()
-    pool = IPv4Network(state.cluster.spec.vip_network)
     commands: list[SetServiceVip] = []
-    taken, given = state.vips(), set[str]()
+    given: set[str] = set()
     for service in sorted(without, key=lambda service: service.spec.name):
-        vip = _find_free(pool, taken, given, service.spec.name)
+        vip = next(
+            (each for each in vips.free(state, service.spec.name) if each not in given), None
+        )
         if vip is None:
             break
         given.add(vip)
@@ -39,8 +38,10 @@ def decide(state: ClusterState, among: Iterable[str] | None = None) -> Decision:
     return Decision(commands=tuple(commands))
 
 
-def check_capacity(state: ClusterState) -> None:
-    """Raises FailedPrecondition if there is no address for one more service."""
+def check_capacity(state: ClusterState, name: str) -> None:
+    """Raises FailedPrecondition if the name is new, and there is no address for it."""
+    if name in state.services or name in state.imports:
+        return
     if shortage := _exhaustion_message(state):
         raise FailedPrecondition(shortage)
 
@@ -62,20 +63,9 @@ def _exhaustion_message(state: ClusterState) -> str:
         return ""
     pool = state.cluster.spec.vip_network
     count = size(pool)
-    if len(state.services) < count:
+    if vips.needed(state) < count:
         return ""
     addresses = f"{count} {'address' if count == 1 else 'addresses'}"
     return (
         f"vip_network {pool} is full: other services use its {addresses}; {capacity.remedy('vip')}"
     )
-
-
-def _find_free(pool: IPv4Network, taken: Collection[str], given: set[str], name: str) -> str | None:
-    first = 1 if pool.prefixlen < 31 else 0
-    count = capacity.hosts_in(str(pool))
-    if len(taken) + len(given) >= count:
-        return None
-    start = zlib.crc32(name.encode()) % count
-    places = (first + (start + step) % count for step in range(count))
-    vips = (str(pool[place]) for place in places)
-    return next((vip for vip in vips if vip not in taken and vip not in given), None)

@@ -16,6 +16,7 @@ from warren.manager.api import fan_out, writes
 from warren.manager.api.cluster import ClusterApi
 from warren.manager.api.configs import ConfigsApi
 from warren.manager.api.declaration_draft import DeclarationDraft, DeclarationPart
+from warren.manager.api.imports import ImportsApi
 from warren.manager.api.nodes import NodesApi
 from warren.manager.api.routes import RoutesApi
 from warren.manager.api.secrets import SecretsApi
@@ -52,6 +53,7 @@ class ResourceApis:
     cluster: ClusterApi
     services: ServicesApi
     routes: RoutesApi
+    imports: ImportsApi
 
 
 class DeclarationsApi:

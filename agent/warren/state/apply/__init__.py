@@ -22,6 +22,7 @@ from warren.state.apply import (
     certificates,
     cluster,
     images,
+    imports,
     jobs,
     leases,
     links,
@@ -160,6 +161,10 @@ def _apply(state: ClusterState, command: c.Command) -> ClusterState:  # noqa: C9
             return routes.put(state, command)
         case c.RemoveRoute():
             return routes.remove(state, command)
+        case c.PutImport():
+            return imports.put(state, command)
+        case c.RemoveImport():
+            return imports.remove(state, command)
         case c.SetEdgeProblems():
             return replace(state, edge_problems=command.problems)
         case c.PutCertificate():

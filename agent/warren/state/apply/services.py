@@ -6,7 +6,7 @@ from warren.model.records import replace
 from warren.model.services import Service, same_template
 from warren.state import commands as c
 from warren.state import maps
-from warren.state.apply import autoscaling, jobs, rollouts, routes, secrets, volumes
+from warren.state.apply import autoscaling, imports, jobs, rollouts, routes, secrets, volumes
 from warren.state.cluster import ClusterState
 from warren.state.rejections import Rejection, existing, expect_version
 
@@ -17,6 +17,7 @@ def put(state: ClusterState, command: c.PutService) -> ClusterState:
     secrets.require_references(state, command.spec)
     volumes.require_mounts(state, command.spec)
     routes.validate_service(state, command.spec)
+    imports.validate_service(state, command.spec)
     if before is None:
         expect_version(None, command.expected_version, f"service {name}")
         service = Service(
@@ -25,6 +26,7 @@ def put(state: ClusterState, command: c.PutService) -> ClusterState:
             revision=1,
             created_at=command.now,
             updated_at=command.now,
+            vip=state.imports[name].vip if name in state.imports else "",
         )
     elif before.removing:
         raise Rejection("FailedPrecondition", f"service {name} is being removed")
@@ -57,6 +59,7 @@ def start_rollout(state: ClusterState, command: c.StartRollout) -> ClusterState:
     secrets.require_references(state, command.spec)
     volumes.require_mounts(state, command.spec)
     routes.validate_service(state, command.spec)
+    imports.validate_service(state, command.spec)
     after = rollouts.start(before, command, state.index)
     return with_service(state, autoscaling.after_user_change(before, after))
 
@@ -97,6 +100,8 @@ def set_vip(state: ClusterState, command: c.SetServiceVip) -> ClusterState:
         raise Rejection("InvalidInput", f"{command.vip} is not in vip_network {pool}")
     if other := state.vips().get(command.vip):
         raise Rejection("Conflict", f"service {other} already has address {command.vip}")
+    if other := next((n for n, each in state.imports.items() if each.vip == command.vip), ""):
+        raise Rejection("Conflict", f"import {other} already has address {command.vip}")
     changed = replace(service, vip=command.vip)
     return replace(state, services=maps.put(state.services, command.name, changed))
 

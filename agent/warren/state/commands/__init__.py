@@ -28,6 +28,8 @@ from warren.state.commands.cluster import SetIdentityCa as SetIdentityCa
 from warren.state.commands.images import PutImage as PutImage
 from warren.state.commands.images import RemoveImage as RemoveImage
 from warren.state.commands.images import SetImageCopies as SetImageCopies
+from warren.state.commands.imports import PutImport as PutImport
+from warren.state.commands.imports import RemoveImport as RemoveImport
 from warren.state.commands.jobs import AddRunTasks as AddRunTasks
 from warren.state.commands.jobs import EndRun as EndRun
 from warren.state.commands.jobs import SetCalendar as SetCalendar
@@ -210,6 +212,8 @@ Command = (
     | ReleaseLease
     | PutRoute
     | RemoveRoute
+    | PutImport
+    | RemoveImport
     | PutCertificate
     | ForgetCertificate
     | RenameNode
