@@ -9935,6 +9935,7 @@ class ImportedTraffic(_message.Message):
     PORTS_FIELD_NUMBER: _builtins.int
     OPEN_PORTS_FIELD_NUMBER: _builtins.int
     SHARE_FIELD_NUMBER: _builtins.int
+    STANDBY_FIELD_NUMBER: _builtins.int
     peering: _builtins.str
     open_ports: _builtins.bool
     share: _builtins.int
@@ -9942,6 +9943,8 @@ class ImportedTraffic(_message.Message):
     def endpoints(self) -> _containers.RepeatedCompositeFieldContainer[Global___Endpoint]: ...
     @_builtins.property
     def ports(self) -> _containers.RepeatedCompositeFieldContainer[Global___ExportedPort]: ...
+    @_builtins.property
+    def standby(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -9950,10 +9953,11 @@ class ImportedTraffic(_message.Message):
         ports: _abc.Iterable[Global___ExportedPort] | None = ...,
         open_ports: _builtins.bool = ...,
         share: _builtins.int = ...,
+        standby: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["endpoints", b"endpoints", "open_ports", b"open_ports", "peering", b"peering", "ports", b"ports", "share", b"share"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["endpoints", b"endpoints", "open_ports", b"open_ports", "peering", b"peering", "ports", b"ports", "share", b"share", "standby", b"standby"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

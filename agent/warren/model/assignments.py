@@ -112,7 +112,12 @@ class ImportedTraffic:
     ports: tuple[ExportedPort, ...] = ()
     open_ports: bool = False
     share: int = 0
-    """The percentage of connections that go to `endpoints` although local tasks are ready."""
+    """The percentage of connections that go to `endpoints` although local tasks are ready.
+
+    It is 100 while all of those tasks are on silent nodes.
+    """
+    standby: tuple[str, ...] = ()
+    """The export's other addresses on links that are up. They only keep their open connections."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
