@@ -3,6 +3,7 @@
 A service waits for its dependencies before its first task is placed (`placement/scheduler.py`) and
 before a rollout changes its first task (`rollouts/dependencies.py`). A job waits before each run.
 Nothing else waits, so a failing dependency never keeps a lost or drained task from being replaced.
+Tasks and rollouts wait at the same points for the first version of an imported secret or config.
 
     service_started                  a task of the dependency's current revision runs or has run
     service_healthy                  such a task is ready, and the dependency has no rollout
@@ -17,6 +18,7 @@ from collections.abc import Collection, Iterable, Iterator
 from datetime import datetime
 
 from warren.core.decisions import Decision
+from warren.core.federation import files
 from warren.core.index import TasksByService
 from warren.core.placement import eligibility, slots
 from warren.model.dependencies import Dependency, DependencyCondition
@@ -44,6 +46,8 @@ class StartGate:
 
     def reason(self, task: Task) -> str:
         """Returns why the task must not be placed yet, or ""."""
+        if reason := files.waiting_reason(self._state, task.template):
+            return reason
         service = self._state.services[task.service]
         if not service.spec.depends_on:
             return ""

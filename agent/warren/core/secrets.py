@@ -2,6 +2,7 @@
 
 from collections.abc import Container, Iterable, Iterator
 from dataclasses import replace
+from datetime import datetime
 
 from warren.core.federation import files
 from warren.core.specs import (
@@ -18,9 +19,11 @@ from warren.model.errors import FailedPrecondition, InvalidInput, NotFound
 from warren.model.secrets import (
     VALUE_BYTES_MAX,
     ConfigSpec,
+    ConfigVersion,
     FileKey,
     FileKind,
     SecretSpec,
+    VersionedConfig,
 )
 from warren.model.services import HIDDEN
 from warren.model.views import (
@@ -104,6 +107,16 @@ def check_unused(state: ClusterState, kind: FileKind, name: str) -> None:
     users = references.users(state, kind, name)
     if users:
         raise FailedPrecondition(apply_secrets.in_use_message(kind, name, users))
+
+
+def next_config(
+    stored: VersionedConfig | None, value: bytes, now: datetime
+) -> ConfigVersion | None:
+    """Returns the next version for the value, or None if the latest already has it."""
+    if stored is not None and stored.versions and stored.newest.data == value:
+        return None
+    number = stored.newest_number + 1 if stored is not None else 1
+    return ConfigVersion(number=number, created_at=now, data=value)
 
 
 def changes(

@@ -24,6 +24,7 @@ from datetime import datetime, timedelta
 from operator import attrgetter
 
 from warren.core.decisions import Decision
+from warren.core.federation import files
 from warren.core.placement import eligibility, loads
 from warren.core.rollouts.prepull import PrepullStatus
 from warren.model.nodes import Node
@@ -103,7 +104,8 @@ class WorkQueue:
             *self._affected_by_nodes(before, state),
         ]
         shared = ("cluster", "services", "nodes", "volumes")
-        if uses_capacity or any(getattr(before, n) is not getattr(state, n) for n in shared):
+        is_affected = uses_capacity or files.affects_waiting_tasks(before, state)
+        if is_affected or any(getattr(before, n) is not getattr(state, n) for n in shared):
             names += self._unsteady
             self.scheduled = None
         elif before.tasks is not state.tasks:

@@ -18,6 +18,7 @@ from warren.manager.api import ca, identities
 from warren.manager.api.command_streams import StreamRelays
 from warren.manager.context import ManagerContext
 from warren.manager.event_log import EventLog
+from warren.manager.federation.files import FileImporter
 from warren.manager.federation.link_keeper import LinkKeeper
 from warren.manager.gateway.gateway import Gateway
 from warren.manager.handlers import api_handlers, session_handlers
@@ -107,6 +108,7 @@ class Manager:
             self.dispatcher.publisher.run,
             self.dispatcher.identities.run,
             SecretReencryptor(context).run,
+            FileImporter(context, context.peers.fetch_file).run,
             CertificateIssuer(context, liveness).run,
             VolumeMover(context, sessions).run,
             VolumeRemover(context, sessions).run,

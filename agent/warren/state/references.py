@@ -98,7 +98,7 @@ def missing(state: ClusterState, template: TaskTemplate) -> str:
             return f"secret {name}"
     keys = map(key_of, all_of(template))
     absent = (key for key in keys if version(state, key) is None)
-    return next((str(key) for key in absent if not _is_awaited(state, key)), "")
+    return next((str(key) for key in absent if not is_awaited(state, key)), "")
 
 
 def awaited(state: ClusterState, template: TaskTemplate) -> tuple[FileKey, ...]:
@@ -107,10 +107,11 @@ def awaited(state: ClusterState, template: TaskTemplate) -> tuple[FileKey, ...]:
         return ()
     pulls = (FileKey(kind=FileKind.SECRET, name=name, number=1) for name in pull_secrets(template))
     keys = dict.fromkeys((*map(key_of, all_of(template)), *pulls))
-    return tuple(key for key in keys if _is_awaited(state, key))
+    return tuple(key for key in keys if is_awaited(state, key))
 
 
-def _is_awaited(state: ClusterState, key: FileKey) -> bool:
+def is_awaited(state: ClusterState, key: FileKey) -> bool:
+    """Returns True for the first version of an imported file, until that version arrives."""
     found = stored(state, key.kind).get(key.name)
     return key.number == 1 and found is not None and not found.versions
 

@@ -24,7 +24,8 @@ from warren.model.secrets import (
     SecretVersion,
     VersionedSecret,
 )
-from warren.state import references
+from warren.model.services import TaskTemplate
+from warren.state import maps, references
 from warren.state.cluster import ClusterState
 from warren.state.commands import SetFileImport
 from warren.state.references import Versioned
@@ -145,9 +146,33 @@ def view(state: ClusterState, found: Versioned) -> FileImportView | None:
     return FileImportView(state=FileImportState.PENDING, message=message, due_at=due_at)
 
 
-def waiting_reason(state: ClusterState, key: FileKey) -> str:
-    """Returns why a task cannot start without the first version of an imported file."""
-    return f"waiting for {first_version(state, key)}"
+def waiting_reason(state: ClusterState, template: TaskTemplate) -> str:
+    """Returns a message about the first imported file that the template lacks, or ""."""
+    awaited = references.awaited(state, template)
+    return f"waiting for {first_version(state, awaited[0])}" if awaited else ""
+
+
+def affects_waiting_tasks(before: ClusterState, after: ClusterState) -> bool:
+    """Returns whether a change may end a wait for a first version, or change its reason."""
+    if not have_changed(before, after):
+        return False
+    changed = (
+        *maps.changes(before.secrets, after.secrets),
+        *maps.changes(before.configs, after.configs),
+    )
+    if any(old is not None and not old.versions for _, old, _ in changed):
+        return True
+    has_news = before.peerings is not after.peerings
+    return has_news and not all(each.versions for each in imported_files(after))
+
+
+def have_changed(before: ClusterState, after: ClusterState) -> bool:
+    """Returns whether anything has changed that the decisions of this module depend on."""
+    return (
+        before.secrets is not after.secrets
+        or before.configs is not after.configs
+        or before.peerings is not after.peerings
+    )
 
 
 def first_version(state: ClusterState, key: FileKey) -> str:

@@ -1,4 +1,4 @@
-"""Adds `depends_on` to plans.
+"""Adds `depends_on`, and the waits for imported secrets and configs, to plans.
 
 A plan assumes that everything succeeds, so its tasks are simulated as if the dependencies were met.
 The waits are described separately, from the state after the whole change, because a declaration may
@@ -9,8 +9,10 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from warren.core import dependencies
+from warren.core.federation import files
+from warren.core.specs import assumptions
 from warren.model.records import replace
-from warren.state import maps
+from warren.state import maps, references
 from warren.state.cluster import ClusterState
 
 NO_RUN = "no run starts now"
@@ -20,6 +22,7 @@ NO_RUN = "no run starts now"
 def assume_met(state: ClusterState, name: str) -> ClusterState:
     """Returns the state in which the service does not wait for anything."""
     service = state.services[name]
+    state = assumptions.assume_arrived(state, service)
     if not service.spec.depends_on:
         return state
     free = replace(service, spec=replace(service.spec, depends_on=()))
@@ -35,6 +38,8 @@ def annotate(lines: tuple[str, ...], state: ClusterState, name: str) -> tuple[st
             return lines
         kept = (line for line in lines if not line.startswith(NO_RUN))
         return (*kept, f"a run starts, because {dependent} depends on {name}")
+    awaited = references.awaited(state, service.spec) if lines else ()
+    lines = (*(f"wait for {files.first_version(state, key)}" for key in awaited), *lines)
     if not dependencies.is_waiting(state, service):
         return lines
     started = {job.spec.name for job in dependencies.jobs_to_run(state, service)}

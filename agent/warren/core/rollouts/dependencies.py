@@ -7,6 +7,7 @@ this one fails before it has changed a task, because its new revision may need t
 from collections.abc import Iterator
 
 from warren.core import dependencies
+from warren.core.federation import files
 from warren.core.rollouts.contexts import RolloutContext, RolloutStep
 from warren.model.rollouts import Rollout
 
@@ -24,6 +25,9 @@ def failure_reason(context: RolloutContext) -> str:
 
 def wait(context: RolloutContext) -> RolloutStep | None:
     """Returns the step that waits for a dependency, or None if the rollout may go on."""
+    awaited = files.waiting_reason(context.state, context.service.spec)
+    if awaited and dependencies.is_at_start(context.rollout, context.tasks):
+        return RolloutStep(rollout=context.rollout, waits_for=awaited, stalls=True)
     reason = _applies(context) and dependencies.waiting_reason(context.state, context.service.spec)
     if not reason:
         return None

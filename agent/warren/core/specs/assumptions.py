@@ -37,7 +37,7 @@ def assume_dependencies(
     """
     missing = []
     for key in _keys(state, spec):
-        if references.version(state, key) is None:
+        if references.version(state, key) is None and not references.is_awaited(state, key):
             state = _with_file(state, key, now)
             missing.append(f"{key.kind.value} {key.name}")
     for mount in mounts.volume_mounts(spec):
@@ -53,6 +53,13 @@ def assume_dependencies(
             state = replace(state, volumes={**state.volumes, mount.source: volume})
             missing.append(f"volume {mount.source}")
     return state, tuple(f"{spec.name}: {each} does not exist yet" for each in missing)
+
+
+def assume_arrived(state: ClusterState, service: Service) -> ClusterState:
+    """Returns the state with the first versions of the imported files that the service awaits."""
+    for key in references.awaited(state, service.spec):
+        state = _with_file(state, key, service.updated_at)
+    return state
 
 
 def assume_services(

@@ -92,7 +92,8 @@ def _pin_reference(reference: R, kept: dict[str, int], state: ClusterState, path
     found = references.stored(state, kind).get(reference.name)
     if found is None:
         raise FailedPrecondition(f"{path}.name: there is no {kind.value} {reference.name}")
-    numbers = [each.number for each in found.versions]
+    # The service's tasks wait for the first version of an imported file.
+    numbers = [each.number for each in found.versions] or [1]
     if reference.version:
         if reference.version not in numbers:
             has = ", ".join(map(str, numbers))

@@ -2,6 +2,7 @@
 
 from warren.api import convert, warren_pb2
 from warren.core import secrets
+from warren.core.specs import shared_files
 from warren.core.specs.merging import SpecEdit
 from warren.manager import time_slices
 from warren.manager.api import versioned_files
@@ -40,9 +41,8 @@ class ConfigsApi:
             version = options.require_stored(stored, f"config {given.name}")
             before = stored.spec if stored is not None else None
             after = secrets.merge_config(before, given, request.fields)
-            secrets.check_value(FileKind.CONFIG, given.name, value, is_new=stored is None)
-            if value is not None:
-                secrets.check_followers(state, after.name, value)
+            after = shared_files.settle(after, request.fields, has_value=value is not None)
+            versioned_files.check_value(state, FileKind.CONFIG, after, value)
             edit = SpecEdit(before=before, after=after, version=version)
             command = PutConfig(
                 value=self._version(stored, value),
@@ -63,10 +63,7 @@ class ConfigsApi:
 
     def _version(self, stored: VersionedConfig | None, value: bytes | None) -> ConfigVersion | None:
         """Returns a new version for the value, or None if the value is unchanged."""
-        if value is None or (stored is not None and stored.newest.data == value):
-            return None
-        number = stored.newest.number + 1 if stored is not None else 1
-        return ConfigVersion(number=number, created_at=self._context.now(), data=value)
+        return None if value is None else secrets.next_config(stored, value, self._context.now())
 
     async def get_config(
         self, request: warren_pb2.GetConfigRequest, caller: ApiCaller
@@ -97,4 +94,4 @@ class ConfigsApi:
 def _data(state: ClusterState, name: str) -> bytes:
     """Returns the contents of the config's latest version."""
     stored = state.configs.get(name)
-    return stored.newest.data if stored is not None else b""
+    return stored.newest.data if stored is not None and stored.versions else b""

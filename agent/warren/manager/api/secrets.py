@@ -6,7 +6,7 @@ the services that follow the secret, in the same command.
 
 from warren.api import convert, warren_pb2
 from warren.core import secrets
-from warren.core.specs import registry_credentials, route_secrets, secret_variable_specs
+from warren.core.specs import shared_files
 from warren.core.specs.merging import SpecEdit
 from warren.manager import time_slices
 from warren.manager.api import versioned_files
@@ -48,11 +48,8 @@ class SecretsApi:
             version = options.require_stored(stored, f"secret {given.name}")
             before = stored.spec if stored is not None else None
             after = secrets.merge_secret(before, given, request.fields)
-            secrets.check_value(FileKind.SECRET, given.name, value, is_new=stored is None)
-            if value is not None:
-                registry_credentials.check_secret(state, after.name, value)
-                route_secrets.check_secret(state, after.name, value)
-                secret_variable_specs.check_secret(state, after.name, value)
+            after = shared_files.settle(after, request.fields, has_value=value is not None)
+            versioned_files.check_value(state, FileKind.SECRET, after, value)
             edit = SpecEdit(before=before, after=after, version=version)
             command = PutSecret(
                 value=self._encrypted_version(state, stored, after.name, value),
@@ -74,7 +71,7 @@ class SecretsApi:
         # The keys are missing only in a dry run of the first secret.
         keys = state.secret_keys or encryption.new_keys(cluster.id, now)
         opened = self._context.keyring.require_opened(cluster.id, keys)
-        newest = stored.newest if stored is not None else None
+        newest = stored.newest if stored is not None and stored.versions else None
         return encryption.SecretCipher(cluster.id, opened).successor(newest, name, value, now)
 
     async def get_secret(

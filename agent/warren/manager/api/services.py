@@ -36,10 +36,11 @@ from warren.model.autoscaling import AutoscaleStatus
 from warren.model.errors import WarrenError
 from warren.model.nodes import Node
 from warren.model.rollouts import UpdatePolicy
+from warren.model.secrets import FileKind
 from warren.model.services import Service, ServiceSpec
 from warren.model.sidecars import SIDECARS_MAX
 from warren.model.views import RolloutPlan, ServiceApplied, ServiceView
-from warren.state import routes, versions
+from warren.state import references, routes, versions
 from warren.state.apply import apply
 from warren.state.apply import rollouts as apply_rollouts
 from warren.state.cluster import ClusterState
@@ -138,7 +139,7 @@ class ServicesApi:
             if policy is not None:
                 services.check(replace(after, update=policy), seen)
             for container in registry_credentials.changed_pulls(before, after):
-                if container.registry_secret in state.secrets:
+                if references.newest_number(state, FileKind.SECRET, container.registry_secret):
                     value = self._decryptor.newest(state, container.registry_secret)
                     registry_credentials.check_service(container, value)
             secret_variable_specs.check_service(after, partial(self._decryptor.value, state))

@@ -9,11 +9,12 @@ from dataclasses import replace
 from typing import Any, TypeVar
 
 from warren.core import secrets
+from warren.core.specs import shared_files
 from warren.core.specs.merging import SpecEdit
 from warren.manager.api.writes import WriteIntent, WriteOptions, execute_write
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
-from warren.model.secrets import FileKind
+from warren.model.secrets import ConfigSpec, FileKind, SecretSpec
 from warren.model.views import ConfigApplied, SecretApplied
 from warren.state import references
 from warren.state.apply import apply
@@ -21,6 +22,16 @@ from warren.state.cluster import ClusterState
 from warren.state.commands import PutConfig, PutSecret, RemoveConfig, RemoveSecret
 
 A = TypeVar("A", SecretApplied, ConfigApplied)
+
+
+def check_value(
+    state: ClusterState, kind: FileKind, spec: SecretSpec | ConfigSpec, value: bytes | None
+) -> None:
+    """Raises InvalidInput if a local file would have no value, or its users cannot use this one."""
+    is_new = not spec.from_ and not references.newest_number(state, kind, spec.name)
+    secrets.check_value(kind, spec.name, value, is_new=is_new)
+    if value is not None:
+        secrets.check_users(state, kind, spec.name, value)
 
 
 def put_fields(
@@ -60,6 +71,7 @@ def intent(
         "changes": secrets.changes(edit.before, edit.after, (previous, number), hidden=is_redacted),
         "number": number,
         "rollouts": secrets.started_rollouts(state, after, kind, name),
+        "warnings": shared_files.warnings(state, after, kind, name),
     }
     response = applied(after, fields)
     return WriteIntent(

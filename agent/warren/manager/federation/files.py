@@ -18,7 +18,7 @@ from warren.manager.workers.task_files import SecretDecryptor
 from warren.model.backoff import Backoff
 from warren.model.catalogs import ExportedFile
 from warren.model.errors import FailedPrecondition, InvalidInput, WarrenError
-from warren.model.secrets import ConfigVersion, FileKind, VersionedConfig
+from warren.model.secrets import FileKind, VersionedConfig
 from warren.retrying import RetryBackoff
 from warren.state import references
 from warren.state.cluster import ClusterState
@@ -117,7 +117,7 @@ class FileImporter:
             if self._decryptor.is_locked(state) != was_locked:
                 self._retries.clear()
                 return
-            if any(getattr(state, each) is not getattr(before, each) for each in _INPUTS):
+            if files.have_changed(before, state):
                 return
             left = None if wake_at is None else (wake_at - self._context.now()).total_seconds()
             if left is not None and left <= 0:
@@ -190,15 +190,8 @@ class FileImporter:
             "now": now,
         }
         if isinstance(found, VersionedConfig):
-            if found.versions and found.newest.data == value:
-                return None
-            number = found.newest_number + 1
-            return PutConfig(
-                value=ConfigVersion(number=number, created_at=now, data=value), **fields
-            )
+            text = secrets.next_config(found, value, now)
+            return PutConfig(value=text, **fields) if text is not None else None
         newest = found.newest if found.versions else None
         version = self._decryptor.sealer(state).successor(newest, found.spec.name, value, now)
         return PutSecret(value=version, **fields) if version is not None else None
-
-
-_INPUTS = ("secrets", "configs", "peerings")

@@ -55,7 +55,10 @@ class SecretDecryptor:
 
     def newest(self, state: ClusterState, name: str) -> bytes:
         """Returns the secret's latest value. Raises FailedPrecondition if decryption fails."""
-        return self.sealer(state).open(name, state.secrets[name].newest)
+        secret = state.secrets[name]
+        if not secret.versions:
+            raise FailedPrecondition(f"secret {name} has not arrived from {secret.spec.from_} yet")
+        return self.sealer(state).open(name, secret.newest)
 
     def value(self, state: ClusterState, key: FileKey) -> bytes | None:
         """Returns a secret version, or None if it does not exist or cannot be decrypted now."""
