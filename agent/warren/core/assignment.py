@@ -12,7 +12,7 @@ from itertools import chain
 
 from warren.core import index
 from warren.core.cluster import mesh
-from warren.core.federation import border_tables
+from warren.core.federation import border_tables, imported_traffic
 from warren.core.images import copies
 from warren.core.index import TaskIndex
 from warren.core.placement import eligibility
@@ -130,8 +130,12 @@ def build(state: ClusterState) -> Assignments:
     tasks = index.build(state)
     references, _ = network_policy.count_references({}, {}, state.services)
     services = {
-        name: _traffic(state, service, tasks.tasks_of.get(name, {}).values(), references)
-        for name, service in state.services.items()
+        name: traffic
+        for name in (
+            *state.services,
+            *(each for each in state.imports if each not in state.services),
+        )
+        if (traffic := _named(state, name, tasks.tasks_of.get(name, {}).values(), references))
     }
     edges = edge_tables.advance(EdgeTables(), state)
     initial = Assignments(
@@ -151,6 +155,7 @@ def advance(before: Assignments, state: ClusterState) -> Assignments:
     )
     if network_policy.is_closed(old) != network_policy.is_closed(state):
         others = frozenset(state.services)
+    others |= imported_traffic.affected(old, state)
     services = before.services
     for name in {**affected, **dict.fromkeys(others)}:
         own = tasks.tasks_of.get(name, {}).values()
@@ -181,13 +186,24 @@ def _with_traffic(
     tasks: Iterable[Task],
     references: network_policy.ReferenceCounts,
 ) -> Mapping[str, ServiceTraffic]:
-    service = state.services.get(name)
-    if service is None:
+    traffic = _named(state, name, tasks, references)
+    if traffic is None:
         return maps.without(services, name) if name in services else services
-    traffic = _traffic(state, service, tasks, references)
     if services.get(name) == traffic:
         return services
     return maps.put(services, name, traffic)
+
+
+def _named(
+    state: ClusterState,
+    name: str,
+    tasks: Iterable[Task],
+    references: network_policy.ReferenceCounts,
+) -> ServiceTraffic | None:
+    """Returns the traffic of the service and the import with this name, if there is either."""
+    service, imported = state.services.get(name), state.imports.get(name)
+    local = _traffic(state, service, tasks, references) if service is not None else None
+    return imported_traffic.add(state, imported, local) if imported is not None else local
 
 
 def _traffic(

@@ -14,6 +14,10 @@ callers, which reach only the proxy of a task with strict mutual TLS. For a publ
 enforces the allowed clients, whose address is still visible on the node that they connected to.
 Both checks apply only to the first packet, so open connections continue. They drop instead of
 reject: an update that allows the caller may be on its way, and a retransmission then succeeds.
+
+A cluster with links to peers has a third check, of the packets that are forwarded to a link. It
+admits only this host's tasks that may call the import, and the tasks of other nodes, which have
+passed the same check there. The border's own table filters what arrives from a link.
 """
 
 import json
@@ -24,11 +28,12 @@ from typing import Any
 from warren.drivers.balancer.set_table import Contents, SetTable
 from warren.drivers.commands import run
 from warren.drivers.ports import DropCounts, GuardConfig
-from warren.model.callers import Callers
+from warren.model.callers import Callers, LinkCallers
 from warren.model.proxies import INBOUND_PORT
 from warren.model.services import Protocol
 
 TABLE = "ip warren_guard"
+BORDER_INTERFACE = "warren1"
 
 
 class NftablesGuard:
@@ -39,7 +44,7 @@ class NftablesGuard:
         self._table = SetTable(TABLE, command)
 
     async def apply(self, config: GuardConfig, callers: Callers) -> None:
-        await self._table.apply(_rules(config), _contents(callers))
+        await self._table.apply(_rules(config, callers.links), _contents(callers))
 
     async def dropped(self) -> DropCounts:
         counters = await self._list_objects("counter", "list", "counters", "table", *_TABLE)
@@ -76,15 +81,29 @@ def _contents(callers: Callers) -> Contents:
         "ports_udp": ports(Protocol.UDP),
         "clients_tcp": clients(Protocol.TCP),
         "clients_udp": clients(Protocol.UDP),
+        **(_link_contents(callers.links) if callers.links is not None else {}),
     }
 
 
-def _rules(config: GuardConfig) -> str:
+def _link_contents(links: LinkCallers) -> Contents:
+    return {
+        "links": links.blocks,
+        "open_imports": links.open,
+        "import_tasks": frozenset(f"{called} . {task}" for called, task in links.tasks),
+        "import_networks": frozenset(f"{vip} . {network}" for vip, network in links.networks),
+    }
+
+
+def _rules(config: GuardConfig, links: LinkCallers | None) -> str:
     """Renders the script that replaces the table with one that has empty sets."""
     cluster_networks = (config.mesh_network, *config.task_networks, config.vip_network)
     hosts = IPv4Network((0, config.task_subnet_prefix)).hostmask
+    inside = ", ".join(cluster_networks)
     return _RULES.format(
-        inside=", ".join(cluster_networks),
+        inside=inside,
+        link_rules=_LINK_RULES.format(inside=inside, subnet=links.subnet) if links else "",
+        from_link=f'iifname "{BORDER_INTERFACE}" accept\n    ' if links else "",
+        to_link="ip daddr @links goto to_link\n    " if links else "",
         mesh=config.mesh_network,
         gateways="\n    ".join(
             f"ip saddr {network} ip saddr & {hosts} == {IPv4Address(1)} accept"
@@ -100,7 +119,7 @@ _TABLE = tuple(TABLE.split())
 # The counters are named for the reason of the drop:
 # - outside: an external source sent to a cluster address.
 # - forged: the source is a cluster address that does not belong to the sender.
-# - callers: the sender may not call the task. The set `kept_from` also counts this per task.
+# - callers: the sender may not call the task or import. The set `kept_from` counts this per task.
 # - plaintext: the sender may call the task only with mutual TLS. `kept_from` counts this too.
 # - clients: the published port does not allow the client.
 # The original destination port has no type that can be concatenated with a protocol in a key, so
@@ -150,7 +169,7 @@ table ip warren_guard {{
     type inet_service . ipv4_addr
     flags interval
   }}
-  chain to_proxy {{
+{link_rules}  chain to_proxy {{
     tcp dport {proxy_port} accept
     counter name plaintext add @kept_from {{ ip daddr counter }} drop
   }}
@@ -179,8 +198,32 @@ table ip warren_guard {{
     ct state {{ established, related }} accept
     ip saddr {mesh} accept
     {gateways}
-    ct status dnat ct original ip daddr != {vips} goto to_port
-    ip daddr @guarded goto to_task
+    {from_link}ct status dnat ct original ip daddr != {vips} goto to_port
+    {to_link}ip daddr @guarded goto to_task
   }}
 }}
+"""
+_LINK_RULES = """\
+  set links {{
+    type ipv4_addr
+    flags interval
+  }}
+  set open_imports {{
+    type ipv4_addr
+  }}
+  set import_tasks {{
+    type ipv4_addr . ipv4_addr
+  }}
+  set import_networks {{
+    type ipv4_addr . ipv4_addr
+    flags interval
+  }}
+  chain to_link {{
+    ip saddr != {{ {inside} }} counter name outside drop
+    ip saddr != {subnet} accept
+    ct original ip daddr @open_imports accept
+    ct original ip daddr . ip saddr @import_tasks accept
+    ct original ip daddr . ip saddr @import_networks accept
+    counter name callers drop
+  }}
 """

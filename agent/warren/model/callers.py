@@ -10,6 +10,22 @@ from warren.model.services import Protocol
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class LinkCallers:
+    """The connections that a node's tasks may open to the links to peered clusters."""
+
+    blocks: frozenset[str]
+    """The networks of all links of the cluster."""
+    subnet: str
+    """The node's task subnet. The tasks of other nodes have been checked there."""
+    open: frozenset[str] = frozenset()
+    """The virtual IPs of the imports that accept every task."""
+    tasks: frozenset[tuple[str, str]] = frozenset()
+    """The allowed pairs of (virtual IP, task address), and (link address, address of a proxy)."""
+    networks: frozenset[tuple[str, str]] = frozenset()
+    """The allowed pairs of (virtual IP, client network). An import's networks do not overlap."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Callers:
     """The access rules of one node.
 
@@ -31,6 +47,8 @@ class Callers:
     """The published ports that accept only the networks in `clients`."""
     clients: frozenset[tuple[Protocol, int, str]] = frozenset()
     """The allowed (protocol, port, client network) entries. A port's networks do not overlap."""
+    links: LinkCallers | None = None
+    """The rules for imports, or None if the cluster has no links."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -8,7 +8,7 @@ has served before. `core/proxies/` computes both, and `drivers/proxy/` applies t
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from warren.model.assignments import Endpoint
+from warren.model.assignments import Endpoint, ImportedTraffic
 from warren.model.identities import TaskIdentity
 from warren.model.ingress import Slots
 from warren.model.proxies import ProxySettings, TrafficPolicy
@@ -27,6 +27,8 @@ class Callee:
     ports: tuple[Port, ...]
     """The TCP ports. Only `target`, `target_end` and `app_protocol` are set."""
     endpoints: tuple[Endpoint, ...] = ()
+    imported: ImportedTraffic | None = None
+    """The peer that the service fails over to. It is called without mutual TLS."""
     draining: frozenset[str] = frozenset()
     """The addresses of the tasks that get no new calls, but may still have open ones."""
     by_source: bool = False
@@ -73,7 +75,9 @@ class Listener:
     mtls: Slots = ()
     """The endpoints that have a proxy. A server with weight 0 only keeps its slot."""
     plaintext: Slots = ()
-    """The endpoints without a proxy, which exist while the callee turns its proxy on or off."""
+    """The endpoints without a proxy, which exist while the callee turns its proxy on or off, and
+    the addresses of a peered cluster.
+    """
     by_source: bool = False
     policy: TrafficPolicy = field(default_factory=TrafficPolicy)
 

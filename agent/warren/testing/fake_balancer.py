@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from ipaddress import IPv4Address, IPv4Network
 
 from warren.drivers.ports import BalancerConfig, HeldPort
-from warren.model import port_spans
+from warren.model import failover, port_spans
 from warren.model.assignments import Endpoint, PinnedSources, ServiceTraffic
 from warren.model.errors import WarrenError
 from warren.model.services import Port, PortMode, Protocol
@@ -67,15 +67,17 @@ class FakeBalancer:
         """
         for service in self.services.values():
             if address and service.vip == address and service.open_ports:
-                return _receiving(service.endpoints, service.pin, source)
+                return _receiving(failover.endpoints(service, port, protocol), service.pin, source)
             for each in (*service.ports, *service.scoped_ports):
                 is_target = port_spans.bound(each).covers(port, protocol)
                 if address and service.vip == address and is_target:
-                    return _receiving(service.endpoints, service.pin, source)
+                    return _receiving(
+                        failover.endpoints(service, port, protocol), service.pin, source
+                    )
                 is_published = port_spans.is_published([each], port, protocol)
                 if is_published and self._is_on(each, address, source):
                     is_held = (port, protocol) in self.held
-                    return None if is_held else self._published(service, each, source)
+                    return None if is_held else self._published(service, each, port, source)
         return None
 
     def _is_on(self, port: Port, address: str, source: str) -> bool:
@@ -89,11 +91,14 @@ class FakeBalancer:
         return not any(IPv4Address(address) in IPv4Network(each) for each in excluded if each)
 
     def _published(
-        self, service: ServiceTraffic, port: Port, source: str
+        self, service: ServiceTraffic, port: Port, published: int, source: str
     ) -> tuple[Endpoint, ...] | None:
         if not self._answers_here(service, port):
             return None
-        endpoints = service.endpoints if port.mode is PortMode.MESH else self._local(service)
+        chosen = failover.endpoints(
+            service, port.target + published - port.published, port.protocol
+        )
+        endpoints = chosen if port.mode is PortMode.MESH else self._local(service)
         return _receiving(endpoints, service.pin, source)
 
     def _answers_here(self, service: ServiceTraffic, port: Port) -> bool:

@@ -10,6 +10,7 @@ from dataclasses import replace
 from ipaddress import IPv4Address, IPv4Network
 
 from warren.core.edge import slots
+from warren.model import failover
 from warren.model.ingress import Server, Slots
 from warren.model.proxies import INBOUND_PORT, OUTBOUND_PORTS
 from warren.model.proxy_plans import Callee, Listener, ProxyLayout, ProxyPlan, port_label
@@ -50,9 +51,14 @@ def _updated(old: Listener, callee: Callee, port: Port, address: str) -> Listene
 
 
 def _servers(callee: Callee, port: Port, address: str) -> tuple[Server, ...]:
-    """Returns all endpoints. A pinned task gives those that are not pinned a weight of 0."""
-    pinned = [each for each in callee.endpoints if each.pinned]
-    chosen = pinned if pinned and _is_in(address, callee.pinned_networks) else callee.endpoints
+    """Returns all endpoints. A pinned task gives those that are not pinned a weight of 0.
+
+    A peer has its slots before it gets any calls, so that a failover needs no reload.
+    """
+    effective = failover.endpoints(callee, port.target)
+    pinned = [each for each in effective if each.pinned]
+    chosen = pinned if pinned and _is_in(address, callee.pinned_networks) else effective
+    remote = callee.imported.endpoints if callee.imported is not None else ()
     scaled = slots.scale_weights(each.weight for each in chosen)
     weights = {each.address: weight for each, weight in zip(chosen, scaled, strict=True)}
     return tuple(
@@ -61,7 +67,7 @@ def _servers(callee: Callee, port: Port, address: str) -> tuple[Server, ...]:
             port=INBOUND_PORT if each.proxied else port.target,
             weight=weights.get(each.address, 0),
         )
-        for each in callee.endpoints
+        for each in (*callee.endpoints, *remote)
     )
 
 

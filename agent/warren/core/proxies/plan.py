@@ -11,6 +11,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 
 from warren.core.traffic.network_policy import services_in
+from warren.model import failover
 from warren.model.assignments import ServiceTraffic
 from warren.model.proxies import TrafficPolicy
 from warren.model.proxy_plans import ANY_CALLER, Callee, ProxyPlan
@@ -30,7 +31,7 @@ def update_index(before: CalleeIndex, services: Mapping[str, ServiceTraffic]) ->
     """Returns the index for a new set of services. Unchanged callees keep their objects."""
     changed: dict[str, dict[str, Callee]] = {}
     for name, old, new in maps.changes(before.services, services):
-        old_callers, new_callers = _proxied_callers(old), _proxied_callers(new)
+        old_callers, new_callers = proxied_callers(old), proxied_callers(new)
         for caller in (old_callers | new_callers).difference(changed):
             changed[caller] = dict(before.by_caller.get(caller, {}))
         for caller in old_callers - new_callers:
@@ -65,7 +66,7 @@ def for_service(index: CalleeIndex, service: str, *, closed: bool) -> ProxyPlan:
     )
 
 
-def _proxied_callers(traffic: ServiceTraffic | None) -> frozenset[str]:
+def proxied_callers(traffic: ServiceTraffic | None) -> frozenset[str]:
     """Returns the services whose proxies have this service as a callee."""
     if traffic is None or not traffic.vip:
         return frozenset()
@@ -80,12 +81,14 @@ def _callers(traffic: ServiceTraffic) -> frozenset[str]:
 
 
 def _callee(traffic: ServiceTraffic) -> Callee:
+    standby = traffic.imported.standby if traffic.imported is not None else ()
     return Callee(
         name=traffic.name,
         vip=traffic.vip,
-        ports=_tcp_ports(traffic),
+        ports=tuple(part for port in _tcp_ports(traffic) for part in failover.split(traffic, port)),
         endpoints=traffic.endpoints,
-        draining=frozenset(each.address for each in traffic.draining),
+        imported=traffic.imported,
+        draining=frozenset((*(each.address for each in traffic.draining), *standby)),
         by_source=traffic.affinity is Affinity.SOURCE,
         pinned_networks=traffic.pin.networks if traffic.pin is not None else (),
         policy=traffic.traffic_policy or TrafficPolicy(),

@@ -10,6 +10,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from ipaddress import IPv6Network, collapse_addresses
 
+from warren.model import failover
 from warren.model.assignments import ServiceTraffic
 from warren.model.callers import Ipv6Port
 from warren.model.nodes import HeldPort
@@ -69,7 +70,8 @@ def _claims(service: ServiceTraffic, node_id: str) -> _Claims:
                 port=port.published,
                 clients=_clients(service.allow_from),
             )
-            claims[port.protocol, port.published] = answered if service.endpoints else None
+            is_served = bool(failover.endpoints(service, port.target, port.protocol))
+            claims[port.protocol, port.published] = answered if is_served else None
     return claims
 
 

@@ -128,14 +128,14 @@ def for_node(
 
     `statuses` holds the local task statuses by task ID, which have the most current addresses.
     """
-    own = _local_addresses(assignment, statuses)
+    own = local_addresses(assignment, statuses)
     ports, clients = _restricted_ports(source_filters, node_id)
     closed = assignment.spec.default_access is DefaultAccess.CLOSED
     strict = {name for name in own if _is_strict(assignment, name)}
     guarded = {name for name in own if closed or _allow_from(assignment, name)}
     if not guarded and not strict:
         return Callers(ports=ports, clients=clients)
-    proxied = _local_addresses(assignment, statuses, only_proxied=True) if strict else {}
+    proxied = local_addresses(assignment, statuses, only_proxied=True) if strict else {}
     open_, tasks, mtls_only, networks = set(), set(), set(), set()
     for name, every in own.items():
         allow_from = _allow_from(assignment, name)
@@ -199,7 +199,7 @@ def _strict_callers(
     return exempt, callers - exempt
 
 
-def _local_addresses(
+def local_addresses(
     assignment: Assignment, statuses: Mapping[str, TaskStatus], *, only_proxied: bool = False
 ) -> Mapping[str, set[str]]:
     """Returns the addresses of the node's tasks by service, including services that have none

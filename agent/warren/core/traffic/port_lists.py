@@ -19,6 +19,11 @@ def for_service(service: Service) -> tuple[tuple[Port, ...], tuple[Port, ...]]:
     # host network while the ports are still published.
     if service.removing or service.spec.network_mode is NetworkMode.HOST:
         ports = tuple(replace(port, published=0, address="") for port in ports)
+    return for_ports(ports)
+
+
+def for_ports(ports: tuple[Port, ...]) -> tuple[tuple[Port, ...], tuple[Port, ...]]:
+    """Returns the `ports` and the `scoped_ports` for a list of ports."""
     if not any(port.target_end or port.address for port in ports):
         return ports, ()
     every = [each for port in ports for each in _without_shifted_range(port)]

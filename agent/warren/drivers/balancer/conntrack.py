@@ -11,6 +11,8 @@ also captures new connections from the same client port. After the entry is dele
 packets reach another task, which resets the unknown connection. If the handshake had not completed,
 the client's next SYN opens a new connection. A task marked as lost may still be running if only its
 agent has died, so its connections are kept for as long as it responds.
+
+The address of a peered cluster's export is treated like a task that runs while its link is up.
 """
 
 import logging
@@ -63,6 +65,8 @@ class Conntrack:
 
     def __init__(self, command: str = "conntrack") -> None:
         self._command = command
+        self.link_addresses: Set[str] = frozenset()
+        """The addresses of peers' exports that flows may have been translated to."""
 
     async def reconcile(
         self, config: BalancerConfig, endpoints: Endpoints, scoped: Sequence[ScopedFrontend] = ()
@@ -71,7 +75,8 @@ class Conntrack:
         flows = set(_parse_flows(await self._list(Protocol.UDP)))
         if not flows:
             return 0
-        found = stale_flows(flows, config, endpoints, await local_addresses(), scoped)
+        local = await local_addresses()
+        found = stale_flows(flows, config, endpoints, local, scoped, links=self.link_addresses)
         await self._delete(found, flows, Protocol.UDP)
         return len(found)
 
@@ -87,7 +92,8 @@ class Conntrack:
         if not flows:
             return True
         responsive = responsive_addresses(stdout, _established_seconds())
-        found = dangling_connections(flows, config, task_exists, await local_addresses())
+        local = await local_addresses()
+        found = dangling_connections(flows, config, task_exists, local, links=self.link_addresses)
         remaining = {flow for flow in found if flow.reply_address in responsive}
         await self._delete(found - remaining, flows, Protocol.TCP)
         return not remaining
@@ -154,9 +160,11 @@ def stale_flows(
     endpoints: Endpoints,
     local: Set[str],
     scoped: Sequence[ScopedFrontend] = (),
+    *,
+    links: Set[str] = frozenset(),
 ) -> set[Flow]:
     """Returns the UDP flows that no longer match the rules. `local` is this host's addresses."""
-    vips, is_task = IPv4Network(config.vip_network), _task_address_test(config)
+    vips, is_task = IPv4Network(config.vip_network), _task_address_test(config, links)
     found = set()
     for flow in flows:
         destination = IPv4Address(flow.destination)
@@ -207,9 +215,11 @@ def dangling_connections(
     config: BalancerConfig,
     task_exists: Callable[[str], bool],
     local: Set[str],
+    *,
+    links: Set[str] = frozenset(),
 ) -> set[Flow]:
     """Returns the load-balanced connections whose task no longer exists."""
-    vips, is_task = IPv4Network(config.vip_network), _task_address_test(config)
+    vips, is_task = IPv4Network(config.vip_network), _task_address_test(config, links)
     return {
         flow
         for flow in flows
@@ -224,10 +234,10 @@ def dangling_connections(
     }
 
 
-def _task_address_test(config: BalancerConfig) -> Callable[[str], bool]:
-    """Returns a function that tells whether an address can belong to a task.
+def _task_address_test(config: BalancerConfig, links: Set[str]) -> Callable[[str], bool]:
+    """Returns a function that tells whether an address can belong to a task, or to an export.
 
     A task in its node's network has the node's mesh address.
     """
     networks = [IPv4Network(each) for each in (*config.task_networks, config.mesh_network) if each]
-    return lambda address: any(IPv4Address(address) in network for network in networks)
+    return lambda address: address in links or any(IPv4Address(address) in n for n in networks)

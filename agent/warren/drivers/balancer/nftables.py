@@ -252,6 +252,7 @@ class Nftables:
     ) -> None:
         """Deletes stale conntrack entries. Errors are only logged, as the rules are in place."""
         failure = ""
+        self._conntrack.link_addresses = self._plan.link_addresses
         try:
             await self._reconcile_udp(config, changes, before)
             await self._end_connections(config, changes)

@@ -16,6 +16,7 @@ from collections.abc import Iterable, Mapping, Set
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+from warren.model import failover
 from warren.model.assignments import Endpoint, ServiceTraffic
 from warren.model.services import Affinity, Port, PortMode, Protocol
 from warren.state import maps
@@ -101,6 +102,8 @@ class BalancerPlan:
         self._blocked: frozenset[Frontend] = frozenset()
         self._udp: set[Frontend] = set()
         self._published: set[Frontend] = set()
+        self.link_addresses: set[str] = set()
+        """The addresses of all peers' exports that were ever in the plan."""
 
     def change(
         self, services: Mapping[str, ServiceTraffic], blocked: frozenset[Frontend]
@@ -121,6 +124,8 @@ class BalancerPlan:
             local.update(self._local_addresses(new))
             present.subtract(_addresses(old))
             present.update(_addresses(new))
+            if new is not None:
+                self.link_addresses.update(failover.link_addresses(new))
         before = self._balances(touched)
         for name, before_of, after_of in claims:
             self._claim(name, before_of, after_of)
@@ -162,7 +167,7 @@ class BalancerPlan:
         return frozenset(frontend for frontend in after if not frontend.address)
 
     def has(self, address: str) -> bool:
-        """Returns True if the address belongs to an endpoint or a draining task."""
+        """Returns True if the address belongs to an endpoint, a draining task or a live link."""
         return address in self._present
 
     def holder(self, frontend: Frontend) -> str:
@@ -196,10 +201,10 @@ class BalancerPlan:
         return distribution(service, self._endpoints_of(frontend, claim), claim.port.target)
 
     def _endpoints_of(self, frontend: Frontend, claim: "_Claim") -> tuple[Endpoint, ...]:
-        endpoints = self._services[claim.service].endpoints
+        service = self._services[claim.service]
         if frontend.address or claim.port.mode is PortMode.MESH:
-            return endpoints
-        return tuple(e for e in endpoints if e.node_id == self._node_id)
+            return failover.endpoints(service, claim.port.target, claim.port.protocol)
+        return tuple(e for e in service.endpoints if e.node_id == self._node_id)
 
     def _local_addresses(self, service: ServiceTraffic | None) -> set[str]:
         if service is None:
@@ -244,7 +249,8 @@ def shares(endpoints: Iterable[Endpoint], port: int) -> tuple[Share, ...]:
 def _addresses(service: ServiceTraffic | None) -> set[str]:
     if service is None:
         return set()
-    return {e.address for e in (*service.endpoints, *service.draining)}
+    tasks = {e.address for e in (*service.endpoints, *service.draining)}
+    return tasks.union(failover.link_addresses(service))
 
 
 def _count(counts: Counter[str], difference: Counter[str]) -> tuple[frozenset[str], frozenset[str]]:
@@ -297,6 +303,8 @@ def _frontends(service: ServiceTraffic | None, node_id: str) -> dict[Frontend, P
         for protocol in Protocol:
             every = Port(target=ANY_PORT, protocol=protocol)
             found[Frontend(service.vip, protocol, ANY_PORT)] = every
+        for port in failover.among_open_ports(service):
+            found[Frontend(service.vip, port.protocol, port.target)] = port
     for port in service.ports:
         if service.vip and not service.open_ports:
             found.setdefault(Frontend(service.vip, port.protocol, port.target), port)

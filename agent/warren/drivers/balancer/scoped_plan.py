@@ -11,10 +11,10 @@ from typing import NamedTuple
 from warren.drivers.balancer import plan
 from warren.drivers.balancer.plan import ANY_PORT, Distribution
 from warren.drivers.ports import BalancerConfig
-from warren.model import port_spans
+from warren.model import failover, port_spans
 from warren.model.assignments import ServiceTraffic
 from warren.model.port_spans import PortSpan
-from warren.model.services import PortMode
+from warren.model.services import Port, PortMode
 from warren.state import maps
 
 
@@ -52,7 +52,7 @@ class ScopedPlan:
         """Returns the frontends by service name. If two overlap, the first one wins."""
         for name in maps.changed_keys(self._services, services):
             service = services.get(name)
-            if service is not None and service.scoped_ports:
+            if service is not None and (service.scoped_ports or _among_open_ports(service)):
                 self._by_service[name] = tuple(_frontends(service, self.config))
             else:
                 self._by_service.pop(name, None)
@@ -62,14 +62,16 @@ class ScopedPlan:
 
 def _frontends(service: ServiceTraffic, config: BalancerConfig) -> Iterator[ScopedFrontend]:
     local = tuple(each for each in service.endpoints if each.node_id == config.node_id)
-    for port in service.scoped_ports:
-        target = ANY_PORT if port.count > 1 else port.target
+    among_open = _among_open_ports(service)
+    for whole, port in _parts(service, (*service.scoped_ports, *among_open)):
+        target = ANY_PORT if whole.count > 1 else port.target
+        chosen = failover.endpoints(service, port.target, port.protocol)
         spans = []
-        if port.count > 1 and service.vip and not service.open_ports:
-            span = PortSpan(port.target, port.target_end, port.protocol, service.vip)
-            spans.append((span, True, service.endpoints))
+        if whole.count > 1 and service.vip and (not service.open_ports or whole in among_open):
+            last = port.target + port.count - 1
+            spans.append((PortSpan(port.target, last, port.protocol, service.vip), True, chosen))
         if port.published and (port.mode is PortMode.MESH or local):
-            endpoints = service.endpoints if port.mode is PortMode.MESH else local
+            endpoints = chosen if port.mode is PortMode.MESH else local
             spans.append((port_spans.published(port), False, endpoints))
         for span, is_virtual, endpoints in spans:
             yield ScopedFrontend(
@@ -81,6 +83,15 @@ def _frontends(service: ServiceTraffic, config: BalancerConfig) -> Iterator[Scop
                 distribution=plan.distribution(service, endpoints, target),
                 clients=None if is_virtual else _clients(service, config),
             )
+
+
+def _among_open_ports(service: ServiceTraffic) -> tuple[Port, ...]:
+    return tuple(port for port in failover.among_open_ports(service) if port.count > 1)
+
+
+def _parts(service: ServiceTraffic, ports: tuple[Port, ...]) -> Iterator[tuple[Port, Port]]:
+    """Yields each port with its parts. A range has several if a peer exports only some of it."""
+    return ((port, part) for port in ports for part in failover.split(service, port))
 
 
 def _clients(service: ServiceTraffic, config: BalancerConfig) -> tuple[str, ...] | None:

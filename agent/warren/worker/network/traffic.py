@@ -9,8 +9,9 @@ agent. After a restart, they are left alone until the agent knows the status of 
 import asyncio
 import logging
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
+from warren.core.federation import import_callers
 from warren.core.tasks import endpoints
 from warren.core.traffic import dns, ipv6_ports, network_policy
 from warren.drivers.ports import (
@@ -152,6 +153,7 @@ class TrafficController:
         self._denies_by_default = False
         """True if the firewall in the kernel protects tasks whose addresses it does not know."""
         self._source_filters = network_policy.SourceFilters()
+        self._imports = import_callers.ImportIndex()
         self._published = ipv6_ports.PublishedPorts()
         self._held_on_ipv4: tuple[HeldPort, ...] = ()
 
@@ -231,6 +233,9 @@ class TrafficController:
         self._source_filters = network_policy.update_source_filters(
             self._source_filters, self._services
         )
+        self._imports = import_callers.update_index(self._imports, assignment)
+        callers = network_policy.for_node(assignment, self._node_id, statuses, self._source_filters)
+        links = import_callers.for_node(assignment, statuses, self._imports)
         return _DesiredFirewall(
             config=GuardConfig(
                 mesh_network=spec.mesh_network,
@@ -239,9 +244,7 @@ class TrafficController:
                 vip_network=spec.vip_network,
                 task_subnet_prefix=spec.task_subnet_prefix,
             ),
-            callers=network_policy.for_node(
-                assignment, self._node_id, statuses, self._source_filters
-            ),
+            callers=replace(callers, links=links),
         )
 
     def on_proxy_applied(self) -> None:
