@@ -101,6 +101,18 @@ options:
         V(365d). Nodes renew them after a seventh of it. The default, V(0s), means seven days.
     type: str
     version_added: 0.2.0
+  link_network:
+    description:
+      - Private IPv4 network for the links to peered clusters. Each link uses a /24 that is in the
+        link networks of both clusters. The default, an empty string, means V(10.94.0.0/15).
+      - A change interrupts the links whose blocks are outside the new network.
+    type: str
+    version_added: 0.2.0
+  border_port:
+    description:
+      - UDP port for links on border nodes. The default, V(0), means V(51821).
+    type: int
+    version_added: 0.2.0
   default_access:
     description:
       - Default network policy for services without O(warren.core.warren_service#module:allow_from).
@@ -384,6 +396,8 @@ SETTINGS = (
     "dns_forwarders",
     "drain_timeout",
     "identity_lifetime",
+    "link_network",
+    "border_port",
     "default_access",
     "acme",
     "trusted_proxies",
@@ -420,6 +434,8 @@ def main() -> None:
             "dns_forwarders": {"type": "list", "elements": "str"},
             "drain_timeout": {"type": "str"},
             "identity_lifetime": {"type": "str"},
+            "link_network": {"type": "str"},
+            "border_port": {"type": "int"},
             "default_access": {"type": "str", "choices": ["open", "closed"]},
             "acme": {
                 "type": "dict",

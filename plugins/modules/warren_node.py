@@ -85,6 +85,18 @@ options:
         role installs the prerequisites.
     type: bool
     version_added: 0.2.0
+  border:
+    description:
+      - Whether this is a border node, which carries the traffic to and from peered clusters. A
+        cluster has at most two.
+    type: bool
+    version_added: 0.2.0
+  border_address:
+    description:
+      - IPv4 address at which peered clusters reach this border node, for example behind port
+        forwarding. An empty string means the node's own address.
+    type: str
+    version_added: 0.2.0
   lease:
     description:
       - Claim returned by M(warren.core.warren_lease). The node is changed only if the lease is
@@ -273,6 +285,8 @@ def main() -> None:
             "mesh_keepalive": {"type": "str", "no_log": False},
             "weight": {"type": "int"},
             "edge": {"type": "bool"},
+            "border": {"type": "bool"},
+            "border_address": {"type": "str"},
             "lease": {"type": "str"},
             "force": {"type": "bool", "default": False},
             "wait": {"type": "bool", "default": False},
@@ -421,7 +435,10 @@ def _wait_roles(module: WarrenModule, before: dict[str, Any]) -> dict[str, Any]:
 
 
 def _manifest(params: dict[str, Any]) -> dict[str, Any]:
-    options = ("name", "roles", "labels", "availability", "mesh_keepalive", "weight", "edge")
+    options = (
+        *("name", "roles", "labels", "availability", "mesh_keepalive", "weight"),
+        *("edge", "border", "border_address"),
+    )
     return {name: params[name] for name in options if params[name] is not None}
 
 

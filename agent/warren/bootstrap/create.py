@@ -15,12 +15,14 @@ from warren.bootstrap.node_files import Membership, NodeCredentials
 from warren.config import Config
 from warren.core import assignment
 from warren.core.cluster import allocator
+from warren.core.federation import link_settings
 from warren.model.clusters import Cluster, ClusterSpec
 from warren.model.constraints import DNS_LABEL
 from warren.model.errors import InvalidInput
 from warren.model.nodes import Node, NodeDescription, NodeMesh, NodeRole, NodeSpec, NodeStatus
 from warren.model.stores import StoreEngine
 from warren.state import commands
+from warren.state.cluster import ClusterState
 from warren.state.mesh_index import MeshIndex
 
 BOOTSTRAP_FILE = "bootstrap.pb"
@@ -117,6 +119,7 @@ def _check(config: Config, spec: ClusterSpec, node: NodeSpec) -> None:
     if problem := DNS_LABEL.check(spec.name):
         raise InvalidInput(problem, path="cluster.name")
     allocator.check_networks(spec)
+    link_settings.check_cluster(ClusterState(), ClusterSpec(), spec)
     advertised = IPv4Address(config.advertise_address)
     for key, network in allocator.networks(spec):
         if advertised in network:

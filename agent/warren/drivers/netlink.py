@@ -21,7 +21,6 @@ _ROUTE_PROTOCOL = 87
 """The protocol number of our routes. It is in the kernel's range for routing daemons (5-255), and
 no other program is known to use it.
 """
-_MAIN_TABLE = 254
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -87,6 +86,11 @@ class NetlinkClient:
             ) from error
 
 
+def foreign_routes() -> list[Route]:
+    """Returns the host's routes, other than those that `configure` has added."""
+    return netlink_dumps.routes_except(_ROUTE_PROTOCOL)
+
+
 async def _configure_link(link: Link, mtu: int) -> None:
     if link.mtu == mtu and link.is_up:
         return
@@ -133,7 +137,7 @@ async def _change_route(ipr: AsyncIPRoute, command: str, route: Route) -> None:
         values |= {"oif": route.link, "prefsrc": route.source, "scope": 253}
     else:
         values |= {"type": "unreachable"}
-    await ipr.route(command, table=_MAIN_TABLE, **values)
+    await ipr.route(command, table=netlink_dumps.MAIN_TABLE, **values)
 
 
 def _normalize(network: str) -> str:

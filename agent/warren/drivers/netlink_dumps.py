@@ -28,6 +28,7 @@ _RTM_GETLINK, _RTM_GETADDR, _RTM_GETROUTE = 18, 22, 26
 _IFLA_IFNAME, _IFLA_MTU = 3, 4
 _IFA_ADDRESS, _IFA_LOCAL, _IFA_LABEL = 1, 2, 3
 _RTA_DST, _RTA_OIF, _RTA_PREFSRC = 1, 4, 7
+MAIN_TABLE = 254
 _RTN_UNREACHABLE = 7
 _IFF_UP = 1
 _DATAGRAM_BYTES = 65536
@@ -93,6 +94,13 @@ def routes_of(protocol: int) -> list[Route]:
     request = _ROUTE.pack(socket.AF_INET, 0, 0, 0, 0, protocol, 0, 0, 0)
     bodies = _request(_RTM_GETROUTE, NLM_F_DUMP, request)
     return [_route(body) for body in bodies if _ROUTE.unpack_from(body)[5] == protocol]
+
+
+def routes_except(protocol: int) -> list[Route]:
+    """Returns the IPv4 routes of the main table that do not have this protocol number."""
+    bodies = _request(_RTM_GETROUTE, NLM_F_DUMP, _ROUTE.pack(socket.AF_INET, *[0] * 8))
+    found = ((body, *_ROUTE.unpack_from(body)[4:6]) for body in bodies)
+    return [_route(body) for body, table, own in found if table == MAIN_TABLE and own != protocol]
 
 
 def _address(body: bytes) -> Address:

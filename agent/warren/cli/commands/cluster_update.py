@@ -1,4 +1,4 @@
-"""`warren cluster update`: changes the task networks, identity lifetime and ingress settings."""
+"""`warren cluster update`: changes the cluster's networks, identity lifetime and ingress."""
 
 import argparse
 from typing import Any
@@ -16,7 +16,7 @@ def register(commands: Subparsers, shared: argparse.ArgumentParser) -> None:
         commands,
         shared,
         "update",
-        "update the cluster's task networks, identity lifetime or ingress settings",
+        "update the cluster's networks, identity lifetime or ingress settings",
         update,
     )
     parser.add_argument(
@@ -38,6 +38,16 @@ def register(commands: Subparsers, shared: argparse.ArgumentParser) -> None:
         metavar="DURATION",
         help="lifetime of the certificates of tasks, from 30s to 365d; 0s for the default of 7d",
     )
+    parser.add_argument(
+        "--link-network",
+        metavar="CIDR",
+        help="network for the links to peered clusters; '' for the default of 10.94.0.0/15",
+    )
+    parser.add_argument(
+        "--border-port",
+        metavar="PORT",
+        help="UDP port for links on border nodes; 0 for the default of 51821",
+    )
     field_options.add_options(parser, IngressSettings, "ingress options")
     parser.add_argument(
         "--dry-run", action="store_true", help="show the planned changes without applying them"
@@ -58,6 +68,9 @@ def update(options: Options) -> int:
             settings["extra_task_networks"] = _drop_empty(options.extra_task_networks)
         if options.identity_lifetime is not None:
             settings["identity_lifetime"] = options.identity_lifetime or "0s"
+        for name in ("link_network", "border_port"):
+            if getattr(options, name) is not None:
+                settings[name] = getattr(options, name)
         spec, fields = parse_cluster(settings)
         applied = client.apply_cluster(
             spec, fields, expected_version=cluster.version, dry_run=options.dry_run

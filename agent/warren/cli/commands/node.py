@@ -68,6 +68,16 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
         action=argparse.BooleanOptionalAction,
         help="run the ingress proxy on this node",
     )
+    parser.add_argument(
+        "--border",
+        action=argparse.BooleanOptionalAction,
+        help="carry the traffic to and from peered clusters on this node (at most two nodes)",
+    )
+    parser.add_argument(
+        "--border-address",
+        metavar="ADDRESS",
+        help="IPv4 address at which peered clusters reach this node; '' for the node's own",
+    )
     cluster_lease.add_lease_option(parser)
 
     parser = common.add_command(
@@ -217,8 +227,9 @@ def update(options: Options) -> int:
             manifest["weight"] = options.weight
         if options.mesh_keepalive:
             manifest["mesh_keepalive"] = options.mesh_keepalive
-        if options.edge is not None:
-            manifest["edge"] = options.edge
+        for name in ("edge", "border", "border_address"):
+            if getattr(options, name) is not None:
+                manifest[name] = getattr(options, name)
         spec, fields = parse_node(manifest)
         applied = client.apply_node(
             options.node, spec, fields, expected_version=before.version, lease=options.lease
@@ -373,6 +384,7 @@ def _row(
 ) -> tuple[str, ...]:
     node = view.node
     roles = ",".join(role.value for role in node.spec.roles)
+    roles += ",border" if node.spec.border else ""
     memory = units.format_bytes_short
     disk = node.image_pruning.trouble if node.image_pruning is not None else ""
     current = node.conditions if node.status.state is NodeState.READY else ()

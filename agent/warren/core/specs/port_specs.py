@@ -48,6 +48,8 @@ def check_reserved(spec: ServiceSpec, state: ClusterState) -> None:
         (settings.mesh_port, Protocol.UDP): "mesh_port",
         (settings.gateway_port, Protocol.TCP): "gateway_port",
     }
+    if state.border_nodes():
+        own[settings.effective_border_port, Protocol.UDP] = "border_port"
     networks = (settings.vip_network, settings.task_network, *settings.extra_task_networks)
     for index, span in port_spans.of_service(spec).items():
         for (number, protocol), name in own.items():

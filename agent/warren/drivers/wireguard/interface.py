@@ -20,7 +20,7 @@ from typing import Protocol
 from warren.drivers import mesh_key
 from warren.drivers.netlink import InterfaceConfig, NetlinkClient, RouteConfig
 from warren.drivers.ports import MeshConfig, PeerStatus
-from warren.drivers.wireguard import endpoints, peers, updates
+from warren.drivers.wireguard import endpoints, link_routes, peers, updates
 from warren.drivers.wireguard.kernel import KernelDevice
 from warren.drivers.wireguard.peers import PeerPlan
 from warren.drivers.wireguard.userspace import UserspaceDevice
@@ -123,13 +123,14 @@ class WireGuard:
             if plan.changes:
                 await self._device.change(plan.changes)
             mtu = config.mtu or await self.mtu()
-            await self._netlink.configure(self._interface_config(config, mtu))
+            blocks, conflicts = link_routes.select(config.peers, self._interface)
+            await self._netlink.configure(self._interface_config(config, mtu, blocks))
             if not plan.errors:
                 self._applied = _Applied(
                     config=config, private_key=private_key, index=index, read_by=read_by
                 )
-        if plan.errors:
-            raise PartlyApplied("; ".join(plan.errors))
+        if errors := (*plan.errors, *conflicts):
+            raise PartlyApplied("; ".join(errors))
 
     async def peers(self) -> tuple[PeerStatus, ...]:
         device = await self._device.read()
@@ -179,13 +180,14 @@ class WireGuard:
             raise DriverError(stderr.decode().strip().rpartition("\n")[2])
         return output.decode().strip()
 
-    def _interface_config(self, config: MeshConfig, mtu: int) -> InterfaceConfig:
+    def _interface_config(self, config: MeshConfig, mtu: int, blocks: list[str]) -> InterfaceConfig:
         networks = [config.mesh_network, *filter(None, [config.task_network])]
         networks += config.extra_task_networks
         wide = tuple(networks)
         for peer in config.peers:
             if peer.subnet and not _is_within(peer.subnet, wide):
                 networks.append(peer.subnet)
+        networks += blocks
         is_for_tasks = bool(config.task_network and config.subnet)
         return InterfaceConfig(
             name=self._interface,

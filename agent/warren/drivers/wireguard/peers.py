@@ -156,7 +156,7 @@ def acceptable(
 
 def allowed_ips(peer: Peer) -> tuple[str, ...]:
     """Returns the networks that are routed to the peer, in the format that devices report."""
-    return _allowed_ips(peer.address, peer.subnet)
+    return _allowed_ips(peer.address, peer.subnet, peer.networks)
 
 
 def problem_of(peer: Peer) -> str:
@@ -332,8 +332,8 @@ def _endpoint_problem(peer: Peer) -> str:
 
 
 @lru_cache(maxsize=endpoints.CACHED_PEERS)
-def _allowed_ips(address: str, subnet: str) -> tuple[str, ...]:
-    return tuple(sorted({str(network) for network in _networks(address, subnet)}))
+def _allowed_ips(address: str, subnet: str, more: tuple[str, ...]) -> tuple[str, ...]:
+    return tuple(sorted({*map(str, _networks(address, subnet)), *more}))
 
 
 @lru_cache(maxsize=endpoints.CACHED_PEERS)

@@ -9,6 +9,7 @@ from warren.api import convert, warren_pb2
 from warren.core import views
 from warren.core.cluster import ca_rotation, capacity, identity_rotation, task_networks
 from warren.core.cluster.failure_detector import Silence
+from warren.core.federation import link_settings
 from warren.core.images import views as image_views
 from warren.core.specs import merging, route_specs, service_mesh_specs
 from warren.core.specs.merging import SpecEdit
@@ -47,6 +48,8 @@ MUTABLE_FIELDS = (
     "gateway_port",
     "extra_task_networks",
     "identity_lifetime",
+    "link_network",
+    "border_port",
 )
 """The fields of `ClusterSpec` that can change, including everything nested in them. The others are
 part of every node's files and network, so they are fixed when the cluster is created.
@@ -128,6 +131,7 @@ class ClusterApi:
             _check(cluster.spec, after)
             _check_gateway_port(state, after)
             self._check_task_networks(state, cluster.spec, after)
+            link_settings.check_cluster(state, cluster.spec, after)
             route_specs.check_settings(after.ingress)
             service_mesh_specs.check_reopening(state, after)
             edit = SpecEdit(before=cluster.spec, after=after, version=cluster.version)

@@ -17,6 +17,7 @@ from warren.bootstrap.create import new_id
 from warren.bootstrap.tokens import Token
 from warren.core import assignment
 from warren.core.cluster import allocator
+from warren.core.federation import link_settings
 from warren.manager.api import writes
 from warren.manager.api.certificates import node_ca
 from warren.manager.authorization import ApiCaller
@@ -141,6 +142,7 @@ class MembershipApi:
         spec: NodeSpec,
     ) -> Node:
         _check_request(request, spec)
+        link_settings.check_node(state, None, spec)
         if cluster.spec.extra_task_networks and not request.routes_extra_task_networks:
             raise FailedPrecondition(
                 f"cluster {cluster.spec.name} has extra_task_networks, which the agent of "
@@ -265,7 +267,9 @@ def _require_proof(cluster: Cluster, node: Node, request: warren_pb2.JoinRequest
 
 
 def _check_request(request: warren_pb2.JoinRequest, spec: NodeSpec) -> None:
-    manifest.check(spec, ("name", "labels", "weight", "mesh_keepalive", "edge"), ())
+    manifest.check(
+        spec, ("name", "labels", "weight", "mesh_keepalive", "edge", "border_address"), ()
+    )
     if not spec.roles:
         raise InvalidInput("must include manager, worker, or both", path="roles")
     if not request.public_key:

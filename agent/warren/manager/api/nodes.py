@@ -12,6 +12,7 @@ from datetime import datetime, timedelta
 from warren.api import convert, warren_pb2
 from warren.core import drain_status, views
 from warren.core.cluster import managers
+from warren.core.federation import link_settings
 from warren.core.images import views as image_views
 from warren.core.specs import merging
 from warren.core.specs.merging import SpecEdit
@@ -83,6 +84,7 @@ class NodesApi:
             _check(node.spec, after)
             if error := routes.node_port_conflict(state, after):
                 raise FailedPrecondition(error)
+            link_settings.check_node(state, node, after)
             managers.check_roles(state, node, after, self._context.manager_set())
             edit = SpecEdit(before=node.spec, after=after, version=node.version)
             expected = request.expected_version or node.version
