@@ -778,6 +778,7 @@ class _SubsystemEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_Subsystem.V
     SUBSYSTEM_INGRESS: _Subsystem.ValueType  # 4
     SUBSYSTEM_RUNTIME: _Subsystem.ValueType  # 5
     SUBSYSTEM_DISK: _Subsystem.ValueType  # 6
+    SUBSYSTEM_BORDER: _Subsystem.ValueType  # 7
 
 class Subsystem(_Subsystem, metaclass=_SubsystemEnumTypeWrapper): ...
 
@@ -788,6 +789,7 @@ SUBSYSTEM_DNS: Subsystem.ValueType  # 3
 SUBSYSTEM_INGRESS: Subsystem.ValueType  # 4
 SUBSYSTEM_RUNTIME: Subsystem.ValueType  # 5
 SUBSYSTEM_DISK: Subsystem.ValueType  # 6
+SUBSYSTEM_BORDER: Subsystem.ValueType  # 7
 Global___Subsystem: _TypeAlias = Subsystem  # noqa: Y015
 
 class _ConditionState:

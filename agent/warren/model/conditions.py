@@ -15,6 +15,7 @@ class Subsystem(Enum):
     INGRESS = "ingress"
     RUNTIME = "runtime"
     DISK = "disk"
+    BORDER = "border"
 
 
 class ConditionState(Enum):
