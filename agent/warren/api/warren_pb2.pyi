@@ -9994,9 +9994,11 @@ class BorderLink(_message.Message):
     BLOCK_FIELD_NUMBER: _builtins.int
     REMOTE_FIELD_NUMBER: _builtins.int
     EXPORTS_FIELD_NUMBER: _builtins.int
+    OTHER_LINK_UP_FIELD_NUMBER: _builtins.int
     peering: _builtins.str
     role: Global___PeeringRole.ValueType
     block: _builtins.str
+    other_link_up: _builtins.bool
     @_builtins.property
     def remote(self) -> Global___BorderNode: ...
     @_builtins.property
@@ -10009,10 +10011,11 @@ class BorderLink(_message.Message):
         block: _builtins.str = ...,
         remote: Global___BorderNode | None = ...,
         exports: _abc.Mapping[_builtins.str, _builtins.int] | None = ...,
+        other_link_up: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["remote", b"remote"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["block", b"block", "exports", b"exports", "peering", b"peering", "remote", b"remote", "role", b"role"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["block", b"block", "exports", b"exports", "other_link_up", b"other_link_up", "peering", b"peering", "remote", b"remote", "role", b"role"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

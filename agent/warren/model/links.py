@@ -90,6 +90,8 @@ class BorderLink:
     remote: BorderNode
     exports: Mapping[str, int] = field(default_factory=dict)
     """The number of each local service that the peer may reach, by service name."""
+    other_link_up: bool = False
+    """True if another link of the peering is up, on any local node."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
