@@ -18,6 +18,8 @@ from warren.model.errors import InvalidInput
 from warren.model.nodes import NodeRole
 from warren.model.services import Secret
 
+INVITATION_PREFIX = "warren-1-p-"
+"""The start of a peering's invitation token; see `invitations.py`."""
 _PATTERN = re.compile(r"warren-1-([mw])-([a-z2-7]{52})-([a-z2-7]{52})-([0-9a-f]{4})")
 _LETTERS = {NodeRole.MANAGER: "m", NodeRole.WORKER: "w"}
 _ROLES = {letter: role for role, letter in _LETTERS.items()}
@@ -45,7 +47,7 @@ class Token:
     def text(self) -> Secret:
         """Returns the token in the text form that users see."""
         body = f"warren-1-{_LETTERS[self.role]}-{base32(self.ca_digest)}-{base32(self.secret)}"
-        return Secret(f"{body}-{_check(body)}")
+        return Secret(f"{body}-{check_digits(body)}")
 
 
 def new(role: NodeRole, ca_digest: bytes, *, key: Secret, call: str) -> Token:
@@ -69,11 +71,11 @@ def parse(text: str) -> Token:
     if match is None:
         raise InvalidInput(_malformed(text), path="join token")
     body, _, check = text.rpartition("-")
-    if check != _check(body):
+    if check != check_digits(body):
         raise InvalidInput("is mistyped: the check digits do not match", path="join token")
     letter, digest, secret, _ = match.groups()
     try:
-        return Token(role=_ROLES[letter], ca_digest=_bytes(digest), secret=_bytes(secret))
+        return Token(role=_ROLES[letter], ca_digest=from_base32(digest), secret=from_base32(secret))
     except binascii.Error as error:
         raise InvalidInput("is mistyped", path="join token") from error
 
@@ -81,12 +83,15 @@ def parse(text: str) -> Token:
 def _malformed(text: str) -> str:
     if not text.startswith("warren-"):
         return "is not a join token: it must begin with warren-1-"
+    if text.startswith(INVITATION_PREFIX):
+        return "is an invitation for a peer cluster, not a join token"
     if not text.startswith("warren-1-"):
         return "has a format that this version of Warren does not support"
     return "is mistyped or truncated: a join token has 121 characters"
 
 
-def _check(body: str) -> str:
+def check_digits(body: str) -> str:
+    """Returns the digits that end a token."""
     return hashlib.sha256(body.encode()).hexdigest()[:4]
 
 
@@ -95,5 +100,6 @@ def base32(data: bytes) -> str:
     return base64.b32encode(data).decode().rstrip("=").lower()
 
 
-def _bytes(text: str) -> bytes:
+def from_base32(text: str) -> bytes:
+    """Inverts `base32`. Raises ValueError for invalid text."""
     return base64.b32decode(text.upper() + "=" * (-len(text) % 8))

@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from datetime import datetime, timedelta
 
+from warren.core.federation import links
 from warren.model.links import Link
 from warren.model.peerings import (
     LinkReports,
@@ -35,7 +36,7 @@ def view(
         access_id=peering.access_id,
         invitation_expires_at=invitation.expires_at if invitation and is_open else None,
         heard_at=contact.heard_at,
-        problems=tuple(_problems(peering, now)),
+        problems=tuple(_problems(state, peering, now)),
         links=tuple(_link(state, peering, each, reports) for each in peering.links),
         exports=tuple(sorted(peering.export_numbers)),
         catalog=peering.catalog,
@@ -51,7 +52,7 @@ def state_of(peering: Peering, contact: PeeringContact) -> PeeringState:
     return PeeringState.CONNECTED if contact.connected else PeeringState.DISCONNECTED
 
 
-def _problems(peering: Peering, now: datetime) -> Iterator[str]:
+def _problems(state: ClusterState, peering: Peering, now: datetime) -> Iterator[str]:
     name = peering.spec.name
     if peering.restored:
         yield (
@@ -66,6 +67,7 @@ def _problems(peering: Peering, now: datetime) -> Iterator[str]:
         return
     if peering.problem:
         yield peering.problem
+    yield from links.problems(state, peering)
 
 
 def _link(state: ClusterState, peering: Peering, link: Link, reports: LinkReports) -> LinkView:
