@@ -49,6 +49,9 @@ from ansible_collections.warren.core.plugins.plugin_utils.cluster_lookup import 
 
 class LookupModule(ClusterLookup):
     def query(self, client: Any, names: list[str]) -> list[Any]:
-        return [
-            client.get_config(name).versions[-1].data.decode(errors="replace") for name in names
-        ]
+        from warren.client import imported_files
+
+        views = [client.get_config(name) for name in names]
+        for view in views:
+            imported_files.require_arrived(view)
+        return [view.versions[-1].data.decode(errors="replace") for view in views]

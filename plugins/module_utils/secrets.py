@@ -14,7 +14,7 @@ from ansible_collections.warren.core.plugins.module_utils.services import change
 from ansible_collections.warren.core.plugins.module_utils.warren import WarrenModule, fail
 
 try:
-    from warren.client import reports, rollouts
+    from warren.client import imported_files, reports, rollouts
     from warren.model.errors import InvalidInput, NotFound
     from warren.model.manifest import parse_config, parse_secret
 except ImportError as error:
@@ -24,9 +24,15 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from warren.client import Client
-    from warren.model.views import ConfigApplied, SecretApplied
+    from warren.client.imported_files import A
+    from warren.model.views import ConfigApplied, ConfigView, SecretApplied, SecretView
 
-SPEC_OPTIONS = ("labels", "keep_versions")
+PEER_ARGUMENTS = {
+    "export_to": {"type": "list", "elements": "str"},
+    "from": {"type": "str"},
+    "delay": {"type": "str"},
+}
+SPEC_OPTIONS = ("labels", "keep_versions", *PEER_ARGUMENTS)
 
 
 def value_of(params: dict[str, Any], plain: str, encoded: str) -> bytes | None:
@@ -59,6 +65,7 @@ def secret_present(module: WarrenModule, value: bytes | None) -> dict[str, Any]:
             expected_version=module.params["expected_version"],
             dry_run=module.check_mode,
         )
+        applied = _arrived(module, applied, client.get_secret)
         before, after = changed_lines(applied.changes)
         result = _result("secret", applied, {"before": before, "after": after})
         return _wait_and_report(module, client, applied, result, current_secret)
@@ -75,6 +82,7 @@ def config_present(module: WarrenModule, value: bytes | None) -> dict[str, Any]:
             expected_version=module.params["expected_version"],
             dry_run=module.check_mode,
         )
+        applied = _arrived(module, applied, client.get_config)
         result = _result("config", applied, config_diff(applied))
         return _wait_and_report(module, client, applied, result, current_config)
 
@@ -123,6 +131,16 @@ def absent(module: WarrenModule, noun: str) -> dict[str, Any]:
 def _manifest(params: dict[str, Any]) -> dict[str, Any]:
     given = {name: params[name] for name in SPEC_OPTIONS if params[name] is not None}
     return {"name": params["name"], **given}
+
+
+def _arrived(module: WarrenModule, applied: A, get: Callable[[str], SecretView | ConfigView]) -> A:
+    """With `wait`, waits for the first version of an imported file. Emits the warnings."""
+    if module.params["wait"] and not module.check_mode:
+        timeout = timedelta(seconds=module.params["wait_timeout"])
+        applied = imported_files.wait_first_version(applied, get, timeout)
+    for warning in applied.warnings:
+        module.warn(warning)
+    return applied
 
 
 def _result(

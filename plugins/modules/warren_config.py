@@ -49,6 +49,29 @@ options:
       - Number of most recent versions to retain. Versions that a service could still roll back to
         are always retained. Defaults to 5.
     type: int
+  export_to:
+    description:
+      - The peer clusters that may import the config, by peering name. Replaces the current list.
+      - A peer that is removed from the list keeps the versions that it has received.
+    type: list
+    elements: str
+    version_added: 0.2.0
+  from:
+    description:
+      - Import the config from this peer cluster, which must export a config with the same name.
+        An imported config cannot be given content or O(export_to).
+      - With O(wait), the module waits for the first version. If the peer does not export the config
+        yet, the module warns, and the tasks of services that use the config wait for it.
+      - V("") ends the import and keeps the current version. V(null) changes nothing, because
+        Ansible treats it as an omitted option.
+    type: str
+    version_added: 0.2.0
+  delay:
+    description:
+      - Time that a new version from O(from) waits before it is stored, such as V(10m). A newer
+        version starts the delay again. The first version is not delayed.
+    type: str
+    version_added: 0.2.0
   expected_version:
     description:
       - Fail unless the config still has this C(expected_version), as returned earlier in
@@ -151,6 +174,7 @@ def main() -> None:
             "src": {"type": "path"},
             "labels": {"type": "dict"},
             "keep_versions": {"type": "int"},
+            **secrets.PEER_ARGUMENTS,
             "expected_version": {"type": "int", "default": 0},
             **WAIT_ARGUMENTS,
         },

@@ -53,6 +53,10 @@ configs:
     - name: nginx
       labels: {}
       keep_versions: 5
+      export_to: []
+      from: west
+      delay: 10m
+      import: {state: current, message: up to date with west, due_at: null}
       version: 3
       services: [web]
       versions:

@@ -48,6 +48,29 @@ options:
       - Number of most recent versions to retain. Versions that a service could still roll back to
         are always retained. Defaults to 5.
     type: int
+  export_to:
+    description:
+      - The peer clusters that may import the secret, by peering name. Replaces the current list.
+      - A peer that is removed from the list keeps the versions that it has received.
+    type: list
+    elements: str
+    version_added: 0.2.0
+  from:
+    description:
+      - Import the secret from this peer cluster, which must export a secret with the same name.
+        An imported secret cannot be given a value or O(export_to).
+      - With O(wait), the module waits for the first version. If the peer does not export the secret
+        yet, the module warns, and the tasks of services that use the secret wait for it.
+      - V("") ends the import and keeps the current version. V(null) changes nothing, because
+        Ansible treats it as an omitted option.
+    type: str
+    version_added: 0.2.0
+  delay:
+    description:
+      - Time that a new version from O(from) waits before it is stored, such as V(10m). A newer
+        version starts the delay again. The first version is not delayed.
+    type: str
+    version_added: 0.2.0
   expected_version:
     description:
       - Fail unless the secret still has this C(expected_version), as returned earlier in
@@ -105,6 +128,19 @@ EXAMPLES = r"""
     name: shop
     image: registry.example/shop:1.6
     registry_secret: registry
+
+- name: Let the peer cluster east import a secret
+  warren.core.warren_secret:
+    context: west
+    name: db-password
+    export_to: [east]
+
+- name: Import it there, with each new version ten minutes later
+  warren.core.warren_secret:
+    context: east
+    name: db-password
+    from: west
+    delay: 10m
 
 - name: Remove an unused secret
   warren.core.warren_secret:
@@ -174,6 +210,7 @@ def main() -> None:
             "src": {"type": "path"},
             "labels": {"type": "dict"},
             "keep_versions": {"type": "int"},
+            **secrets.PEER_ARGUMENTS,
             "expected_version": {"type": "int", "default": 0},
             **WAIT_ARGUMENTS,
         },

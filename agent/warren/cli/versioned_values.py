@@ -2,7 +2,7 @@
 
 import argparse
 import sys
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import timedelta
 from getpass import getpass
 from pathlib import Path
@@ -13,15 +13,17 @@ from warren.cli.common import Options
 from warren.cli.options import wait_options
 from warren.cli.output.progress import ProgressLine
 from warren.model.errors import AlreadyExists, InvalidInput, NotFound
+from warren.model.secrets import FileImportState
 
 if TYPE_CHECKING:
     from warren.client import Client
+    from warren.client.imported_files import A
     from warren.model.views import ConfigView, SecretView
 
 HEADERS = ("NAME", "VERSION", "VERSIONS", "UPDATED", "SERVICES")
 
 
-def add_value_options(parser: argparse.ArgumentParser) -> None:
+def add_value_options(parser: argparse.ArgumentParser, *, creates: bool = False) -> None:
     """Adds the options of commands that set a value and wait for the resulting rollouts."""
     source = parser.add_mutually_exclusive_group()
     source.add_argument(
@@ -34,6 +36,9 @@ def add_value_options(parser: argparse.ArgumentParser) -> None:
         metavar="TEXT",
         help="the value itself; other users of this host can see it while the command runs",
     )
+    if creates:
+        source.add_argument("--from-peer", metavar="PEER", help="import it from this peer cluster")
+        _add_export_and_delay(parser)
     parser.add_argument(
         "-l",
         "--label",
@@ -45,6 +50,33 @@ def add_value_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--keep-versions", metavar="N", help="number of recent versions to retain (default: 5)"
     )
+    _add_dry_run_and_wait(parser)
+
+
+def add_share_options(parser: argparse.ArgumentParser) -> None:
+    """Adds the options of the `share` commands."""
+    parser.add_argument(
+        "--from-peer",
+        metavar="PEER",
+        help="import new versions from this peer cluster, or '' to keep the value as a local one",
+    )
+    _add_export_and_delay(parser)
+    _add_dry_run_and_wait(parser)
+
+
+def _add_export_and_delay(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument(
+        "--export-to",
+        action="append",
+        metavar="PEER",
+        help="a peer cluster that may import it (repeatable; replaces the list; '' for none)",
+    )
+    parser.add_argument(
+        "--delay", metavar="DURATION", help="time before a new imported version is stored"
+    )
+
+
+def _add_dry_run_and_wait(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--dry-run", action="store_true", help="show the planned changes without applying them"
     )
@@ -89,7 +121,7 @@ def remove(noun: str, names: Iterable[str], delete: Callable[[str], bool]) -> No
 
 def manifest(options: Options, name: str) -> dict[str, Any]:
     """Returns the manifest for the options, without the value."""
-    given: dict[str, Any] = {"name": name}
+    given = _sharing(options, name) if "from_peer" in options else {"name": name}
     if options.label:
         given["labels"] = common.parse_pairs(options.label, "--label")
     if options.keep_versions:
@@ -97,13 +129,59 @@ def manifest(options: Options, name: str) -> dict[str, Any]:
     return given
 
 
-def rows(views: "Iterable[SecretView | ConfigView]") -> list[tuple[str, ...]]:
-    """Returns one table row per secret or config, matching `HEADERS`."""
+def share_manifest(options: Options, name: str) -> dict[str, Any]:
+    """Returns the manifest for the options of a `share` command."""
+    given = _sharing(options, name)
+    if len(given) == 1:
+        raise InvalidInput("nothing to change: use --export-to, --from-peer or --delay")
+    return given
+
+
+def _sharing(options: Options, name: str) -> dict[str, Any]:
+    peers = options.export_to and [
+        peer.strip() for each in options.export_to for peer in each.split(",") if peer.strip()
+    ]
+    given = {"name": name, "export_to": peers, "from": options.from_peer, "delay": options.delay}
+    return {key: value for key, value in given.items() if value is not None}
+
+
+def report(options: Options, applied: "A", get: "Callable[[str], SecretView | ConfigView]") -> int:
+    """Prints the result and its warnings, once an imported file's first version has arrived."""
+    from warren.client import imported_files
+
+    if not options.dry_run and not options.detach:
+        applied = imported_files.wait_first_version(applied, get, options.wait_timeout)
+    for warning in applied.warnings:
+        common.print_stderr(warning)
+    print(summary(applied.after.name, applied, options))
+    return 0
+
+
+def table(
+    views: "Sequence[SecretView | ConfigView]",
+) -> tuple[tuple[str, ...], list[tuple[str, ...]]]:
+    """Returns the headers and rows of a list. The column PEERS appears only if it is needed."""
+    peers = [_peers(view) for view in views]
+    if not any(peers):
+        return HEADERS, _rows(views)
+    return (*HEADERS, "PEERS"), [
+        (*row, text) for row, text in zip(_rows(views), peers, strict=True)
+    ]
+
+
+def _peers(view: "SecretView | ConfigView") -> str:
+    if view.imported is None:
+        return f"to {', '.join(view.spec.export_to)}" if view.spec.export_to else ""
+    is_current = view.imported.state is FileImportState.CURRENT
+    return f"from {view.spec.from_}" + ("" if is_current else f" ({view.imported.message})")
+
+
+def _rows(views: "Iterable[SecretView | ConfigView]") -> list[tuple[str, ...]]:
     return [
         (
             view.spec.name,
-            str(view.versions[-1].number),
-            str(len(view.versions)),
+            str(view.versions[-1].number or "-"),
+            str(sum(bool(each.number) for each in view.versions)),
             common.age(view.updated_at),
             ", ".join(view.services),
         )
@@ -129,10 +207,13 @@ def wait_for_rollouts(options: Options, client: "Client", rollouts: Mapping[str,
 
 def summary(name: str, applied: Any, options: Options) -> str:
     """Formats the result of an apply call or dry run as one line."""
+    version = f"version {applied.number}" if applied.number else "no version yet"
+    if applied.after.from_:
+        version += f", imported from {applied.after.from_}"
     if not applied.changed:
-        return f"{name}: unchanged, version {applied.number}"
+        return f"{name}: unchanged, {version}"
     result = "created" if applied.before is None else "changed"
-    text = f"{name}: {result}, version {applied.number}"
+    text = f"{name}: {result}, {version}"
     if applied.rollouts:
         services = ", ".join(sorted(applied.rollouts))
         text += (

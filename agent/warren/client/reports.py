@@ -20,6 +20,7 @@ from warren.model.leases import LeaseView
 from warren.model.nodes import Node, NodeState
 from warren.model.rollouts import Rollout
 from warren.model.route_views import RouteView
+from warren.model.secrets import FileImportView
 from warren.model.services import NetworkMode, PortMode, ServiceSpec
 from warren.model.stores import EtcdView, StoreMoved, StoreView
 from warren.model.tasks import Task
@@ -166,9 +167,19 @@ def secret(view: SecretView) -> dict[str, Any]:
                 "services": list(each.services),
             }
             for each in view.versions
+            if each.number
         ],
+        "import": file_import(view.imported),
         "expected_version": view.version,
     }
+
+
+def file_import(view: FileImportView | None) -> dict[str, Any] | None:
+    """Returns the status of an imported secret or config, or None for a local one."""
+    if view is None:
+        return None
+    due_at = time_text(view.due_at) if view.due_at is not None else None
+    return {"state": view.state.value, "message": view.message, "due_at": due_at}
 
 
 def volume(view: VolumeView) -> dict[str, Any]:
@@ -274,7 +285,9 @@ def config(view: ConfigView) -> dict[str, Any]:
                 "services": list(each.services),
             }
             for each in view.versions
+            if each.number
         ],
+        "import": file_import(view.imported),
         "expected_version": view.version,
     }
 

@@ -29,12 +29,17 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     common.add_stale_option(parser)
     parser = common.add_command(commands, shared, "create", "create a config", create)
     parser.add_argument("config_name", metavar="CONFIG")
-    versioned_values.add_value_options(parser)
+    versioned_values.add_value_options(parser, creates=True)
     parser = common.add_command(
         commands, shared, "update", "update a config and roll it out", update
     )
     parser.add_argument("config_name", metavar="CONFIG")
     versioned_values.add_value_options(parser)
+    parser = common.add_command(
+        commands, shared, "share", "export a config to peer clusters, or import it from one", share
+    )
+    parser.add_argument("config_name", metavar="CONFIG")
+    versioned_values.add_share_options(parser)
     parser = common.add_command(commands, shared, "rm", "remove configs that no service uses", rm)
     parser.add_argument("config_name", nargs="+", metavar="CONFIG")
 
@@ -46,7 +51,7 @@ def ls(options: Options) -> int:
     with common.client(options) as client:
         views = client.list_configs(stale=options.stale)
     data = [{k: v for k, v in reports.config(view).items() if k != "data"} for view in views]
-    return listing.show(options, data, versioned_values.HEADERS, versioned_values.rows(views))
+    return listing.show(options, data, *versioned_values.table(views))
 
 
 def inspect(options: Options) -> int:
@@ -61,8 +66,11 @@ def inspect(options: Options) -> int:
 
 def cat(options: Options) -> int:
     """Prints the content of a config version, without rendering its placeholders."""
+    from warren.client import imported_files
+
     with common.client(options) as client:
         view = client.get_config(options.config_name, stale=options.stale)
+    imported_files.require_arrived(view)
     number = options.version or view.versions[-1].number
     found = next((each for each in view.versions if each.number == number), None)
     if found is None:
@@ -84,10 +92,9 @@ def create(options: Options) -> int:
     with common.client(options) as client:
         instead = "use warren config update to change it"
         versioned_values.require_new(f"config {name}", lambda: client.get_config(name), instead)
-        value = versioned_values.read_value(options, f"content of {name}")
+        value = None if spec.from_ else versioned_values.read_value(options, f"content of {name}")
         applied = client.apply_config(spec, fields, value, dry_run=options.dry_run)
-    print(versioned_values.summary(name, applied, options))
-    return 0
+        return versioned_values.report(options, applied, client.get_config)
 
 
 def update(options: Options) -> int:
@@ -104,6 +111,17 @@ def update(options: Options) -> int:
             versioned_values.wait_for_rollouts(options, client, applied.rollouts)
     print(versioned_values.summary(name, applied, options))
     return 0
+
+
+def share(options: Options) -> int:
+    """Changes the peers that may import a config, or the peer that it is imported from."""
+    spec, fields = parse_config(versioned_values.share_manifest(options, options.config_name))
+    with common.client(options) as client:
+        version = client.get_config(spec.name).version
+        applied = client.apply_config(
+            spec, fields, expected_version=version, dry_run=options.dry_run
+        )
+        return versioned_values.report(options, applied, client.get_config)
 
 
 def rm(options: Options) -> int:

@@ -23,7 +23,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     common.add_stale_option(parser)
     parser = common.add_command(commands, shared, "create", "create a secret", create)
     parser.add_argument("secret_name", metavar="SECRET")
-    versioned_values.add_value_options(parser)
+    versioned_values.add_value_options(parser, creates=True)
     parser = common.add_command(
         commands, shared, "rotate", "set a new value for a secret and roll it out", rotate
     )
@@ -40,6 +40,11 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
         help="only rotate if the key is at least this old (default: 0s)",
     )
     wait_options.add_wait_options(parser)
+    parser = common.add_command(
+        commands, shared, "share", "export a secret to peer clusters, or import it from one", share
+    )
+    parser.add_argument("secret_name", metavar="SECRET")
+    versioned_values.add_share_options(parser)
     parser = common.add_command(commands, shared, "rm", "remove secrets that no service uses", rm)
     parser.add_argument("secret_name", nargs="+", metavar="SECRET")
 
@@ -51,10 +56,7 @@ def ls(options: Options) -> int:
     with common.client(options) as client:
         views = client.list_secrets(stale=options.stale)
     return listing.show(
-        options,
-        [reports.secret(view) for view in views],
-        versioned_values.HEADERS,
-        versioned_values.rows(views),
+        options, [reports.secret(view) for view in views], *versioned_values.table(views)
     )
 
 
@@ -75,10 +77,9 @@ def create(options: Options) -> int:
     with common.client(options) as client:
         instead = "use warren secret rotate to change its value"
         versioned_values.require_new(f"secret {name}", lambda: client.get_secret(name), instead)
-        value = versioned_values.read_value(options, f"value of {name}")
+        value = None if spec.from_ else versioned_values.read_value(options, f"value of {name}")
         applied = client.apply_secret(spec, fields, value, dry_run=options.dry_run)
-    print(versioned_values.summary(name, applied, options))
-    return 0
+        return versioned_values.report(options, applied, client.get_secret)
 
 
 def rotate(options: Options) -> int:
@@ -110,6 +111,17 @@ def rotate_key(options: Options) -> int:
             view = rotations.wait_resealed(client, timeout=options.wait_timeout)
             print(f"re-encrypted {view.versions} versions")
     return 0
+
+
+def share(options: Options) -> int:
+    """Changes the peers that may import a secret, or the peer that it is imported from."""
+    spec, fields = parse_secret(versioned_values.share_manifest(options, options.secret_name))
+    with common.client(options) as client:
+        version = client.get_secret(spec.name).version
+        applied = client.apply_secret(
+            spec, fields, expected_version=version, dry_run=options.dry_run
+        )
+        return versioned_values.report(options, applied, client.get_secret)
 
 
 def rm(options: Options) -> int:

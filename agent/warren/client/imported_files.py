@@ -1,0 +1,48 @@
+"""Waits for the first version of an imported secret or config, for the CLI and the modules."""
+
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from datetime import timedelta
+from typing import TypeVar
+
+from warren.model.errors import DeadlineExceeded, NotFound, Unavailable, WaitFailed
+from warren.model.records import replace
+from warren.model.secrets import FileImportState
+from warren.model.units import format_duration
+from warren.model.views import ConfigApplied, ConfigView, SecretApplied, SecretView
+
+A = TypeVar("A", SecretApplied, ConfigApplied)
+
+_POLL_INTERVAL = 0.1
+
+
+def require_arrived(view: ConfigView) -> None:
+    """Raises NotFound for an imported config that has no version, and so no content, yet."""
+    if view.imported is not None and not view.versions[-1].number:
+        raise NotFound(f"config {view.spec.name} has no version yet: {view.imported.message}")
+
+
+def wait_first_version(
+    applied: A, get: Callable[[str], SecretView | ConfigView], timeout: timedelta
+) -> A:
+    """Returns the result with the first version's number, or with a warning if it cannot arrive.
+
+    A peer that does not export the file yet is no error, so that the clusters can be configured in
+    any order. Raises WaitFailed if the version is still on its way after `timeout`.
+    """
+    if applied.number or applied.warnings:
+        return applied
+    name, deadline = applied.after.name, time.monotonic() + timeout.total_seconds()
+    what = f"{'secret' if isinstance(applied, SecretApplied) else 'config'} {name}"
+    while True:
+        with suppress(Unavailable, DeadlineExceeded):
+            view = get(name)
+            if view.versions[-1].number or view.imported is None:
+                return replace(applied, number=view.versions[-1].number)
+            if view.imported.state is not FileImportState.PENDING:
+                return replace(applied, warnings=(f"{what}: {view.imported.message}",))
+        if time.monotonic() > deadline:
+            peer = applied.after.from_
+            raise WaitFailed(f"{what} has not arrived from {peer} in {format_duration(timeout)}")
+        time.sleep(_POLL_INTERVAL)
