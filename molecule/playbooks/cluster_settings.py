@@ -30,6 +30,8 @@ CHANGED = {
     "warren_cluster_dns_forwarders": [f"{SUBNET}.1"],
     "warren_cluster_drain_timeout": "10s",
     "warren_cluster_identity_lifetime": "3d",
+    "warren_cluster_link_network": "10.110.0.0/16",
+    "warren_cluster_border_port": 51831,
     "warren_cluster_default_access": "closed",
     "warren_cluster_mesh_mtu": 1380,
     "warren_gateway_port": 7542,

@@ -11,6 +11,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from ansible_collections.warren.core.plugins.filter.node_name import node_name
+from ansible_collections.warren.core.plugins.lookup.answers import BOOLEANS
 
 DOCUMENTATION = r"""
 name: inventory_problems
@@ -45,6 +46,7 @@ _value:
   elements: str
 """
 
+BORDER_NODES_MAX = 2
 LABEL = r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?"
 DNS_LABEL = re.compile(LABEL)
 TEXTS = {
@@ -80,6 +82,7 @@ def inventory_problems(
     return [
         *_manager_problems(managers, hostvars),
         *_edge_problems(groups, hosts),
+        *_border_problems(hosts, hostvars),
         *_name_problems(names),
         *(
             f"node name {line}: set warren_node_name on all but one of them"
@@ -126,6 +129,19 @@ def _edge_problems(groups: Mapping[str, Sequence[str]], hosts: Sequence[str]) ->
         f"warren_edges: {host} is not a node: add it to warren_workers as well"
         for host in groups.get("warren_edges", ())
         if host not in hosts
+    ]
+
+
+def _border_problems(hosts: Sequence[str], hostvars: Mapping[str, Mapping[str, Any]]) -> list[str]:
+    answers = {
+        host: str(hostvars[host].get("warren_node_border")).strip().lower() for host in hosts
+    }
+    borders = [host for host in hosts if BOOLEANS.get(answers[host])]
+    if len(borders) <= BORDER_NODES_MAX:
+        return []
+    return [
+        f"warren_node_border is true for {len(borders)} hosts ({', '.join(borders[:5])}"
+        f"{', ...' if borders[5:] else ''}): a cluster has at most {BORDER_NODES_MAX} border nodes"
     ]
 
 

@@ -99,7 +99,7 @@ def script(networks: Iterable[str], *, keeps_policy: bool) -> str:
         isolating=ISOLATING,
         accept="\n".join(f"-A {ACCEPTING} {rule}" for rule in _accepting_rules(networks)),
         isolate="\n".join(
-            f"  iptables --wait -A {ISOLATING} -s {network} -j DOCKER-ISOLATION-STAGE-2"
+            f"  iptables --wait -A {ISOLATING} {_matches(network)[0]} -j DOCKER-ISOLATION-STAGE-2"
             for network in networks
         ),
     ) + (_KEEP_POLICY if keeps_policy else "")
@@ -118,7 +118,7 @@ class Docker(NamedTuple):
         present = {line.split(" ", 2)[-1] for line in lines}
         return [
             f"iptables -A FORWARD {rule}"
-            for rule in _accepting_rules(needs.task_networks)
+            for rule in _accepting_rules(_forwarded(needs))
             if DROP_POLICY in lines and rule not in present
         ]
 
@@ -128,7 +128,7 @@ class Docker(NamedTuple):
     def additions(self, needs: Needs) -> list[Step]:
         if not needs.task_networks:
             return []
-        networks = {*self._networks(), *needs.task_networks}
+        networks = {*self._networks(), *_forwarded(needs)}
         steps: list[Step] = []
         if self.unit != UNIT_TEXT or not self.is_enabled:
             steps = [File(UNIT, UNIT_TEXT), Command(("systemctl", "enable", UNIT.name))]
@@ -141,10 +141,10 @@ class Docker(NamedTuple):
 
     def removals(self, needs: Needs) -> list[Step]:
         if needs.task_networks:
-            if self._networks() <= set(needs.task_networks):
+            if self._networks() <= set(_forwarded(needs)):
                 return []
             reload = [_LOAD] if f"-N {ACCEPTING}" in self.listing else []
-            return [File(SCRIPT, self._script(needs.task_networks)), *reload]
+            return [File(SCRIPT, self._script(_forwarded(needs))), *reload]
         lines = self.listing.splitlines()
         commands = [("systemctl", "disable", UNIT.name)] if self.unit else []
         for chain in (ACCEPTING, ISOLATING):
@@ -165,7 +165,7 @@ class Docker(NamedTuple):
         )
 
     def _networks(self) -> set[str]:
-        return set(re.findall(rf"^-A {ACCEPTING} -s (\S+)", self.script, re.M))
+        return set(re.findall(rf"^-A {ACCEPTING} -[si] (\S+)", self.script, re.M))
 
     def _script(self, networks: Iterable[str]) -> str:
         was_dropping = not self.is_running and DROP_POLICY in self.script
@@ -175,5 +175,17 @@ class Docker(NamedTuple):
 _LOAD = Command(("systemctl", "start", UNIT.name))
 
 
+def _forwarded(needs: Needs) -> list[str]:
+    """Returns the networks whose packets are forwarded. Links are named by their interface."""
+    return [*needs.task_networks, *filter(None, [needs.border_interface])]
+
+
 def _accepting_rules(networks: Iterable[str]) -> list[str]:
-    return [f"{side} {network} -j ACCEPT" for network in networks for side in ("-s", "-d")]
+    return [f"{match} -j ACCEPT" for network in networks for match in _matches(network)]
+
+
+def _matches(network: str) -> list[str]:
+    """Returns the options that match the packets from a network, and those to it."""
+    return [
+        f"{side} {network}" for side in (("-s", "-d") if network[0].isdigit() else ("-i", "-o"))
+    ]

@@ -42,6 +42,8 @@ class Needs(NamedTuple):
     """The firewalld zones in which to open the ports. If empty, they are detected."""
     kept_ports: tuple[tuple[int, str], ...] = ()
     """The ports whose rules are neither added nor removed, because another role manages them."""
+    border_interface: str = ""
+    """The interface of a border node's links. The agent's own rules restrict its traffic."""
 
 
 class Command(NamedTuple):

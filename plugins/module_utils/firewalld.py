@@ -251,7 +251,8 @@ class Firewalld(NamedTuple):
 
 def _bindings(needs: Needs) -> list[tuple[str, str]]:
     mesh = [("interface", needs.mesh_interface)] if needs.mesh_network else []
-    return [*mesh, *(("source", network) for network in needs.task_networks)]
+    border = [("interface", needs.border_interface)] if needs.border_interface else []
+    return [*mesh, *border, *(("source", network) for network in needs.task_networks)]
 
 
 def _zone_with(zones: Zones, kind: str, value: str) -> str:

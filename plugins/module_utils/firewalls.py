@@ -22,7 +22,10 @@ from ansible_collections.warren.core.plugins.module_utils.firewall_plans import 
     Needs,
     is_active,
 )
-from ansible_collections.warren.core.plugins.module_utils.host_networks import EDGE_PORTS
+from ansible_collections.warren.core.plugins.module_utils.host_networks import (
+    BORDER_INTERFACE,
+    EDGE_PORTS,
+)
 from ansible_collections.warren.core.plugins.module_utils.programs import output
 
 IPTABLES_FORWARD = "ip filter FORWARD"
@@ -82,17 +85,19 @@ def detect() -> list[str]:
 
 def needs_of(options: dict[str, Any]) -> Needs:
     """Converts the options of `warren_firewall`."""
+    border_ports = [options["border_port"]] if options["border_port"] else []
     return Needs(
         address=options["address"],
         ports=(
             *((port, "tcp") for port in options["tcp_ports"]),
-            *((port, "udp") for port in options["udp_ports"]),
+            *((port, "udp") for port in (*options["udp_ports"], *border_ports)),
         ),
         edge_ports=tuple((port, "tcp") for port in EDGE_PORTS if options["edge"]),
         mesh_interface=options["mesh_interface"],
         mesh_network=options["mesh_network"],
         task_networks=tuple(options["task_networks"]),
         zones=tuple(options["zones"]),
+        border_interface=BORDER_INTERFACE if border_ports else "",
     )
 
 
@@ -105,9 +110,8 @@ def problems(address: str, options: dict[str, Any], edge_ports: list[int]) -> li
     own = options["firewall"]
     if not own:
         return foreign_firewalls()
-    needs = needs_of(
-        {**own, "address": address, "udp_ports": options["udp_ports"], "edge": bool(edge_ports)}
-    )
+    ports = {"udp_ports": options["udp_ports"], "border_port": options.get("border_port", 0)}
+    needs = needs_of({**own, **ports, "address": address, "edge": bool(edge_ports)})
     found, checked = [], []
     for name, kind in KINDS.items():
         try:

@@ -21,6 +21,7 @@ WARREN_UNITS = (
     "/warren-worker.service",
     "/warren-wireguard.service",
     "/warren-edge.service",
+    "/warren-border.service",
 )
 EDGE_PORTS = [80, 443]
 EDGE_PORT_HINT = (
@@ -29,6 +30,9 @@ EDGE_PORT_HINT = (
 NO_INTERFACE = "*"
 """The interface shown for a reject route, which a node has for its unused task addresses."""
 MESH_INTERFACE = "warren0"
+BORDER_INTERFACE = "warren1"
+_OWN_INTERFACES = (MESH_INTERFACE, BORDER_INTERFACE)
+BORDER_PORT_HINT = "links need it: stop that program, or set warren_cluster_border_port"
 PODMAN_NETWORK = "10.88.0.0/16"
 """Podman's default subnet. The last configuration file that sets `default_subnet` overrides it."""
 PODMAN_CONFIGURATION = (
@@ -48,7 +52,7 @@ def port_problems(
     """Reports the ports that other programs listen on, with the name of each program."""
     taken = listeners(protocol, set(ports))
     # No process owns the socket of a kernel WireGuard interface, so query WireGuard first.
-    known = wireguard_ports.owners(MESH_INTERFACE, own_key) if protocol == "udp" else {}
+    known = wireguard_ports.owners(_OWN_INTERFACES, own_key) if protocol == "udp" else {}
     found = []
     for port in sorted(taken):
         owner = known[port] if port in known else owner_of(taken[port])
@@ -97,7 +101,7 @@ def network_problems(networks: dict[str, str], routes: str) -> list[str]:
         columns = line.split()
         interface, destination, flags, mask = columns[0], columns[1], columns[3], columns[7]
         route = ipaddress.IPv4Network(f"{decode_address(destination)}/{decode_address(mask)}")
-        if interface in (MESH_INTERFACE, "lo", NO_INTERFACE) or route.prefixlen in (0, 32):
+        if interface in (*_OWN_INTERFACES, "lo", NO_INTERFACE) or route.prefixlen in (0, 32):
             continue  # Skip Warren's own routes, the default route and task routes.
         for name, network in parsed.items():
             direct = not int(flags, 16) & RTF_GATEWAY

@@ -48,6 +48,7 @@ class NetworkManager(NamedTuple):
         if not needs.mesh_interface:
             return []
         names = [needs.mesh_interface, *([TASK_INTERFACES] if needs.task_networks else [])]
+        names += filter(None, [needs.border_interface])
         devices = ";".join(f"interface-name:{name}" for name in names)
         # `+=` keeps the devices that other files list.
         return self._write(f"# Written by Warren.\n[keyfile]\nunmanaged-devices+={devices}\n")

@@ -126,6 +126,10 @@ def required(needs: Needs) -> Iterator[Traffic]:
     if mesh := needs.mesh_network:
         command = f"ufw allow in on {needs.mesh_interface} from {mesh}"
         yield Traffic(command, interface=needs.mesh_interface, source=mesh, destination=mesh)
+    if border := needs.border_interface:
+        yield Traffic(f"ufw allow in on {border}", interface=border)
+        yield Traffic(f"ufw route allow in on {border}", "FORWARD", interface=border)
+        yield Traffic(f"ufw route allow out on {border}", "FORWARD")
     for network in needs.task_networks:
         names = f"ufw allow from {network} to any port 53"
         for protocol in ("udp", "tcp"):

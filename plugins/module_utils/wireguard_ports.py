@@ -8,15 +8,15 @@ from __future__ import annotations
 from ansible_collections.warren.core.plugins.module_utils.programs import output
 
 
-def owners(own_interface: str, own_key: str) -> dict[int, str]:
+def owners(own_interfaces: tuple[str, ...], own_key: str) -> dict[int, str]:
     """Describes the interface on each port, with "" for Warren's own. Empty without `wg`.
 
-    Warren's interface is also recognized by its public key, because its name can be changed.
+    The mesh interface is also recognized by its public key, because its name can be changed.
     """
     keys = _show("public-key")
     return {
         int(port): ""
-        if name == own_interface or keys.get(name) == own_key
+        if name in own_interfaces or keys.get(name) == own_key
         else f"the WireGuard interface {name}"
         for name, port in _show("listen-port").items()
     }

@@ -53,6 +53,12 @@ options:
     description: Whether to open ports 80 and 443.
     type: bool
     default: false
+  border_port:
+    description:
+      - UDP port for the links of a border node, or V(0) on other hosts. Traffic through the
+        interface of the links is allowed too, because the agent's own rules restrict it.
+    type: int
+    default: 0
   mesh_interface:
     description: Name of the mesh interface.
     type: str
@@ -134,6 +140,7 @@ def main() -> None:
             "kept_tcp_ports": {"type": "list", "elements": "int", "default": []},
             "udp_ports": {"type": "list", "elements": "int", "default": []},
             "edge": {"type": "bool", "default": False},
+            "border_port": {"type": "int", "default": 0},
             **firewalls.OPTIONS,
         },
         supports_check_mode=True,

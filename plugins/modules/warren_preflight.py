@@ -43,6 +43,12 @@ options:
     type: bool
     default: false
     version_added: 0.2.0
+  border_port:
+    description:
+      - The UDP port for links if the host will be a border node, and otherwise V(0).
+    type: int
+    default: 0
+    version_added: 0.2.0
   proxies:
     description:
       - Whether the host will run tasks with a proxy. What prevents that causes only a warning.
@@ -180,6 +186,7 @@ ansible_facts:
 
 import contextlib
 import json
+import os
 import socket
 import sys
 import time
@@ -210,6 +217,7 @@ DAEMON_DIRECTORIES = (Path("/var/lib/warren"), Path("/var/log/warren"))
 """The directories that systemd creates for the daemons."""
 AGENT_CONFIG = Path("/etc/warren/warren.toml")
 NODE_FILE = Path("/var/lib/warren/node.json")
+BORDER_KEY = Path("/var/lib/warren/border.key")
 MESH_KEY = Path("/var/lib/warren/mesh.key")
 SOCKET = Path("/run/warren/warren.sock")
 
@@ -244,6 +252,7 @@ def main() -> None:
             "tcp_ports": {"type": "list", "elements": "int", "default": []},
             "udp_ports": {"type": "list", "elements": "int", "default": []},
             "edge": {"type": "bool", "default": False},
+            "border_port": {"type": "int", "default": 0},
             "proxies": {"type": "bool", "default": False},
             "networks": {"type": "dict", "default": {}},
             "extra_task_networks": {"type": "list", "elements": "str", "default": []},
@@ -302,6 +311,7 @@ def gather_facts(options: dict[str, Any], packages: list[dpkg.InstalledPackage])
         "keepalive_peers": host_files.toml_strings(AGENT_CONFIG).get("mesh_keepalive_peers", "all"),
         "serves": manager_is_running(),
         "edge": EDGE_UNIT.exists(),
+        "border": os.access(BORDER_KEY, os.F_OK),
         "own_haproxy": haproxy_package.is_used_by_host(),
         "firewalls": firewalls.detect(),
         "containerd": containerd_directories(Path("/etc/containerd/config.toml")),
@@ -352,6 +362,7 @@ def check_abilities(report: Report, host: dict[str, Any], options: dict[str, Any
 
 def check_networks(report: Report, host: dict[str, Any], options: dict[str, Any]) -> None:
     edge_ports = host_networks.EDGE_PORTS if options["edge"] else []
+    border_ports = [options["border_port"]] if options["border_port"] else []
     networks = options["networks"] | {
         f"warren_cluster_extra_task_networks[{position}]": network
         for position, network in enumerate(options["extra_task_networks"])
@@ -360,6 +371,7 @@ def check_networks(report: Report, host: dict[str, Any], options: dict[str, Any]
         ("tcp", options["tcp_ports"], "Warren needs it"),
         ("udp", options["udp_ports"], "Warren needs it"),
         ("tcp", edge_ports, host_networks.EDGE_PORT_HINT),
+        ("udp", border_ports, host_networks.BORDER_PORT_HINT),
     ):
         report.refuse(
             "the ports", host_networks.port_problems, protocol, ports, need, host["mesh_key"]

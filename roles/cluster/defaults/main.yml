@@ -80,3 +80,10 @@ warren_node_name: "{{ inventory_hostname | warren.core.node_name }}"
 # warren_node_availability: active
 # The WireGuard keepalive interval, such as 10s behind some NATs. If unset, it is also left unchanged.
 # warren_node_mesh_keepalive: 25s
+
+# The settings for links to peered clusters. If they are unset, the values in the cluster are left unchanged.
+# One or two border nodes carry the traffic, and peers reach them at warren_node_border_address if it is set.
+# warren_node_border: false
+# warren_node_border_address: ""
+# warren_cluster_link_network: 10.94.0.0/15
+# warren_cluster_border_port: 51821

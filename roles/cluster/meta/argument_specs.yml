@@ -74,6 +74,26 @@ argument_specs:
       warren_node_mesh_keepalive:
         description: The node's WireGuard keepalive interval. If unset, the value in the cluster is left unchanged.
         type: str
+      warren_node_border:
+        description: >-
+          Whether this host is a border node, which carries the traffic to and from peered clusters. A cluster has at
+          most two. If unset, the value in the cluster is left unchanged.
+        type: raw
+      warren_node_border_address:
+        description: >-
+          The IPv4 address at which peered clusters reach this border node, or an empty string for the node's own. If
+          unset, the value in the cluster is left unchanged.
+        type: str
+      warren_cluster_link_network:
+        description: >-
+          The network for the links to peered clusters, which is initially 10.94.0.0/15. If unset, the value in the
+          cluster is left unchanged.
+        type: str
+      warren_cluster_border_port:
+        description: >-
+          The UDP port for links on border nodes, which is initially 51821. If unset, the value in the cluster is left
+          unchanged.
+        type: raw
       warren_cluster_dns_domain:
         description: The DNS domain of services, which resolve as <service>.<domain>.
         type: str

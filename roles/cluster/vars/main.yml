@@ -13,10 +13,13 @@ __cluster_node_roles: >-
 __cluster_node_labels: >-
   {{ omit if warren_node_labels | default('') | string | trim in ['', 'None']
      else __cluster_options.warren_node_labels }}
+__cluster_node_border: >-
+  {{ 'unchanged' if warren_node_border | default('') | string | trim in ['', 'None']
+     else 'on' if __cluster_options.warren_node_border else 'off' }}
 __cluster_options: >-
   {{ lookup('warren.core.answers', warren_cluster_dns_forwarders=[], warren_node_labels={},
             warren_trusted_proxies=[], warren_ingress_settings={},
-            warren_cluster_extra_task_networks=[]) }}
+            warren_cluster_extra_task_networks=[], warren_node_border=false) }}
 __cluster_units: >-
   {{ (['warren-manager.service'] if __cluster_is_manager else []) + ['warren-worker.service'] }}
 __cluster_agent_python: /opt/warren/venv/bin/python

@@ -17,3 +17,6 @@ warren_cluster_mesh_port: 51820
 warren_gateway_port: 0
 # The name of the mesh interface.
 warren_wireguard_interface: warren0
+# The settings for links to peered clusters. See the cluster role.
+# warren_node_border: false
+# warren_cluster_border_port: 51821

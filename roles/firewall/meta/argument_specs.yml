@@ -22,6 +22,16 @@ argument_specs:
         description: Whether this host serves the routes of services on ports 80 and 443.
         type: raw
         default: "{{ 'warren_edges' in group_names }}"
+      warren_node_border:
+        description: >-
+          Whether this host is a border node, which carries the traffic to and from peered clusters. A cluster has at
+          most two. If unset, the value in the cluster is left unchanged.
+        type: raw
+      warren_cluster_border_port:
+        description: >-
+          The UDP port for links on border nodes, which is initially 51821. If unset, the value in the cluster is left
+          unchanged.
+        type: raw
       warren_cluster_mesh_network:
         description: The network for the mesh addresses of nodes.
         type: str

@@ -8,6 +8,7 @@
     kept_tcp_ports: "{{ __firewall_etcd_ports }}"
     udp_ports: "{{ __firewall_needs.udp_ports }}"
     edge: "{{ __firewall_needs.edge }}"
+    border_port: "{{ __firewall_needs.border_port | default(0) }}"
     mesh_interface: "{{ warren_wireguard_interface }}"
     mesh_network: "{{ __firewall_needs.mesh_network }}"
     task_networks: "{{ __firewall_needs.task_networks }}"

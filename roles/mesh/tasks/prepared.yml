@@ -18,6 +18,8 @@
 - name: Install WireGuard and generate the host's key
   ansible.builtin.include_role:
     name: warren.core.wireguard
+  vars:
+    __wireguard_standalone: true
 
 - name: Install the agent, which provides the mesh daemon
   ansible.builtin.include_role:

@@ -46,3 +46,7 @@ warren_cluster_raft_port: 7445
 warren_cluster_mesh_port: 51820
 # The port of the REST API and the dashboard on managers, such as 7442. 0 disables both.
 warren_gateway_port: 0
+# The settings for links to peered clusters. See the cluster role.
+# warren_node_border: false
+# warren_cluster_link_network: 10.94.0.0/15
+# warren_cluster_border_port: 51821

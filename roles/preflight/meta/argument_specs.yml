@@ -64,6 +64,21 @@ argument_specs:
         description: Whether this host serves the routes of services on ports 80 and 443.
         type: raw
         default: "{{ 'warren_edges' in group_names }}"
+      warren_node_border:
+        description: >-
+          Whether this host is a border node, which carries the traffic to and from peered clusters. A cluster has at
+          most two. If unset, the value in the cluster is left unchanged.
+        type: raw
+      warren_cluster_link_network:
+        description: >-
+          The network for the links to peered clusters, which is initially 10.94.0.0/15. If unset, the value in the
+          cluster is left unchanged.
+        type: str
+      warren_cluster_border_port:
+        description: >-
+          The UDP port for links on border nodes, which is initially 51821. If unset, the value in the cluster is left
+          unchanged.
+        type: raw
       warren_node_proxies:
         description: Whether to install HAProxy for the service mesh, so that the host can run tasks with a proxy.
         type: raw

@@ -14,7 +14,8 @@
     udp_ports: ["{{ warren_cluster_mesh_port }}"]
     edge: "{{ __preflight_options.warren_ingress }}"
     proxies: "{{ __preflight_options.warren_node_proxies }}"
-    networks: "{{ __preflight_networks }}"
+    border_port: "{{ __preflight_border_port }}"
+    networks: "{{ __preflight_networks | combine(__preflight_link_network) }}"
     extra_task_networks: "{{ __preflight_options.warren_cluster_extra_task_networks }}"
     packages: "{{ __preflight_packages + (['haproxy'] if __preflight_options.warren_ingress else []) }}"
     releases: "{{ __preflight_options.warren_preflight_releases }}"

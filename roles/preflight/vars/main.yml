@@ -2,7 +2,8 @@
 __preflight_options: >-
   {{ lookup('warren.core.answers', warren_preflight_releases=['bookworm', 'trixie'],
             warren_cluster_extra_task_networks=[], warren_manage_firewall=true, warren_firewall_zones=[],
-            warren_ingress='warren_edges' in group_names, warren_node_proxies=true) }}
+            warren_ingress='warren_edges' in group_names, warren_node_proxies=true,
+            warren_node_border=false, warren_cluster_border_port=0, warren_cluster_link_network='') }}
 __preflight_public_ports: >-
   {{ [warren_cluster_api_port, warren_cluster_join_port]
      + ([warren_gateway_port] if warren_gateway_port | int else []) }}
@@ -11,6 +12,12 @@ __preflight_networks:
   warren_cluster_mesh_network: "{{ warren_cluster_mesh_network }}"
   warren_cluster_task_network: "{{ warren_cluster_task_network }}"
   warren_cluster_vip_network: "{{ warren_cluster_vip_network }}"
+__preflight_border_port: >-
+  {{ (__preflight_options.warren_cluster_border_port or 51821) if __preflight_options.warren_node_border else 0 }}
+# The default link network must not concern a cluster that never peers.
+__preflight_link_network: >-
+  {{ {'warren_cluster_link_network': __preflight_options.warren_cluster_link_network or '10.94.0.0/15'}
+     if __preflight_options.warren_cluster_link_network or __preflight_options.warren_node_border else {} }}
 # Preflight checks that no installed package conflicts with these, which include dependencies.
 __preflight_packages:
   - conntrack

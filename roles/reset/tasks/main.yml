@@ -74,9 +74,10 @@
 
 - name: Stop userspace WireGuard
   ansible.builtin.systemd_service:
-    name: warren-wireguard.service
+    name: "{{ item }}"
     state: stopped
     enabled: false
+  loop: [warren-wireguard.service, warren-border.service]
   register: __reset_stopped
   failed_when:
     - __reset_stopped is failed
@@ -85,10 +86,11 @@
 - name: Remove the DNS configuration
   ansible.builtin.import_tasks: dns.yml
 
-- name: Delete the mesh interface
+- name: Delete the interfaces of the mesh and of links
   ansible.builtin.command:
-    argv: [ip, link, delete, "{{ warren_wireguard_interface }}"]
-    removes: "/sys/class/net/{{ warren_wireguard_interface }}"
+    argv: [ip, link, delete, "{{ item }}"]
+    removes: "/sys/class/net/{{ item }}"
+  loop: ["{{ warren_wireguard_interface }}", warren1]
   environment: "{{ __reset_environment }}"
 
 # The routes and addresses are identified by the protocol numbers and labels that drivers/netlink.py and
@@ -97,7 +99,7 @@
 - name: Remove the cluster's nftables tables, routes and addresses
   ansible.builtin.shell:
     cmd: |
-      for table in "ip warren" "ip warren_guard" "ip warren_ports" "inet warren_ipv6"; do
+      for table in "ip warren" "ip warren_guard" "ip warren_ports" "ip warren_border" "inet warren_ipv6"; do
         if nft list table $table > /dev/null 2>&1; then
           nft delete table $table
           echo removed

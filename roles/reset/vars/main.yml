@@ -11,6 +11,7 @@ __reset_paths:
   - /etc/systemd/system/warren-relay.service
   - /etc/systemd/system/warren-relay.socket
   - /etc/systemd/system/warren-wireguard.service
+  - /etc/systemd/system/warren-border.service
   - /etc/systemd/system/multi-user.target.wants/warren-worker.service
   - /etc/systemd/system/multi-user.target.wants/warren-manager.service
   - /etc/systemd/system/multi-user.target.wants/warren-wireguard.service

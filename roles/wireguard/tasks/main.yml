@@ -45,3 +45,13 @@
     - __wireguard_driver == 'userspace'
     - __wireguard_unit is changed or 'warren-wireguard.service' not in ansible_facts.warren_host.running
     - not ansible_check_mode or ansible_facts.warren_host.member | length > 0
+
+# Every node gets the unit, so that it can become a border node without another run.
+- name: Install the systemd unit for links to peered clusters
+  warren.core.warren_files:
+    files:
+      /etc/systemd/system/warren-border.service: "{{ lookup('ansible.builtin.template', 'warren-border.service.j2') }}"
+  when:
+    - __wireguard_driver == 'userspace'
+    - not __wireguard_standalone | default(false)
+  notify: Restart userspace WireGuard for links

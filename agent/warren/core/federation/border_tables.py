@@ -20,6 +20,7 @@ def build(peerings: Mapping[str, Peering], before: BorderTables) -> BorderTables
                 block=link.block,
                 remote=link.remote,
                 exports=peering.export_numbers,
+                other_link_up=any(each.up for each in peering.links if each is not link),
             )
             links.setdefault(link.node_id, []).append(assigned)
     tables = {}
