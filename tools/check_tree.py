@@ -16,6 +16,7 @@ import deletions
 
 ROOT = Path(__file__).resolve().parent.parent
 POLLING_MODULES = (
+    "throttle",
     "conditions",
     "devices",
     "disk_check",

@@ -24,8 +24,8 @@ def config_dir(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 @pytest.fixture
-def start_manager() -> Iterator[Callable[[], InMemoryManager]]:
-    """Starts the managers of separate clusters."""
+def start_manager() -> Iterator[Callable[..., InMemoryManager]]:
+    """Starts the managers of separate clusters. Clusters that are peered need distinct IDs."""
     with ExitStack() as stack:
         stack.enter_context(isolated())
         # The path of a unix socket must be short, and `tmp_path` may not be. The directory outlives
@@ -33,8 +33,8 @@ def start_manager() -> Iterator[Callable[[], InMemoryManager]]:
         root = stack.enter_context(TemporaryDirectory())
         loop = stack.enter_context(background_loop())
 
-        def start() -> InMemoryManager:
-            started = InMemoryManager(loop, Path(mkdtemp(dir=root)))
+        def start(cluster_id: str = "c1") -> InMemoryManager:
+            started = InMemoryManager(loop, Path(mkdtemp(dir=root)), cluster_id)
             stack.callback(started.stop)
             return started
 

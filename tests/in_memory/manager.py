@@ -32,9 +32,11 @@ from warren.manager.rpc.tls_credentials import CredentialFiles
 from warren.model.assignments import Assignment
 from warren.model.events import Event
 from warren.model.nodes import Node
+from warren.model.peerings import PeeringContact
 from warren.model.services import ServiceSpec
 from warren.model.volumes import LOCAL
 from warren.state.cluster import ClusterState
+from warren.state.commands import Command
 from warren.store.audit_file import AuditFile
 from warren.store.locking import Keyring
 from warren.store.log import LogMember
@@ -47,7 +49,7 @@ from warren.worker.tasks.volumes import VolumeManager
 from tests.in_memory.engines import MemoryEngine, MemoryEngines
 from tests.in_memory.followers import LocalForwarder
 from tests.in_memory.interceptor import Faults, Interceptor
-from tests.in_memory.loop import BackgroundLoop
+from tests.in_memory.loop import TIMEOUT_SECONDS, BackgroundLoop
 from tests.in_memory.workers import Hosts, SimulatedWorker
 from tests.unit.manager.manager_kit import BOTH, an_address
 
@@ -74,18 +76,26 @@ def isolated() -> Iterator[None]:
         )
         refusal = AssertionError("the manager in memory must not connect to another manager")
         stack.enter_context(mock.patch.object(channels, "for_manager", side_effect=refusal))
+        stack.enter_context(mock.patch.object(channels, "for_peer", _loopback_only))
         yield
+
+
+def _loopback_only(
+    address: str, tls: grpc.ChannelCredentials, connect: Any = channels.for_peer
+) -> grpc.aio.Channel:
+    """Makes the nodes' made-up addresses, which catalogs list, refuse connections."""
+    return connect(address if address.startswith("127.") else "unix:/nonexistent", tls)
 
 
 class InMemoryManager:
     """A manager that starts immediately, and accepts calls after `listen_unix` or `listen_tls`."""
 
-    def __init__(self, loop: BackgroundLoop, directory: Path) -> None:
+    def __init__(self, loop: BackgroundLoop, directory: Path, cluster_id: str = "c1") -> None:
         self.calls: list[str] = []
         """The names of the Control methods that were called."""
         self.faults = Faults()
         self.hosts = Hosts()
-        self.authority = certificates.create_ca("c1", "demo", datetime.now(UTC))
+        self.authority = certificates.create_ca(cluster_id, "demo", datetime.now(UTC))
         self.config = Config(
             state_dir=directory / "state",
             run_dir=directory / "run",
@@ -138,6 +148,25 @@ class InMemoryManager:
             now=datetime.now(UTC),
         )
         self._run(lambda: self._context.store.commit(command))
+
+    def commit(self, command: Command) -> None:
+        """Commits a command to the log without a call."""
+        self._run(lambda: self._context.store.commit(command))
+
+    def contact(self, peering: str) -> PeeringContact:
+        """Returns what the leader knows about a peer from its memory."""
+        return self._run(lambda: self._context.peers.contact(peering))
+
+    def wait_until(self, condition: Callable[[ClusterState], object]) -> None:
+        """Waits for a state that a peer causes. The loop is idle while a message is on its way."""
+
+        async def wait() -> None:
+            store = self._context.store
+            async with asyncio.timeout(TIMEOUT_SECONDS / 2):
+                while not condition(store.state):
+                    await store.changes.wait_newer(store.changes.count)
+
+        self._run(wait)
 
     def change_task(self, name: str, *, revision: int = 0, **values: Any) -> None:
         """Makes the worker report a new status for the task. `revision` selects one of two tasks in
@@ -231,7 +260,7 @@ class InMemoryManager:
         state = self._first_state()
         spec, m1 = cluster_of(state).spec, state.nodes["m1"]
         addresses = [assignment.manager_address(spec, node) for node in state.managers()]
-        membership = node_files.membership_of(m1, "c1", spec, addresses[:1])
+        membership = node_files.membership_of(m1, self.authority.cluster_id, spec, addresses[:1])
         membership = replace(membership, api_port=0, join_port=0)
         node_files.install(self.config, membership, self._credentials(m1))
         snapshot = convert.to_message(state).SerializeToString()
@@ -268,7 +297,10 @@ class InMemoryManager:
         nodes = [a_node(name, roles=BOTH) for name in NODES]
         state = a_state(nodes=nodes, name="demo")
         cluster = replace(
-            cluster_of(state), ca_certificate=self.authority.certificate, ca_key=self.authority.key
+            cluster_of(state),
+            id=self.authority.cluster_id,
+            ca_certificate=self.authority.certificate,
+            ca_key=self.authority.key,
         )
         return replace(state, cluster=cluster)
 

@@ -20,6 +20,7 @@ from warren.model.assignments import Assignment, AssignmentDelta
 from warren.model.errors import WarrenError
 from warren.model.identity_ca import IdentityReport, ServedIdentity
 from warren.model.images import ImageFindings
+from warren.model.links import BorderReport, LinkReport
 from warren.model.nodes import Node, NodeMesh
 from warren.model.pushed_images import HoldOrder
 from warren.model.service_graph import NodeCalls, PairCalls
@@ -56,6 +57,10 @@ class Hosts:
     """The calls that every node with a task of the caller reports."""
     cut_links: set[tuple[str, str]] = field(default_factory=set)
     """The pairs of source and target between which the mesh drops all traffic."""
+    border_seed: str = ""
+    """The seed of the border nodes' keys, which differ between peered clusters. With a seed, border
+    nodes report their key, and report every link as up.
+    """
     transfers: ScriptedTransfers = field(default_factory=ScriptedTransfers)
     image_stores: ImageStores = field(default_factory=ImageStores)
     rotate_keys: bool = True
@@ -87,6 +92,7 @@ class SimulatedWorker:
         self._statuses: dict[str, TaskStatus] = {}
         self._identities: dict[str, ServedIdentity | None] = {}
         self._identity_step = 0
+        self._border: BorderReport | None = None
 
     @property
     def assignment(self) -> Assignment:
@@ -189,9 +195,21 @@ class SimulatedWorker:
             elif state is TaskState.ASSIGNED:
                 self.report(task, **_outcome(task))
         self._request_identities(renew=False)
+        self._report_links(assignment)
         if assignment.mesh.rotating and self._hosts.rotate_keys:
             self._session.say(mesh_keys=_mesh_keys(assignment.mesh))
         self._session.say(carried=warren_pb2.Carried(index=assignment.index))
+
+    def _report_links(self, assignment: Assignment) -> None:
+        if assignment.border is None or not self._hosts.border_seed:
+            return
+        report = BorderReport(
+            public_key=a_mesh_key(f"{self._hosts.border_seed} {self._node.id}"),
+            links=tuple(LinkReport(block=link.block, up=True) for link in assignment.border.links),
+        )
+        if report != self._border:
+            self._border = report
+            self._session.say(border=convert.to_message(report))
 
     def _request_identities(self, *, renew: bool) -> None:
         tasks = self._assignment.tasks if self._assignment is not None else ()

@@ -156,6 +156,11 @@ def valid_since(certificate: str) -> datetime:
     return _load(certificate).not_valid_before_utc
 
 
+def valid_until(certificate: str) -> datetime:
+    """Returns the end of the certificate's validity period."""
+    return _load(certificate).not_valid_after_utc
+
+
 def read_expiry(path: Path) -> datetime | None:
     """Returns the expiry of the certificate in `path`, or None if it cannot be read."""
     try:

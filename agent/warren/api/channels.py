@@ -46,6 +46,8 @@ MANAGERS = Keepalive(after=timedelta(seconds=5), timeout=timedelta(seconds=3))
 """The settings between managers, which are at most a few milliseconds apart."""
 NODES = Keepalive(after=timedelta(seconds=10), timeout=timedelta(seconds=20))
 """The settings for workers and for managers' listeners. Worker sessions also have heartbeats."""
+PEERS = Keepalive(after=timedelta(seconds=5), timeout=timedelta(seconds=5))
+"""The settings for the stream to a peer cluster. The pings also keep a NAT's mapping alive."""
 
 
 _FIXED_WINDOW: Options = (("grpc.http2.bdp_probe", 0), ("grpc.http2.lookahead_bytes", 2**20))
@@ -86,6 +88,17 @@ def for_worker(address: str, credentials: grpc.ChannelCredentials) -> grpc.aio.C
         ("grpc.use_local_subchannel_pool", 1),
     )
     return grpc.aio.secure_channel(address, credentials, options)
+
+
+def for_peer(address: str, credentials: grpc.ChannelCredentials) -> grpc.aio.Channel:
+    """Opens a dialer's channel to a manager of a peer cluster."""
+    options = {
+        **dict(_options(*PEERS.options, *_FIXED_WINDOW)),
+        "grpc.max_receive_message_length": 16 * 2**20,
+        "grpc.enable_retries": 0,
+        "grpc.use_local_subchannel_pool": 1,
+    }
+    return grpc.aio.secure_channel(address, credentials, tuple(options.items()))
 
 
 def for_etcd(address: str, credentials: grpc.ChannelCredentials | None) -> grpc.Channel:

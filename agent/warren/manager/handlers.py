@@ -49,6 +49,7 @@ from warren.manager.api.volume_moves import VolumeMovesApi
 from warren.manager.api.volumes import VolumesApi
 from warren.manager.context import ManagerContext
 from warren.manager.event_log import EventLog
+from warren.manager.federation.exchange import CatalogExchange
 from warren.manager.gateway.gateway import Gateway
 from warren.manager.leader.image_keeper import ImageKeeper
 from warren.manager.leader.prepuller import ImagePrepuller
@@ -81,7 +82,7 @@ def api_handlers(
     autoscale_status: AutoscaleStatusOf = lambda _: None,
     image_keeper: ImageKeeper | None = None,
 ) -> dict[str, RpcHandler]:
-    """Returns the handlers of all services except `Dispatcher`, keyed by full method name."""
+    """Returns the handlers of all services except the streams, keyed by full method name."""
     streams = streams or StreamRelays(context, sessions)
     parts = ResourceApis(
         secrets=SecretsApi(context),
@@ -147,6 +148,11 @@ def session_handlers(dispatcher: Dispatcher, streams: StreamRelays) -> dict[str,
     return _register("Dispatcher", {"Session": dispatcher.serve, "ExecStream": streams.serve})
 
 
+def peer_handlers(exchange: CatalogExchange) -> dict[str, RpcHandler]:
+    """Returns the handler of the stream that peer clusters keep open, keyed by full method name."""
+    return _register("Peers", {"Exchange": exchange.serve})
+
+
 def find_handler(method: str, apis: Iterable[object]) -> Any:
     """Returns the handler of an RPC method: `get_node` for `GetNode`.
 
@@ -167,7 +173,7 @@ def _register(service: str, handlers: dict[str, Any]) -> dict[str, RpcHandler]:
         schema = descriptor.methods_by_name[name]
         kind = "stream" if schema.server_streaming else "unary"
         if schema.client_streaming:
-            kind = "session" if service == "Dispatcher" else "duplex"
+            kind = "session" if service in ("Dispatcher", "Peers") else "duplex"
         message = message_factory.GetMessageClass(schema.input_type)
         method = methods.BY_NAME[service, name]
         registry[method.path] = RpcHandler(

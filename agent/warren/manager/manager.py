@@ -18,10 +18,11 @@ from warren.manager.api import ca, identities
 from warren.manager.api.command_streams import StreamRelays
 from warren.manager.context import ManagerContext
 from warren.manager.event_log import EventLog
-from warren.manager.federation.files import FileImporter
+from warren.manager.federation.exchange import CatalogExchange
+from warren.manager.federation.files import FileExporter, FileImporter
 from warren.manager.federation.link_keeper import LinkKeeper
 from warren.manager.gateway.gateway import Gateway
-from warren.manager.handlers import api_handlers, session_handlers
+from warren.manager.handlers import api_handlers, peer_handlers, session_handlers
 from warren.manager.leader.analysis import AnalysisLoop
 from warren.manager.leader.autoscaler import Autoscaler
 from warren.manager.leader.cluster_init import initialize_cluster
@@ -91,6 +92,8 @@ class Manager:
         )
         self.dispatcher = Dispatcher(context, sessions, liveness, reports)
         handlers.update(session_handlers(self.dispatcher, streams))
+        exchange = CatalogExchange(context, FileExporter(context).value)
+        handlers.update(peer_handlers(exchange))
         provider = provider_for(context.config.traces_endpoint, context.membership.name)
         self._tracing = Tracing(context, provider) if provider is not None else None
         if self._tracing is not None:
@@ -113,6 +116,7 @@ class Manager:
             VolumeMover(context, sessions).run,
             VolumeRemover(context, sessions).run,
             image_keeper.run,
+            exchange.run,
             IngressMonitor(context, sessions).run,
             LinkKeeper(context, sessions).run,
             IsolationMonitor(context, liveness, self._forwarder.member).run,

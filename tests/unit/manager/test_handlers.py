@@ -5,7 +5,9 @@ from types import SimpleNamespace
 import pytest
 from warren.api.methods import METHODS
 from warren.manager.api.command_streams import StreamRelays
-from warren.manager.handlers import api_handlers, find_handler, session_handlers
+from warren.manager.federation.exchange import CatalogExchange
+from warren.manager.federation.files import FileExporter
+from warren.manager.handlers import api_handlers, find_handler, peer_handlers, session_handlers
 from warren.manager.workers.dispatcher import Dispatcher
 from warren.manager.workers.liveness import NodeLiveness
 from warren.manager.workers.reports import StatusBatcher
@@ -19,6 +21,7 @@ async def test_all_methods_have_a_handler() -> None:
         streams = StreamRelays(kit.context, Sessions())
         dispatcher = Dispatcher(kit.context, Sessions(), NodeLiveness(), StatusBatcher(kit.context))
         routes = api_handlers(kit.context, Sessions()) | session_handlers(dispatcher, streams)
+        routes |= peer_handlers(CatalogExchange(kit.context, FileExporter(kit.context).value))
 
     assert sorted(routes) == sorted(method.path for method in METHODS)
 

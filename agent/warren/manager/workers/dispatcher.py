@@ -19,6 +19,7 @@ from warren.api import convert, status, warren_pb2
 from warren.core.cluster import heartbeats, nodes
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext, cluster_of
+from warren.manager.rpc import redirects
 from warren.manager.workers import conditions, descriptions, mesh_keys
 from warren.manager.workers.identities import IdentityIssuer
 from warren.manager.workers.liveness import NodeLiveness
@@ -32,7 +33,6 @@ from warren.model.errors import (
     FailedPrecondition,
     InvalidInput,
     NotFound,
-    Unavailable,
     WarrenError,
 )
 from warren.model.host_runtimes import HostRuntime
@@ -113,12 +113,12 @@ class Dispatcher:
         self, requests: AsyncIterator[bytes], caller: ApiCaller, stream: Stream
     ) -> None:
         """Serves one incoming session."""
-        await self._require_leadership(stream)
+        await redirects.require_leadership(self._context, stream)
         await stream.send_initial_metadata(((status.SESSION_KEY, "open"),))
         try:
             await self.run_session(_read(requests), _encoding(stream), caller, peer=stream.peer())
         except WarrenError:
-            await self._require_leadership(stream)
+            await redirects.require_leadership(self._context, stream)
             raise
 
     async def run_session(
@@ -320,17 +320,6 @@ class Dispatcher:
         node = self._context.store.state.nodes.get(session.node_id)
         notify = node is not None and node.status.state is not NodeState.READY
         self._liveness.record_heartbeat(session.node_id, notify=notify)
-
-    async def _require_leadership(self, stream: Stream) -> None:
-        """Redirects the worker to the leader if this manager is a follower and knows one."""
-        if self._context.is_leader():
-            return
-        leader = self._context.leader()
-        if leader is None or leader.node_id == self._context.membership.node_id:
-            raise Unavailable(self._context.no_leader_reason())
-        message = f"the leader is {leader.name}, at {leader.api}"
-        metadata = ((status.ERROR_KEY, "FailedPrecondition"), (status.LEADER_KEY, leader.api))
-        await stream.abort(grpc.StatusCode.FAILED_PRECONDITION, message, metadata)
 
 
 def _description(node: Node, hello: warren_pb2.Hello) -> NodeDescription:
