@@ -11545,6 +11545,7 @@ class ClusterView(_message.Message):
     STORE_FIELD_NUMBER: _builtins.int
     IMAGE_WARNINGS_FIELD_NUMBER: _builtins.int
     IDENTITY_WARNINGS_FIELD_NUMBER: _builtins.int
+    CA_PEERINGS_LEFT_FIELD_NUMBER: _builtins.int
     id: _builtins.str
     version: _builtins.int
     leader: _builtins.str
@@ -11582,6 +11583,8 @@ class ClusterView(_message.Message):
     def image_warnings(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
     def identity_warnings(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def ca_peerings_left(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -11609,10 +11612,11 @@ class ClusterView(_message.Message):
         store: Global___StoreView | None = ...,
         image_warnings: _abc.Iterable[_builtins.str] | None = ...,
         identity_warnings: _abc.Iterable[_builtins.str] | None = ...,
+        ca_peerings_left: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_ca_rotation", b"_ca_rotation", "_store", b"_store", "ca_rotation", b"ca_rotation", "created_at", b"created_at", "spec", b"spec", "store", b"store"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_ca_rotation", b"_ca_rotation", "_store", b"_store", "autolock", b"autolock", "ca_digest", b"ca_digest", "ca_rotation", b"ca_rotation", "commands_version", b"commands_version", "created_at", b"created_at", "id", b"id", "identity_warnings", b"identity_warnings", "image_warnings", b"image_warnings", "index", b"index", "leader", b"leader", "managers", b"managers", "network_warnings", b"network_warnings", "networks", b"networks", "nodes", b"nodes", "nodes_ready", b"nodes_ready", "nodes_silent", b"nodes_silent", "services", b"services", "silence", b"silence", "spec", b"spec", "store", b"store", "tasks_running", b"tasks_running", "term", b"term", "version", b"version", "warren", b"warren"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_ca_rotation", b"_ca_rotation", "_store", b"_store", "autolock", b"autolock", "ca_digest", b"ca_digest", "ca_peerings_left", b"ca_peerings_left", "ca_rotation", b"ca_rotation", "commands_version", b"commands_version", "created_at", b"created_at", "id", b"id", "identity_warnings", b"identity_warnings", "image_warnings", b"image_warnings", "index", b"index", "leader", b"leader", "managers", b"managers", "network_warnings", b"network_warnings", "networks", b"networks", "nodes", b"nodes", "nodes_ready", b"nodes_ready", "nodes_silent", b"nodes_silent", "services", b"services", "silence", b"silence", "spec", b"spec", "store", b"store", "tasks_running", b"tasks_running", "term", b"term", "version", b"version", "warren", b"warren"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__ca_rotation: _TypeAlias = _typing.Literal["ca_rotation"]  # noqa: Y015
     _WhichOneofArgType__ca_rotation: _TypeAlias = _typing.Literal["_ca_rotation", b"_ca_rotation"]  # noqa: Y015
@@ -11802,7 +11806,6 @@ class CaRotationView(_message.Message):
     USERS_UNTIL_FIELD_NUMBER: _builtins.int
     NODES_LEFT_FIELD_NUMBER: _builtins.int
     USERS_LEFT_FIELD_NUMBER: _builtins.int
-    PEERINGS_LEFT_FIELD_NUMBER: _builtins.int
     phase: Global___CaPhase.ValueType
     @_builtins.property
     def since(self) -> _timestamp_pb2.Timestamp: ...
@@ -11812,8 +11815,6 @@ class CaRotationView(_message.Message):
     def nodes_left(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
     def users_left(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
-    @_builtins.property
-    def peerings_left(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -11822,11 +11823,10 @@ class CaRotationView(_message.Message):
         users_until: _timestamp_pb2.Timestamp | None = ...,
         nodes_left: _abc.Iterable[_builtins.str] | None = ...,
         users_left: _abc.Iterable[_builtins.str] | None = ...,
-        peerings_left: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["since", b"since", "users_until", b"users_until"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["nodes_left", b"nodes_left", "peerings_left", b"peerings_left", "phase", b"phase", "since", b"since", "users_left", b"users_left", "users_until", b"users_until"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["nodes_left", b"nodes_left", "phase", b"phase", "since", b"since", "users_left", b"users_left", "users_until", b"users_until"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

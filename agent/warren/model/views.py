@@ -330,8 +330,6 @@ class CaRotationView:
     """The names of the nodes that have not applied the current step yet."""
     users_left: tuple[str, ...] = ()
     """The names of the users who have no certificate from the new CA yet."""
-    peerings_left: tuple[str, ...] = ()
-    """The names of the peers that dial this cluster and have none either."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -369,6 +367,8 @@ class ClusterView:
     autolock: bool = False
     """True if a manager stays locked after a start until it is given the passphrase."""
     ca_rotation: CaRotationView | None = None
+    ca_peerings_left: tuple[str, ...] = ()
+    """The peers that dial this cluster and have no certificate from its newest CA."""
     commands_version: int = 0
     """The newest command set that all managers support. Leaders before version 6 report 0."""
     nodes_silent: int = 0
