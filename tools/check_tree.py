@@ -24,6 +24,7 @@ POLLING_MODULES = (
     "acme",
     "loop_monitor",
     "autoscaler",
+    "border",
     "calls",
     "ingress_monitor",
     "isolation_monitor",

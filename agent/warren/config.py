@@ -160,6 +160,11 @@ class Config:
         return self.state_dir / "mesh.key"
 
     @property
+    def border_key_path(self) -> Path:
+        """The private key of a border node's links, which also never leaves the host."""
+        return self.state_dir / "border.key"
+
+    @property
     def socket_path(self) -> Path:
         """The root-only API socket on a manager."""
         return self.run_dir / "warren.sock"

@@ -29,11 +29,11 @@ from warren.drivers.balancer.set_table import Contents, SetTable
 from warren.drivers.commands import run
 from warren.drivers.ports import DropCounts, GuardConfig
 from warren.model.callers import Callers, LinkCallers
+from warren.model.links import BORDER_INTERFACE
 from warren.model.proxies import INBOUND_PORT
 from warren.model.services import Protocol
 
 TABLE = "ip warren_guard"
-BORDER_INTERFACE = "warren1"
 
 
 class NftablesGuard:

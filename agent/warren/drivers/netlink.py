@@ -6,6 +6,7 @@ so that obsolete ones can be found and other programs' routes are never touched.
 
 import errno
 import os
+from collections.abc import Set
 from dataclasses import dataclass
 from ipaddress import IPv4Network
 
@@ -77,13 +78,33 @@ class NetlinkClient:
             link = netlink_dumps.link(config.name)
             if link is None:
                 raise DriverError(f"interface {config.name} does not exist")
-            await _configure_address(link.index, config.address)
+            await _configure_addresses(link.index, {config.address})
             await _configure_link(link, config.mtu)
             await _configure_routes(link.index, config)
         except NetlinkError as error:
             raise DriverError(
                 f"cannot configure {config.name}: {os.strerror(error.code)}"
             ) from error
+
+    async def configure_addresses(self, name: str, addresses: Set[str], *, mtu: int) -> None:
+        """Sets the addresses and MTU of an interface that needs no routes, and brings it up."""
+        try:
+            link = netlink_dumps.link(name)
+            if link is None:
+                raise DriverError(f"interface {name} does not exist")
+            await _configure_addresses(link.index, addresses)
+            await _configure_link(link, mtu)
+        except NetlinkError as error:
+            raise DriverError(f"cannot configure {name}: {os.strerror(error.code)}") from error
+
+    async def delete(self, name: str) -> None:
+        """Deletes the interface if it exists."""
+        try:
+            if (link := netlink_dumps.link(name)) is not None:
+                async with AsyncIPRoute() as ipr:
+                    await ipr.link("del", index=link.index)
+        except NetlinkError as error:
+            raise DriverError(f"cannot delete {name}: {os.strerror(error.code)}") from error
 
 
 def foreign_routes() -> list[Route]:
@@ -99,15 +120,15 @@ async def _configure_link(link: Link, mtu: int) -> None:
         await ipr.link("set", index=link.index, state="up")
 
 
-async def _configure_address(index: int, address: str) -> None:
+async def _configure_addresses(index: int, addresses: Set[str]) -> None:
     present = {f"{a.address}/{a.prefix_length}" for a in netlink_dumps.addresses(index)}
-    if present == {address}:
+    if present == addresses:
         return
     async with AsyncIPRoute() as ipr:
-        for text in present - {address}:
+        for text in present - addresses:
             await _address(ipr, "del", index, text)
-        if address not in present:
-            await _address(ipr, "add", index, address)
+        for text in addresses - present:
+            await _address(ipr, "add", index, text)
 
 
 async def _address(ipr: AsyncIPRoute, command: str, index: int, text: str) -> None:

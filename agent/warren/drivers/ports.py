@@ -466,6 +466,10 @@ class BalancerConfig:
     """True if a task that is neither an endpoint nor draining counts as gone, unless it still
     responds. Clients that are connected to it get a reset when they next send data.
     """
+    export_network: str = ""
+    """The link network, if this host has links. Its addresses are virtual IPs for the packets that
+    arrive from a link. Changing it disturbs no traffic.
+    """
 
     @property
     def task_networks(self) -> tuple[str, ...]:

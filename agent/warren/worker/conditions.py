@@ -32,14 +32,15 @@ class ConditionTracker:
     def __init__(self, now: Callable[[], datetime]) -> None:
         self._now = now
         self._histories: list[conditions.CheckHistory] = []
-        self._is_edge = False
+        self._absent = {Subsystem.INGRESS, Subsystem.BORDER}
+        """The subsystems that only some nodes have, and this one does not."""
         self.updates = LatestValue[tuple[NodeCondition, ...]]()
 
     @property
     def current(self) -> tuple[NodeCondition, ...]:
-        """The condition of each subsystem that has a check. Only an edge node has an ingress."""
+        """The condition of each subsystem that this node has, and that has a check."""
         every = conditions.combine(history.condition for history in self._histories)
-        return tuple(c for c in every if self._is_edge or c.subsystem is not Subsystem.INGRESS)
+        return tuple(c for c in every if c.subsystem not in self._absent)
 
     def new_check(self, subsystem: Subsystem) -> Check:
         """Adds a check. The subsystem is ok only when all of its checks are."""
@@ -49,12 +50,19 @@ class ConditionTracker:
 
     def set_edge(self, *, is_edge: bool) -> None:
         """Adds or removes the ingress condition, and discards its earlier results."""
-        if is_edge == self._is_edge:
+        self._set_present(Subsystem.INGRESS, is_present=is_edge)
+
+    def set_border(self, *, is_border: bool) -> None:
+        """Adds or removes the border condition, and discards its earlier results."""
+        self._set_present(Subsystem.BORDER, is_present=is_border)
+
+    def _set_present(self, subsystem: Subsystem, *, is_present: bool) -> None:
+        if is_present == (subsystem not in self._absent):
             return
-        self._is_edge = is_edge
+        self._absent ^= {subsystem}
         for index, history in enumerate(self._histories):
-            if history.condition.subsystem is Subsystem.INGRESS:
-                self._histories[index] = conditions.new_history(Subsystem.INGRESS, self._now())
+            if history.condition.subsystem is subsystem:
+                self._histories[index] = conditions.new_history(subsystem, self._now())
         self.updates.put(self.current)
 
     def _record(self, index: int, problem: str) -> None:

@@ -12,6 +12,7 @@ import signal
 import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from warren import config as configuration
 from warren import crashes, daemon_log
@@ -22,10 +23,14 @@ from warren.crashes import EX_CONFIG
 from warren.drivers import systemd
 from warren.model.errors import WarrenError
 from warren.worker.network import node_network, traffic
+from warren.worker.network.border_role import BorderDrivers
 from warren.worker.network.proxies import ProxyDrivers
 from warren.worker.session import certificates, membership
 from warren.worker.session.membership import NodeMembership
 from warren.worker.worker import Drivers, Worker
+
+if TYPE_CHECKING:
+    from warren.drivers.border.protocol import Border
 
 log = logging.getLogger("warren.worker")
 
@@ -146,6 +151,9 @@ def _drivers(config: Config, member: NodeMembership) -> Drivers:
             proxies=HAProxySidecars(config.run_dir, layout.arrange),
             find_programs=lambda: proxy_programs.find(config.runtime_dir),
         ),
+        border=BorderDrivers(
+            create=lambda: _border(config), has_key=config.border_key_path.exists()
+        ),
         files=HostTaskFiles(config.run_dir, config.state_dir),
         mounts=MountDrivers(
             volumes=available_drivers(config.volumes_dir, config.mounts_dir, mounts),
@@ -154,3 +162,12 @@ def _drivers(config: Config, member: NodeMembership) -> Drivers:
             bind_paths=config.bind_paths,
         ),
     )
+
+
+def _border(config: Config) -> "Border":
+    """Creates the driver for links, which only a border node loads."""
+    from warren.drivers.border.interface import KernelInterface, UserspaceInterface
+    from warren.drivers.border.links import WireGuardLinks
+
+    kind = UserspaceInterface if config.mesh_driver == "userspace" else KernelInterface
+    return WireGuardLinks(kind(), config.border_key_path)

@@ -53,6 +53,7 @@ from warren.worker.metrics import node_metrics, proxy_metrics, task_metrics
 from warren.worker.metrics.calls import CallCollector
 from warren.worker.metrics.usages import UsageCollector
 from warren.worker.network import mesh_probe, node_network, traffic
+from warren.worker.network.border_role import BorderDrivers, BorderRole
 from warren.worker.network.edge import IngressController
 from warren.worker.network.node_network import NetworkDrivers
 from warren.worker.network.proxies import ProxyController, ProxyDrivers
@@ -106,6 +107,8 @@ class Drivers:
     """Reads the host's CDI specs. With None, the node has no counted devices."""
     proxies: ProxyDrivers | None = None
     """The drivers for the proxies of tasks. With None, the node gets no such task."""
+    border: BorderDrivers | None = None
+    """The driver for links to peered clusters. With None, the node cannot be a border node."""
 
 
 class Worker:
@@ -156,6 +159,9 @@ class Worker:
         self._identities = IdentityStore(drivers.files, drivers.runtime, _now)
         self._edge_report = LatestValue[EdgeReport]()
         self._border_report = LatestValue[BorderReport]()
+        self._border = BorderRole(
+            drivers.border, self._border_report.put, self._conditions.new_check(Subsystem.BORDER)
+        )
         self._edge = self._new_edge(drivers.traffic.ingress)
         self._proxies = self._new_proxies(drivers.proxies) if drivers.proxies else None
         self._features = FeatureMonitor(self._proxies.can_run if self._proxies else lambda: False)
@@ -296,6 +302,7 @@ class Worker:
                 group.create_task(self._executor.run()),
                 group.create_task(self._network.run()),
                 group.create_task(self._traffic.run()),
+                group.create_task(self._border.run()),
                 group.create_task(self._save_assignments()),
                 group.create_task(self._renewer.run()),
                 group.create_task(self._identities.run()),
@@ -387,6 +394,7 @@ class Worker:
         """Passes an assignment to all components. A `stale` one is from disk and may lack tasks."""
         self._assignment = assignment
         self._conditions.set_edge(is_edge=assignment.edge is not None)
+        self._conditions.set_border(is_border=assignment.border is not None)
         edge_secrets = assignment.edge.secrets if assignment.edge is not None else {}
         if not stale:
             self._files.retain(assignment.tasks, edge_secrets)
@@ -398,6 +406,7 @@ class Worker:
         self._executor.assign(assignment.tasks, assignment.services, stale=stale)
         self._traffic.assign(assignment)
         self._network.assign(assignment)
+        self._border.assign(assignment, stale=stale)
         if self._reserve is not None:
             self._reserve.assign(assignment)
         self._session.learn(assignment)

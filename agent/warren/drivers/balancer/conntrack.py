@@ -176,7 +176,7 @@ def stale_flows(
             if flow.reply_address not in frontend.addresses or flow.reply_port != port:
                 found.add(flow)
             continue
-        if destination in vips:
+        if destination in vips or _is_to_export(flow, config):
             expected = endpoints.get(Frontend(flow.destination, Protocol.UDP, flow.port), ())
             every = endpoints.get(Frontend(flow.destination, Protocol.UDP, ANY_PORT), ())
             if flow.reply_port == flow.port and (flow.reply_address, ANY_PORT) in every:
@@ -230,8 +230,16 @@ def dangling_connections(
             flow.destination in local
             or is_loopback(flow.destination)
             or IPv4Address(flow.destination) in vips
+            or _is_to_export(flow, config)
         )
     }
+
+
+def _is_to_export(flow: Flow, config: BalancerConfig) -> bool:
+    """Returns True for a peer's flow. Those that are forwarded to a peer are untranslated."""
+    if not config.export_network or flow.reply_address == flow.destination:
+        return False
+    return IPv4Address(flow.destination) in _network(config.export_network)
 
 
 def _task_address_test(config: BalancerConfig, links: Set[str]) -> Callable[[str], bool]:

@@ -13,7 +13,7 @@ from typing import Any
 from warren.drivers.commands import run
 from warren.model.errors import DriverError
 
-_OWN_TABLES = ("warren", "warren_guard", "warren_ipv6", "warren_ports")
+_OWN_TABLES = ("warren", "warren_border", "warren_guard", "warren_ipv6", "warren_ports")
 _LEGACY_TABLES = Path("/proc/net/ip_tables_names")
 
 

@@ -20,7 +20,6 @@ import json
 import logging
 import zlib
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
 from ipaddress import IPv6Address
 
 from warren.drivers.balancer import nftables_text, selftest
@@ -150,18 +149,16 @@ class Nftables:
         )
 
     async def _reconfigure(self, config: BalancerConfig, layout: Layout) -> None:
-        """Applies a new configuration. If only task networks differ, only their rules change."""
+        """Applies a new configuration. If only networks were added or removed, the table stays."""
         before, marker = self._config, self._marker
-        extra = config.extra_task_networks
-        if not (
-            before and self._is_in_kernel and replace(before, extra_task_networks=extra) == config
-        ):
+        fixed_part = nftables_text.fixed_part
+        if not (before and self._is_in_kernel and fixed_part(before) == fixed_part(config)):
             await self._reset(config, layout)
             return
         self._config, self._is_in_kernel = config, False
         name = self._rules.contents
         marks = nftables_text.delete(name, (marker,)) + nftables_text.add(name, (self._marker,))
-        code, _, _ = await self._nft("-f", "-", text=nftables_text.task_rules(config) + marks)
+        code, _, _ = await self._nft("-f", "-", text=nftables_text.network_rules(config) + marks)
         self._is_in_kernel = code == 0
 
     async def _reset(self, config: BalancerConfig, layout: Layout) -> None:
@@ -216,9 +213,9 @@ class Nftables:
         name = self._rules.contents
         empty = nftables_text.flush(layout, name)
         begin = (empty if has_rules else "") or self._rules.text
-        if has_rules or config.extra_task_networks:
-            # Existing rules may name extra task networks that have been removed since.
-            begin += nftables_text.task_rules(config)
+        if has_rules or config != nftables_text.fixed_part(config):
+            # Existing rules may name networks that have been removed since.
+            begin += nftables_text.network_rules(config)
         everything = nftables_text.change(
             layout, self._plan.everything(), contents=name, marks=("", self._marker)
         )
@@ -229,8 +226,9 @@ class Nftables:
     @property
     def _marker(self) -> str:
         """The digest of the table's contents, encoded as an IPv6 address for storage in a set."""
-        networks = self._config.extra_task_networks if self._config is not None else ()
-        digest = self._digest + zlib.crc32(" ".join(networks).encode())
+        config = self._config
+        networks = (*config.extra_task_networks, config.export_network) if config else ()
+        digest = self._digest + zlib.crc32(" ".join(filter(None, networks)).encode())
         return str(IPv6Address(digest % 2**128))
 
     async def _contents(self, rules: Rules) -> str | None:

@@ -12,11 +12,12 @@ whereas a rejection is final.
 
 import hashlib
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Protocol
 
 from warren.drivers.balancer.plan import ANY_PORT, Distribution, Frontend, PlanDiff, Share
 from warren.drivers.ports import BalancerConfig
+from warren.model.links import BORDER_INTERFACE
 
 TABLE = "ip warren"
 SOURCE_HASH = "jhash ip saddr mod 10000 seed 0x77617272"
@@ -57,27 +58,32 @@ class Rules:
 
 
 def rules(config: BalancerConfig, layout: Layout) -> Rules:
-    """Renders the rules for the configuration and layout, without the extra task networks."""
-    chains = _task_chains(config, (config.task_network,))
+    """Renders the rules for the layout and the fixed part of the configuration."""
+    chains = _network_chains(fixed_part(config))
     text = _TABLE.format(
         declarations=layout.declarations(),
         vips=config.vip_network,
         **{name: "\n".join(f"    {rule}" for rule in each) for name, each in chains.items()},
-        others=", ".join(("127.0.0.0/8", "169.254.0.0/16", *filter(None, (config.gateway,)))),
+        others=_other_addresses(config),
     )
     contents = f"contents_{hashlib.sha256(text.encode()).hexdigest()[:16]}"
     return Rules(f"{text}add set {TABLE} {contents} {{ type ipv6_addr; }}\n", contents)
 
 
-def task_rules(config: BalancerConfig) -> str:
-    """Renders commands that rewrite the rules that name the task networks, including extra ones.
+def fixed_part(config: BalancerConfig) -> BalancerConfig:
+    """Returns the configuration without the networks that `network_rules` can change."""
+    return replace(config, extra_task_networks=(), export_network="")
+
+
+def network_rules(config: BalancerConfig) -> str:
+    """Renders commands that rewrite the rules for the task networks and for exports.
 
     The chains stay attached to their hooks, so every packet sees either the old or the new rules.
     """
     return "".join(
         f"flush chain {TABLE} {name}\n"
         + "".join(f"add rule {TABLE} {name} {rule}\n" for rule in each)
-        for name, each in _task_chains(config, config.task_networks).items()
+        for name, each in _network_chains(config).items()
     )
 
 
@@ -136,8 +142,14 @@ def target(share: Share) -> str:
     return share.address if share.port == ANY_PORT else f"{share.address} . {share.port}"
 
 
-def _task_chains(config: BalancerConfig, networks: tuple[str, ...]) -> dict[str, tuple[str, ...]]:
-    """Returns the rules of the chains that depend on the task networks.
+def export_match(config: BalancerConfig) -> str:
+    """Returns the match for a peer's packets to exports, or an empty string without links."""
+    network = config.export_network
+    return f'iifname "{BORDER_INTERFACE}" ip daddr {network}' if network else ""
+
+
+def _network_chains(config: BalancerConfig) -> dict[str, tuple[str, ...]]:
+    """Returns the rules of the chains that depend on the task networks or the export network.
 
     The following traffic is masqueraded:
     - from a task to itself;
@@ -146,6 +158,8 @@ def _task_chains(config: BalancerConfig, networks: tuple[str, ...]) -> dict[str,
     - from tasks to external networks.
     """
     mesh, vips = f'"{config.mesh_interface}"', config.vip_network
+    networks = config.task_networks
+    virtual = (f"ip daddr {vips}", *filter(None, [export_match(config)]))
     not_from_task = " ".join(f"ip saddr != {network}" for network in networks)
     not_to_task = " ".join(f"ip daddr != {network}" for network in networks)
     masqueraded = (
@@ -156,11 +170,22 @@ def _task_chains(config: BalancerConfig, networks: tuple[str, ...]) -> dict[str,
     )
     clamped = (f"oifname {mesh}", *(f"ip daddr {network}" for network in networks))
     return {
+        "prerouting": (
+            *(f"{match} goto virtual" for match in virtual),
+            f"ip daddr {{ {_other_addresses(config)} }} return",
+            "fib daddr type local goto published",
+        ),
+        "forward_refusals": tuple(f"{match} goto unserved" for match in virtual),
         "postrouting": tuple(f"{match} masquerade fully-random" for match in masqueraded),
         "forward": tuple(
             f"{match} tcp flags syn tcp option maxseg size set rt mtu" for match in clamped
         ),
     }
+
+
+def _other_addresses(config: BalancerConfig) -> str:
+    """Returns the host's addresses on which no port is published."""
+    return ", ".join(("127.0.0.0/8", "169.254.0.0/16", *filter(None, (config.gateway,))))
 
 
 def _elements(statement: str, elements: Iterable[str]) -> str:
@@ -215,9 +240,7 @@ table ip warren {{
   }}
   chain prerouting {{
     type nat hook prerouting priority dstnat; policy accept;
-    ip daddr {vips} goto virtual
-    ip daddr {{ {others} }} return
-    fib daddr type local goto published
+{prerouting}
   }}
   chain output {{
     type nat hook output priority -100; policy accept;
@@ -241,7 +264,7 @@ table ip warren {{
   }}
   chain forward_refusals {{
     type filter hook forward priority filter; policy accept;
-    ip daddr {vips} goto unserved
+{forward_refusals}
   }}
   chain unserved {{
     ip daddr . ip protocol . th dport @served drop

@@ -19,6 +19,7 @@ Only the output hook starts such a connection, so no packet from outside the hos
 from collections.abc import Iterable, Iterator, Sequence
 
 from warren.drivers.balancer.nftables_linear import LinearLayout
+from warren.drivers.balancer.nftables_text import export_match
 from warren.drivers.balancer.scoped_plan import ScopedFrontend
 from warren.drivers.ports import BalancerConfig
 from warren.model import port_spans
@@ -40,7 +41,9 @@ def rules(config: BalancerConfig, frontends: Sequence[ScopedFrontend]) -> str:
         chains[chain_name(number)] = list(_balancing(frontend))
         for name, rule in _dispatch(config, frontend, chain_name(number)):
             lists[name].append(rule)
+    exports = export_match(config)
     hooks = _HOOKS.format(
+        exports=f"{exports} goto virtual\n    " if exports else "",
         vips=config.vip_network,
         loopback=_LOOPBACK,
         others=_set((_LOOPBACK, "169.254.0.0/16", *filter(None, [config.gateway]))),
@@ -113,7 +116,7 @@ def _set(elements: Iterable[str]) -> str:
 _HOOKS = """\
   chain prerouting {{
     type nat hook prerouting priority -101; policy accept;
-    ip daddr {vips} goto virtual
+    {exports}ip daddr {vips} goto virtual
     ip daddr {others} return
     fib daddr type local jump clients
     fib daddr type local goto published

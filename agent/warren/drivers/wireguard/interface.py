@@ -165,20 +165,8 @@ class WireGuard:
     async def _public_key_in(self, path: Path) -> str:
         text = await asyncio.to_thread(mesh_key.load_or_create, path)
         if text not in self._public_keys:
-            self._public_keys[text] = await self._derive_public_key(path)
+            self._public_keys[text] = await derive_public_key(path)
         return self._public_keys[text]
-
-    async def _derive_public_key(self, path: Path) -> str:
-        """Derives the public key in a subprocess; `mesh_key.py` explains why."""
-        process = await asyncio.create_subprocess_exec(
-            *(sys.executable, "-m", mesh_key.__name__, str(path)),
-            stdout=asyncio.subprocess.PIPE,
-            stderr=asyncio.subprocess.PIPE,
-        )
-        output, stderr = await process.communicate()
-        if process.returncode != 0:
-            raise DriverError(stderr.decode().strip().rpartition("\n")[2])
-        return output.decode().strip()
 
     def _interface_config(self, config: MeshConfig, mtu: int, blocks: list[str]) -> InterfaceConfig:
         networks = [config.mesh_network, *filter(None, [config.task_network])]
@@ -196,6 +184,19 @@ class WireGuard:
             routes=tuple(RouteConfig(network=text, source=config.address) for text in networks),
             unreachable=(config.subnet,) if is_for_tasks else (),
         )
+
+
+async def derive_public_key(path: Path) -> str:
+    """Derives the public key in a subprocess; `mesh_key.py` explains why."""
+    process = await asyncio.create_subprocess_exec(
+        *(sys.executable, "-m", mesh_key.__name__, str(path)),
+        stdout=asyncio.subprocess.PIPE,
+        stderr=asyncio.subprocess.PIPE,
+    )
+    output, stderr = await process.communicate()
+    if process.returncode != 0:
+        raise DriverError(stderr.decode().strip().rpartition("\n")[2])
+    return output.decode().strip()
 
 
 def mesh_mtu(underlay_mtu: int) -> int:

@@ -19,7 +19,7 @@ from warren.drivers.wireguard.endpoints import CACHED_PEERS
 from warren.drivers.wireguard.peers import DevicePeer, DeviceState, PeerChange
 from warren.model.errors import DriverError
 
-_SOCKETS = Path("/var/run/wireguard")
+SOCKETS = Path("/var/run/wireguard")
 _TIMEOUT = 10.0
 _RESPONSE_BYTES_MAX = 64 << 20
 """A response has about 400 bytes per peer."""
@@ -28,7 +28,10 @@ _RESPONSE_BYTES_MAX = 64 << 20
 class UserspaceDevice:
     """A `DeviceDriver` that uses the socket of a running wireguard-go."""
 
-    def __init__(self, interface: str, *, sockets: Path = _SOCKETS) -> None:
+    def __init__(
+        self, interface: str, *, sockets: Path = SOCKETS, unit: str = "warren-wireguard"
+    ) -> None:
+        self._unit = unit
         self._socket = sockets / f"{interface}.sock"
 
     async def ensure(self) -> None:
@@ -56,7 +59,7 @@ class UserspaceDevice:
                 response = await self._exchange(text)
         except (OSError, asyncio.IncompleteReadError) as error:  # TimeoutError is an OSError.
             raise DriverError(
-                f"wireguard-go is not responding on {self._socket}: is warren-wireguard running?"
+                f"wireguard-go is not responding on {self._socket}: is {self._unit} running?"
             ) from error
         pairs = [(key, value) for key, _, value in (line.partition("=") for line in response)]
         code = abs(int(dict(pairs)["errno"]))

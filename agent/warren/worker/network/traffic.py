@@ -11,7 +11,7 @@ import logging
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 
-from warren.core.federation import import_callers
+from warren.core.federation import export_frontends, import_callers
 from warren.core.tasks import endpoints
 from warren.core.traffic import dns, ipv6_ports, network_policy
 from warren.drivers.ports import (
@@ -70,6 +70,7 @@ class _DesiredTraffic:
         return (
             old.spec == new.spec
             and old.mesh == new.mesh
+            and _export_network(old) == _export_network(new)
             and old.tells_draining == new.tells_draining
             and endpoints.are_equal(self.services, other.services)
         )
@@ -154,6 +155,7 @@ class TrafficController:
         """True if the firewall in the kernel protects tasks whose addresses it does not know."""
         self._source_filters = network_policy.SourceFilters()
         self._imports = import_callers.ImportIndex()
+        self._exports = export_frontends.ExportFrontends()
         self._published = ipv6_ports.PublishedPorts()
         self._held_on_ipv4: tuple[HeldPort, ...] = ()
 
@@ -221,7 +223,8 @@ class TrafficController:
             assignment, self._node_id, self._reporter.latest, before
         )
         self._guard.set_desired(self._desired_firewall(assignment))
-        desired = _DesiredTraffic(assignment=assignment, services=self._services)
+        self._exports = export_frontends.update(self._exports, assignment.border, self._services)
+        desired = _DesiredTraffic(assignment=assignment, services=self._exports.balanced)
         self._balancer.set_desired(desired)
         for each in self._followers:
             each.set_desired(assignment, self._services)
@@ -286,6 +289,7 @@ class TrafficController:
             mesh_network=spec.mesh_network,
             gateway=dns.gateway(desired.assignment.mesh.subnet),
             ends_connections=desired.assignment.tells_draining,
+            export_network=_export_network(desired.assignment),
         )
         try:
             self._held_on_ipv4 = await self._drivers.balancer.apply(config, desired.services)
@@ -326,3 +330,8 @@ class TrafficController:
     async def _apply_dns(self, desired: _DesiredDns) -> None:
         assert self._drivers.resolver is not None, "this loop runs only with a DNS driver"
         await self._drivers.resolver.apply(desired.config, desired.names)
+
+
+def _export_network(assignment: Assignment) -> str:
+    has_links = assignment.border is not None and bool(assignment.border.links)
+    return assignment.spec.effective_link_network if has_links else ""

@@ -1,0 +1,1 @@
+"""Connects a border node to those of peered clusters, with WireGuard and nftables."""
