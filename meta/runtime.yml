@@ -20,6 +20,8 @@ action_groups:
     - warren_identity_ca
     - warren_identity_info
     - warren_image
+    - warren_import
+    - warren_import_info
     - warren_job
     - warren_logs
     - warren_mesh_info

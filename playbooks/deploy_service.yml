@@ -11,6 +11,7 @@
 #   service              one service manifest, with the options of warren.core.warren_service
 #   services             several manifests, as a list or a mapping by name; can be combined with `service`
 #   routes               standalone routes, with the options of warren.core.warren_route
+#   imports              services of peered clusters, with the options of warren.core.warren_import
 #   compose              Compose files of one application; resources that they no longer define are removed
 #   without_docker_socket  leave out the services in `compose` that only watch Docker, and run the others without
 #                        its socket (default: false)
@@ -40,8 +41,8 @@
     ansible_connection: warren.core.control_node
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
     deploy_answers: >-
-      {{ lookup('warren.core.answers', service={}, services=[], routes=[], compose=[], deploy_src=[],
-                without_docker_socket=false,
+      {{ lookup('warren.core.answers', service={}, services=[], routes=[], imports=[], compose=[],
+                deploy_src=[], without_docker_socket=false,
                 deploy_prune=false, deploy_prune_keys=false, deploy_forget_keys=false,
                 deploy_build_force=false, deploy_build_pull=false,
                 deploy_update={}, deploy_wait=true, deploy_wait_timeout=300) }}
@@ -60,6 +61,7 @@
             src: "{{ deploy_answers.deploy_src }}"
             services: "{{ deploy_manifests }}"
             routes: "{{ deploy_answers.routes }}"
+            imports: "{{ deploy_answers.imports }}"
             compose: "{{ deploy_answers.compose }}"
             without_docker_socket: "{{ deploy_answers.without_docker_socket }}"
             owner: "{{ deploy_owner | default(omit, true) }}"

@@ -8,7 +8,12 @@ from collections.abc import Mapping, Sequence
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 
-from ansible_collections.warren.core.plugins.module_utils import imports, routes, services
+from ansible_collections.warren.core.plugins.module_utils import (
+    imported_services,
+    imports,
+    routes,
+    services,
+)
 from ansible_collections.warren.core.plugins.module_utils.secrets import config_diff
 from ansible_collections.warren.core.plugins.module_utils.warren import WarrenModule, fail
 
@@ -35,6 +40,7 @@ if TYPE_CHECKING:
 SECTIONS = (
     "services",
     "routes",
+    "imports",
     "secrets",
     "configs",
     "volumes",
@@ -122,14 +128,16 @@ def results_of(
     others = [
         each
         for each in ends.outcomes(applied)
-        if each.kind not in (ObjectKind.SERVICE, ObjectKind.ROUTE)
+        if each.kind not in (ObjectKind.SERVICE, ObjectKind.ROUTE, ObjectKind.IMPORT)
     ]
     route_results = routes.results_of(module, client, applied.routes)
+    imported = [imported_services.result_of(module, each, each.view) for each in applied.imports]
     adopted = ends.adopted(applied, owner)
     return {
         "changed": applied.changed or deferred_removal,
         "services": found,
         "routes": route_results,
+        "imports": imported,
         "objects": [_object(each) for each in others],
         "pruned": [
             {"object": str(each.key), "removed": not each.stays, "stays": each.stays}
@@ -143,12 +151,13 @@ def results_of(
         "summary": [
             *(_service_line(module, result) for result in found),
             *(_route_line(module, result) for result in route_results),
+            *(_import_line(module, result) for result in imported),
             *(f"{each}: {change_word(module, changed=each.answer.changed)}" for each in others),
             *(_pruned_line(module, each) for each in pruned),
             *undeclared,
         ],
         "diff": [
-            *(result.pop("diff") for result in (*found, *route_results)),
+            *(result.pop("diff") for result in (*found, *route_results, *imported)),
             *(_diff(each) for each in others),
             *(_removal(each) for each in pruned if not each.stays),
             *(_adoption(what, before, owner) for what, before in adopted.items()),
@@ -159,13 +168,19 @@ def results_of(
 def _pruned_line(module: WarrenModule, each: PrunedObject) -> str:
     verb = "would be removed" if module.check_mode else "removed"
     outcome = f"kept: {each.stays}" if each.stays else verb
-    return f"{each.key}: not declared, {outcome}"
+    return "; ".join((f"{each.key}: not declared, {outcome}", *each.plan))
 
 
 def _route_line(module: WarrenModule, result: dict[str, Any]) -> str:
     route = result["route"]
     outcome = change_word(module, changed=result["changed"])
     return f"route {route['name']}: {outcome}, for {route['host']}{route['path']}"
+
+
+def _import_line(module: WarrenModule, result: dict[str, Any]) -> str:
+    prefix = f"{result['imported']['name']}: "
+    peers = "; ".join(line.removeprefix(prefix) for line in result["plan"])
+    return f"import {prefix}{change_word(module, changed=result['changed'])}, {peers}"
 
 
 def _service_line(module: WarrenModule, result: dict[str, Any]) -> str:
@@ -232,7 +247,8 @@ def _diff(each: Outcome) -> dict[str, str]:
 def _removal(each: PrunedObject) -> dict[str, str]:
     what = str(each.key)
     before = f"name: {each.key.name}\n"
-    return {"before_header": what, "after_header": what, "before": before, "after": ""}
+    diff = {"before_header": what, "after_header": what, "before": before, "after": ""}
+    return {**diff, "prepared": "".join(f"{line}\n" for line in each.plan)} if each.plan else diff
 
 
 def _adoption(what: str, before: str, after: str) -> dict[str, str]:

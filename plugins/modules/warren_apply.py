@@ -56,6 +56,13 @@ options:
         O(certificates), O(registries) and O(nodes).
     type: raw
     version_added: 0.2.0
+  imports:
+    description:
+      - Services that are imported from peered clusters, as a list or a dictionary by name. The keys
+        are C(from), C(service), C(allow_from) and C(share), as in M(warren.core.warren_import).
+      - The module never waits for a peer. It warns if a peer does not export the service yet.
+    type: raw
+    version_added: 0.2.0
   secrets:
     description:
       - Secret manifests. The keys are the options of M(warren.core.warren_secret), such as C(value)
@@ -224,6 +231,13 @@ routes:
   returned: success
   type: list
   elements: dict
+imports:
+  description:
+    - The result for each entry of O(imports), in the declared order, as
+      M(warren.core.warren_import) returns it.
+  returned: success
+  type: list
+  elements: dict
 objects:
   description:
     The results for all other declared objects, each with C(object), C(changed) and C(changes).
@@ -317,6 +331,7 @@ def main() -> None:
             "compose": {"type": "list", "elements": "path"},
             "services": {"type": "raw"},
             "routes": {"type": "raw"},
+            "imports": {"type": "raw"},
             "secrets": {"type": "raw", "no_log": False},  # Secret values are masked individually.
             "configs": {"type": "raw"},
             "volumes": {"type": "raw"},

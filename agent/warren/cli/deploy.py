@@ -10,6 +10,7 @@ from warren.cli.output import rollout_text, terminal
 from warren.cli.output.progress import ProgressLine
 from warren.model import builds, manifest
 from warren.model.errors import InvalidInput, WarrenError
+from warren.model.imports import ImportApplied
 from warren.model.route_views import RouteApplied
 from warren.model.services import ServiceSpec
 from warren.model.views import Change, ServiceApplied, ServiceView
@@ -167,6 +168,11 @@ def change_data(response: Any) -> dict[str, Any]:
     return {"changed": response.changed, "changes": reports.changes(response.changes)}
 
 
+def notes_data(response: ImportApplied) -> dict[str, Any]:
+    """Returns the plan and the warnings for an import as plain data."""
+    return {"plan": list(response.plan), "warnings": list(response.warnings)}
+
+
 def object_lines(what: str, response: Any) -> list[str]:
     """Formats the plan for an object, where `what` is its kind and name.
 
@@ -174,10 +180,11 @@ def object_lines(what: str, response: Any) -> list[str]:
     """
     if isinstance(response, ServiceApplied):
         return plan_lines(response)
+    plan = [f"  {line}" for line in response.plan] if isinstance(response, ImportApplied) else []
     if not response.changed:
-        return [f"{what}: no changes"]
+        return [f"{what}: no changes", *plan]
     title = f"{what}: {'will be created' if response.before is None else 'will be changed'}"
-    return [title, *_change_lines(response.changes)]
+    return [title, *_change_lines(response.changes), *plan]
 
 
 def plan_lines(response: ServiceApplied) -> list[str]:

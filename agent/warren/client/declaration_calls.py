@@ -19,7 +19,7 @@ from warren.model.views import ClusterView, ServiceApplied, ServiceView
 APPLY_TIMEOUT = 60.0
 """The timeout for a large declaration, in seconds. It needs many registry lookups and plans."""
 OPTIONS_VERSION = 6
-"""The command set version that `update_override`, `prune_keys` and `forget_keys` require."""
+"""The command set version of imports, `update_override`, `prune_keys` and `forget_keys`."""
 _STORED_OVERRIDE = (
     "the strategy is stored in the service's update and applies to later rollouts too, "
     "because not all managers are upgraded yet"
@@ -59,6 +59,9 @@ class DeclarationCalls(RpcCalls):
     ) -> DeclarationApplied:
         """Applies a declaration atomically. See `apply_service` for `foresee`."""
         declaration.require_built()
+        # An older leader would ignore the section, and apply the rest.
+        if declaration.imports and self.get_cluster().commands_version < OPTIONS_VERSION:
+            raise FailedPrecondition("imports require that all managers are upgraded")
         has_overrides = any(each.update_override for each in declaration.services)
         needs_upgrade = has_overrides or ownership.prune_keys or ownership.forget_keys
         # An older leader would ignore these options without an error.
@@ -141,6 +144,7 @@ def request_of(
             for d in declaration.services
         ],
         routes=[_request(warren_pb2.ApplyRouteRequest, d) for d in declaration.routes],
+        imports=[_request(warren_pb2.ApplyImportRequest, d) for d in declaration.imports],
         owner=ownership.owner,
         prune=ownership.prune,
         prune_volumes=ownership.prune_volumes,

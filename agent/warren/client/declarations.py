@@ -44,6 +44,7 @@ def outcomes(applied: DeclarationApplied) -> Iterator[Outcome]:
     answers: tuple[tuple[ObjectKind, Sequence[Any]], ...] = (
         (ObjectKind.SERVICE, applied.services),
         (ObjectKind.ROUTE, applied.routes),
+        (ObjectKind.IMPORT, applied.imports),
         (ObjectKind.SECRET, applied.secrets),
         (ObjectKind.CONFIG, applied.configs),
         (ObjectKind.VOLUME, applied.volumes),

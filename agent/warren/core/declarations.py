@@ -17,6 +17,7 @@ from warren.state.cluster import ClusterState
 from warren.state.commands import (
     Command,
     RemoveConfig,
+    RemoveImport,
     RemoveRoute,
     RemoveSecret,
     RemoveService,
@@ -26,6 +27,7 @@ from warren.state.commands import (
 OWNED_KINDS = (
     ObjectKind.SERVICE,
     ObjectKind.ROUTE,
+    ObjectKind.IMPORT,
     ObjectKind.SECRET,
     ObjectKind.CONFIG,
     ObjectKind.VOLUME,
@@ -128,6 +130,8 @@ def removal_command(key: ObjectKey, now: datetime) -> Command:
             return RemoveService(name=key.name, expected_version=0, now=now)
         case ObjectKind.ROUTE:
             return RemoveRoute(name=key.name, expected_version=0)
+        case ObjectKind.IMPORT:
+            return RemoveImport(name=key.name, expected_version=0)
         case ObjectKind.SECRET:
             return RemoveSecret(name=key.name)
         case ObjectKind.CONFIG:

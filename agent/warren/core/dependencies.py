@@ -10,8 +10,9 @@ Tasks and rollouts wait at the same points for the first version of an imported 
     service_completed_successfully   the last run of a job's current revision succeeded, or all
                                      tasks of another service have exited with 0
 
-A dependency that is scaled to zero meets every condition. Messages leave out counts and output,
-because each change of a message is written to the log for every pending task.
+A dependency that is scaled to zero meets every condition. An import without a local service counts
+as healthy, because nothing waits for another cluster. Messages leave out counts and output, because
+each change of a message is written to the log for every pending task.
 """
 
 from collections.abc import Collection, Iterable, Iterator
@@ -141,7 +142,11 @@ def blocker(state: ClusterState, dependency: Dependency, dependent: str) -> str:
     """Returns what keeps the dependency of the named service from being met, or ""."""
     other = state.services.get(dependency.service)
     if other is None or other.removing:
-        return "there is no such service"
+        if dependency.service not in state.imports:
+            return "there is no such service"
+        return (
+            "it is an import, which never completes" if dependency.condition is _COMPLETED else ""
+        )
     if problem := mismatch(dependency, other.spec):
         return problem
     if other.spec.is_job:

@@ -8,27 +8,31 @@ state is never visible, because a transaction is applied atomically.
 from collections.abc import Collection, Sequence
 from datetime import datetime
 
+from warren.model.imports import ImportSpec
 from warren.model.proxies import AppProtocol
 from warren.model.records import replace
 from warren.model.routes import NamedRoute
 from warren.model.services import Port, ServiceSpec
 from warren.state import maps, routes
 from warren.state.cluster import ClusterState
-from warren.state.commands import PutRoute, PutService
+from warren.state.commands import PutImport, PutRoute, PutService
 
-_EXCLUSIVE = ("routes", "ports", "aliases")
-"""The keys of a service whose items no other service can have at the same time."""
+Spec = ServiceSpec | NamedRoute | ImportSpec
+_EXCLUSIVE = ("routes", "ports", "aliases", "export_to")
+"""The keys of a service whose items other services compete for."""
 
 
 def release(
-    state: ClusterState, given: ServiceSpec | NamedRoute, keys: Collection[str], now: datetime
-) -> PutService | PutRoute | None:
+    state: ClusterState, given: Spec, keys: Collection[str], now: datetime
+) -> PutService | PutRoute | PutImport | None:
     """Returns the command that releases what the object gives up, or None if that is nothing.
 
     The object's own change must follow in the same transaction.
     """
     if isinstance(given, NamedRoute):
         return _release_route(state, given, keys, now)
+    if isinstance(given, ImportSpec):
+        return _release_import(state, given, keys, now)
     stored = state.services.get(given.name)
     if stored is None or stored.removing:
         return None
@@ -67,13 +71,16 @@ def release_edge_ports(state: ClusterState, name: str, now: datetime) -> PutServ
     )
 
 
-def restore_spec(state: ClusterState, spec: ServiceSpec | NamedRoute) -> ClusterState:
+def restore_spec(state: ClusterState, spec: Spec) -> ClusterState:
     """Returns the state with the object's spec from before the release, so that its diff is
     complete.
     """
     if isinstance(spec, NamedRoute):
         route = replace(state.routes[spec.name], spec=spec)
         return replace(state, routes=maps.put(state.routes, spec.name, route)).fork()
+    if isinstance(spec, ImportSpec):
+        imported = replace(state.imports[spec.name], spec=spec)
+        return replace(state, imports=maps.put(state.imports, spec.name, imported)).fork()
     service = replace(state.services[spec.name], spec=spec)
     return replace(state, services=maps.put(state.services, spec.name, service)).fork()
 
@@ -86,3 +93,18 @@ def _release_route(
         return None
     spec = replace(stored.spec, host=f"{given.name}.invalid", default_certificate=False)
     return PutRoute(spec=spec, expected_version=stored.version, now=now)
+
+
+def _release_import(
+    state: ClusterState, given: ImportSpec, keys: Collection[str], now: datetime
+) -> PutImport | None:
+    """Clears an import's `allow_from`, so that it can change together with the local service's."""
+    stored = state.imports.get(given.name)
+    if (
+        stored is None
+        or "allow_from" not in keys
+        or stored.spec.allow_from in ((), given.allow_from)
+    ):
+        return None
+    spec = replace(stored.spec, allow_from=())
+    return PutImport(spec=spec, expected_version=stored.version, now=now)

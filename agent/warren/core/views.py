@@ -14,6 +14,7 @@ from datetime import datetime
 from warren.core import drain_status, names, redaction
 from warren.core.jobs import views as job_views
 from warren.core.placement import device_filters, eligibility, slots
+from warren.core.plans import imports as import_plans
 from warren.core.plans import service_mesh
 from warren.core.rollouts import failures, views
 from warren.core.traffic import drain, network_policy, vips
@@ -125,6 +126,7 @@ def service_status(
             *_unserved_ports(state, service),
             *_unknown_callers(state, service),
             *service_mesh.status_warnings(state, service.spec),
+            *import_plans.status_warnings(state, service.spec),
             *_autoscale_warnings(service),
             *_global_warnings(state, service, desired, _sort_tasks(held)),
         ),

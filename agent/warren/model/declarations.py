@@ -16,6 +16,7 @@ from warren.model.builds import DeclaredBuild
 from warren.model.clusters import ClusterSpec
 from warren.model.constraints import DNS_LABEL, ONE_LINE
 from warren.model.errors import InvalidInput
+from warren.model.imports import ImportSpec
 from warren.model.nodes import NodeSpec
 from warren.model.provenance import ObjectKey
 from warren.model.routes import NamedRoute
@@ -52,6 +53,7 @@ class Declaration:
     configs: tuple[Declared[ConfigSpec], ...] = ()
     volumes: tuple[Declared[VolumeSpec], ...] = ()
     nodes: tuple[Declared[NodeSpec], ...] = ()
+    imports: tuple[Declared[ImportSpec], ...] = ()
     cluster: Declared[ClusterSpec] | None = None
     builds: tuple[DeclaredBuild, ...] = ()
     """The images that the client must build before it can apply the services."""
@@ -60,12 +62,12 @@ class Declaration:
     def size(self) -> int:
         """The number of declared objects."""
         lists = (self.services, self.routes, self.secrets, self.configs, self.volumes, self.nodes)
-        return sum(map(len, lists)) + (self.cluster is not None)
+        return sum(map(len, lists)) + len(self.imports) + (self.cluster is not None)
 
     @property
     def only_services(self) -> bool:
         """True if there are only services, which managers of every release can apply."""
-        others = (self.routes, self.secrets, self.configs, self.volumes, self.nodes)
+        others = (self.routes, self.secrets, self.configs, self.volumes, self.nodes, self.imports)
         return not any(others) and self.cluster is None
 
     def require_built(self) -> None:
@@ -145,6 +147,7 @@ class _RegistryManifest:
 MANIFESTS: Mapping[str, type] = {
     "services": ServiceSpec,
     "routes": NamedRoute,
+    "imports": ImportSpec,
     "secrets": _SecretManifest,
     "configs": _ConfigManifest,
     "volumes": VolumeSpec,
@@ -176,13 +179,14 @@ def parse(sections: Sections, read: Read) -> Declaration:
         services=tuple(_service(data) for data, _ in services),
         builds=tuple(each for _, declared in services for each in declared),
         routes=_parse_each(found["routes"], manifest.parse_route),
+        imports=_parse_each(found["imports"], manifest.parse_import),
         secrets=tuple(secrets),
         configs=tuple(_config(each, read) for each in found["configs"]),
         volumes=_parse_each(found["volumes"], manifest.parse_volume),
         nodes=_parse_each(found["nodes"], manifest.parse_node),
         cluster=next(iter(_parse_each(found["cluster"], manifest.parse_cluster)), None),
     )
-    for name in ("services", "routes", "secrets", "configs", "volumes", "nodes"):
+    for name in ("services", "routes", "imports", "secrets", "configs", "volumes", "nodes"):
         _require_unique(each.spec.name for each in getattr(declaration, name))
     return declaration
 

@@ -78,6 +78,8 @@ def wait_and_report(options: Options, client: "Client", applied: "DeclarationApp
     has_output = applied.services or options.output != "table"
     code = deploy.wait_and_report(options, client, applied.services) if has_output else 0
     deploy.print_route_problems(options, client, applied.routes)
+    for warning in (warning for each in applied.imports for warning in each.warnings):
+        common.print_stderr(warning)
     pruned = applied.pruned
     if not options.detach:
         started = declarations.followers(applied)
@@ -107,6 +109,7 @@ def show_plan(options: Options, applied: "DeclarationApplied", *, redact: bool =
         ]
         data += [
             {"removed": str(each.key), "stays": each.stays, "last_change": last}
+            | ({"plan": list(each.plan)} if each.plan else {})
             for each in applied.pruned
             for last in [declarations.provenance(applied.provenances.get(str(each.key)))]
         ]
@@ -141,7 +144,7 @@ def _print_ownership_changes(
     for what, before in declarations.adopted(applied, options.owner).items():
         print(f"{what}: owner {before or '(none)'} -> {options.owner}")
     for each in pruned:
-        print(declarations.pruned_line(each, dry_run=options.dry_run))
+        print(declarations.pruned_line(each, dry_run=options.dry_run), *each.plan, sep="\n  ")
 
 
 def _plan_data(each: "Outcome") -> dict[str, Any]:
@@ -150,6 +153,8 @@ def _plan_data(each: "Outcome") -> dict[str, Any]:
     last = {"last_change": declarations.provenance(each.provenance)}
     if each.kind.value == "service":
         return deploy.plan_data(each.answer) | last
+    if each.kind.value == "import":
+        last |= deploy.notes_data(each.answer)
     return {each.kind.value: each.name, **deploy.change_data(each.answer), **last}
 
 

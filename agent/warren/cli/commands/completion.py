@@ -170,6 +170,13 @@ def _standalone_route_names() -> list[str]:
         return [view.spec.name for view in client.list_routes() if view.spec.name]
 
 
+def _import_names() -> list[str]:
+    from warren.client import connect
+
+    with connect(timeout=1.0) as client:
+        return [view.spec.name for view in client.list_imports()]
+
+
 def _secret_names() -> list[str]:
     from warren.client import connect
 
@@ -208,6 +215,7 @@ _NAMES: dict[str, Callable[[], list[str]]] = {
     "image_name": _image_names,
     "route": _route_names,
     "route_name": _standalone_route_names,
+    "import_name": _import_names,
     "config_name": _config_names,
     "access": _user_names,
     "context": _context_names,

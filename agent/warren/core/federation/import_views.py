@@ -10,7 +10,6 @@ from warren.core import names
 from warren.core.federation import sources
 from warren.core.federation.sources import Source
 from warren.core.traffic import network_policy
-from warren.model import stacks
 from warren.model.catalogs import ExportedService
 from warren.model.errors import NotFound
 from warren.model.imports import ImportSourceView, ImportSpec, ImportView
@@ -67,22 +66,6 @@ def port_warnings(state: ClusterState, spec: ImportSpec, local: ServiceSpec) -> 
             )
 
 
-def shadowing_warning(service: ServiceSpec, name: str) -> str:
-    """Returns the warning for an import whose name a service has within its stack."""
-    return (
-        f"in stack {service.stack}, the name {name} resolves to service {service.name}, not to "
-        f"import {name}"
-    )
-
-
-def short_name(service: ServiceSpec) -> str:
-    """Returns the name that a service has within its stack, or "" if it has no other."""
-    if not service.stack or service.is_job:
-        return ""
-    (name,) = stacks.names_of(service.stack, service.name, ())
-    return name if name != service.name else ""
-
-
 def _warnings(state: ClusterState, spec: ImportSpec, found: tuple[Source, ...]) -> Iterator[str]:
     yield from (each.problem for each in found if each.service is None)
     local = imports.local_service(state, spec.name)
@@ -92,7 +75,7 @@ def _warnings(state: ClusterState, spec: ImportSpec, found: tuple[Source, ...]) 
         yield f"share has no effect, because there is no local service {spec.name}"
     for caller in network_policy.services_in(spec.allow_from):
         if caller not in state.services:
-            yield f"allow_from names {caller}, but there is no such service"
+            yield f"allow_from lists service {caller}, which does not exist"
 
 
 def _has_port(exported: ExportedService, port: Port) -> bool:

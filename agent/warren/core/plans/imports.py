@@ -4,13 +4,15 @@ The lines come from the stored catalogs, so a dry run asks no peer. They say how
 information is instead. A cluster without imports and exports gets no output.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from datetime import datetime, timedelta
 
 from warren.core import names
 from warren.core.federation import import_views
 from warren.core.traffic import network_policy
-from warren.model.imports import ImportSourceView, ImportView
+from warren.model import stacks
+from warren.model.imports import Import, ImportSourceView, ImportView
+from warren.model.provenance import ObjectKey, ObjectKind
 from warren.model.proxies import MtlsMode
 from warren.model.services import ServiceSpec
 from warren.state import imports
@@ -32,15 +34,15 @@ def warnings(state: ClusterState, view: ImportView) -> tuple[str, ...]:
     hiding = (
         each.spec
         for each in state.services.values()
-        if not each.removing and import_views.short_name(each.spec) == name
+        if not each.removing and _short_name(each.spec) == name
     )
-    found = (*view.warnings, *sorted(import_views.shadowing_warning(each, name) for each in hiding))
+    found = (*view.warnings, *sorted(_shadowing_warning(each, name) for each in hiding))
     return tuple(f"import {name}: {each}" for each in found)
 
 
-def removal_lines(state: ClusterState, name: str) -> tuple[str, ...]:
+def removal_lines(state: ClusterState, removed: Import) -> tuple[str, ...]:
     """Says what happens to the name and the address if the import is removed."""
-    vip = state.imports[name].vip
+    name, vip = removed.spec.name, removed.vip
     if imports.local_service(state, name) is not None:
         return (f"{name}: the local service keeps {vip}, and no longer fails over",)
     return (f"{name}: the name no longer resolves, and {vip} is released",)
@@ -72,58 +74,90 @@ def _age(age: timedelta) -> str:
 
 
 def service_lines(
-    state: ClusterState, before: ServiceSpec | None, after: ServiceSpec | None
+    state: ClusterState, before: ServiceSpec | None, after: ServiceSpec
 ) -> tuple[str, ...]:
-    """Returns the plan lines for a change to a service. `after` is None if it is removed."""
-    found = list(_export_lines(state, before, after))
-    name = (after or before).name  # type: ignore[union-attr]
-    imported = state.imports.get(name)
-    if imported is not None and before is None:
+    """Returns the plan lines for a service that is created or changed in `state`."""
+    name, old = after.name, before.export_to if before is not None else ()
+    found = [
+        f"export to {peer}: {peer} may call {name}"
+        for peer in after.export_to
+        if peer not in old and peer in state.peerings
+    ]
+    found += _withdrawal_lines(state, name, (each for each in old if each not in after.export_to))
+    if before is None and (imported := state.imports.get(name)) is not None:
         found.append(f"{name} shares {imported.vip} with the import, and local tasks come first")
-    elif imported is not None and after is None:
-        peers = names.format_list(imported.spec.from_)
-        found.append(f"{name} keeps {imported.vip} as an import, and is served by {peers}")
     return tuple(found)
 
 
-def removal_warnings(state: ClusterState, before: ServiceSpec) -> tuple[str, ...]:
-    """Warns if the service's `allow_from` has been protecting an import that outlives it."""
-    imported = state.imports.get(before.name)
-    if imported is None or imported.spec.allow_from or not before.allow_from:
-        return ()
-    who = "no service" if network_policy.is_closed(state) else "every service"
-    return (f"import {before.name} has no allow_from of its own, so {who} may call it from now on",)
+def service_removal_lines(state: ClusterState, spec: ServiceSpec) -> tuple[str, ...]:
+    """Says which peers lose a service that is removed, and whether an import takes its place."""
+    found = list(_withdrawal_lines(state, spec.name, spec.export_to))
+    if (imported := state.imports.get(spec.name)) is not None:
+        peers = names.format_list(imported.spec.from_)
+        found.append(f"{spec.name} keeps {imported.vip} as an import from {peers}")
+        if spec.allow_from and not imported.spec.allow_from:
+            who = "no service" if network_policy.is_closed(state) else "every service"
+            found.append(f"the import has no allow_from, so {who} may then call {spec.name}")
+    return tuple(found)
 
 
-def service_warnings(state: ClusterState, spec: ServiceSpec) -> Iterator[str]:
-    """Yields the warnings about a service's exports, and about the imports that it affects."""
+def prune_lines(before: ClusterState, after: ClusterState, key: ObjectKey) -> tuple[str, ...]:
+    """Returns the plan lines for an object that a declaration prunes on its way to `after`."""
+    if key.kind is ObjectKind.SERVICE:
+        return service_removal_lines(after, before.services[key.name].spec)
+    if key.kind is ObjectKind.IMPORT:
+        return removal_lines(after, before.imports[key.name])
+    return ()
+
+
+def status_warnings(state: ClusterState, spec: ServiceSpec) -> Iterator[str]:
+    """Yields the lasting problems of a service's exports, and of its failover to an import."""
     for peer in spec.export_to:
         if peer not in state.peerings:
-            yield f"export_to names {peer}, but there is no such peering"
-    if spec.export_to and spec.mtls is MtlsMode.STRICT:
-        peers = names.format_list(spec.export_to)
-        yield (
-            f"mtls: strict does not apply to {peers}: a peer's calls arrive from a border node, "
-            "without mutual TLS"
-        )
-    if not state.imports:
-        return
+            yield f"export_to lists peering {peer}, which does not exist, so it has no effect"
     if (imported := state.imports.get(spec.name)) is not None:
         yield from import_views.port_warnings(state, imported.spec, spec)
-    if (name := import_views.short_name(spec)) in state.imports:
-        yield import_views.shadowing_warning(spec, name)
 
 
-def _export_lines(
-    state: ClusterState, before: ServiceSpec | None, after: ServiceSpec | None
+def change_warnings(
+    state: ClusterState, before: ServiceSpec | None, after: ServiceSpec, *, dry_run: bool
 ) -> Iterator[str]:
-    old, new = (spec.export_to if spec is not None else () for spec in (before, after))
-    for peer in new:
-        if after is not None and peer not in old and peer in state.peerings:
-            yield f"export to {peer}: {peer} may call {after.name}"
-    for peer in old:
-        if before is not None and peer not in new and (peering := state.peerings.get(peer)):
-            catalog = peering.catalog
-            is_used = catalog is not None and before.name in catalog.imported_services
-            effect = f": {peer} imports {before.name}, and loses it" if is_used else ""
+    """Yields the warnings for a change to a service. Each starts with the service's name.
+
+    A real change leaves out the lasting problems, because the service's status then has them.
+    """
+    found = list(status_warnings(state, after)) if dry_run else []
+    told = before.export_to if before is not None and before.mtls is MtlsMode.STRICT else ()
+    peers = [each for each in after.export_to if each not in told]
+    if peers and after.mtls is MtlsMode.STRICT:
+        found.append(
+            f"mtls: strict does not apply to {names.format_list(peers)}: a peer's calls arrive "
+            "from a border node, without mutual TLS"
+        )
+    is_new_in_stack = before is None or before.stack != after.stack
+    if is_new_in_stack and (name := _short_name(after)) in state.imports:
+        found.append(_shadowing_warning(after, name))
+    return (f"{after.name}: {each}" for each in found)
+
+
+def _withdrawal_lines(state: ClusterState, name: str, peers: Iterable[str]) -> Iterator[str]:
+    for peer in peers:
+        if (peering := state.peerings.get(peer)) is not None:
+            is_used = peering.catalog is not None and name in peering.catalog.imported_services
+            effect = f": {peer} imports {name}, and can no longer call it" if is_used else ""
             yield f"stop exporting to {peer}{effect}"
+
+
+def _short_name(service: ServiceSpec) -> str:
+    """Returns the name that a service has within its stack, or "" if it has no other."""
+    if not service.stack or service.is_job:
+        return ""
+    (name,) = stacks.names_of(service.stack, service.name, ())
+    return name if name != service.name else ""
+
+
+def _shadowing_warning(service: ServiceSpec, name: str) -> str:
+    return (
+        f"in stack {service.stack}, the name {name} resolves to service {service.name}, not to "
+        "the import"
+    )

@@ -14,6 +14,7 @@ from warren.core import handovers
 from warren.manager.api.writes import Decide, WriteIntent, WriteOptions
 from warren.manager.time_slices import TimeSlicer, map_sliced
 from warren.model.errors import WarrenError
+from warren.model.imports import ImportSpec
 from warren.model.provenance import ObjectKey, ObjectKind
 from warren.model.records import replace
 from warren.model.routes import NamedRoute
@@ -26,6 +27,7 @@ from warren.state.commands import Command, Rejected
 _CAN_RELEASE: dict[ObjectKind, Any] = {
     ObjectKind.SERVICE: ServiceSpec,
     ObjectKind.ROUTE: NamedRoute,
+    ObjectKind.IMPORT: ImportSpec,
 }
 
 
@@ -57,7 +59,7 @@ class DeclarationDraft:
         self._index = state.index
         self._now = now
         self._is_atomic = is_atomic
-        self._released: dict[int, ServiceSpec | NamedRoute] = {}
+        self._released: dict[int, handovers.Spec] = {}
         """The specs that parts had before their release, keyed by the part's position."""
 
     def add(self, command: Command | None) -> None:

@@ -11,6 +11,7 @@ from typing import Any
 
 from warren.api import convert, warren_pb2
 from warren.core import declarations, declared_keys, handovers
+from warren.core.plans import imports as import_plans
 from warren.core.plans import service_mesh
 from warren.manager.api import fan_out, writes
 from warren.manager.api.cluster import ClusterApi
@@ -26,6 +27,7 @@ from warren.manager.api.writes import Decide, WriteIntent, WriteOptions, execute
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext, cluster_of, ensure_secret_keys
 from warren.manager.time_slices import TimeSlicer, detached, map_sliced
+from warren.model import manifest
 from warren.model.declarations import Ownership, PrunedObject
 from warren.model.errors import FailedPrecondition, InvalidInput
 from warren.model.provenance import ManifestKeys, ObjectKey, ObjectKind, Provenance
@@ -144,6 +146,7 @@ class DeclarationsApi:
             )
         )
         parts += await _parts_of(ObjectKind.SERVICE, request.services, lambda _: next(deciders))
+        parts += await _parts_of(ObjectKind.IMPORT, request.imports, found.imports.decider)
         parts += await _parts_of(ObjectKind.ROUTE, request.routes, found.routes.decider)
         return parts
 
@@ -181,6 +184,10 @@ class DeclarationsApi:
             pruned.append(found)
             if not found.later and not found.stays:
                 draft.add(declarations.removal_command(key, now))
+        pruned = [
+            replace(each, plan=import_plans.prune_lines(state, draft.state, each.key))
+            for each in pruned
+        ]
         records, undeclared = await self._keys(draft.state, declared, ownership)
         command = writes.transaction(
             self._context,
@@ -227,7 +234,8 @@ class DeclarationsApi:
                 () if ownership.forget_keys else tuple(declared_keys.dropped_keys(after, each))
             )
             if still_set:
-                undeclared.append(ManifestKeys(object=each.object, keys=still_set))
+                keys = tuple(map(manifest.key_of, still_set))
+                undeclared.append(ManifestKeys(object=each.object, keys=keys))
             if record := declared_keys.to_record(after, each, still_set):
                 records.append(record)
         return tuple(records), tuple(undeclared)
@@ -248,6 +256,8 @@ class DeclarationsApi:
                     made.services.append(
                         await self._parts.services.to_response(response, result.after)
                     )
+                case ObjectKind.IMPORT:
+                    made.imports.append(self._parts.imports.to_response(response, result.after))
                 case ObjectKind.CLUSTER:
                     made.cluster.CopyFrom(response)
                 case ObjectKind.SECRET | ObjectKind.CONFIG:
@@ -259,14 +269,14 @@ class DeclarationsApi:
         return made
 
 
-_PRUNED_FIRST = (ObjectKind.SERVICE, ObjectKind.ROUTE)
+_PRUNED_FIRST = (ObjectKind.SERVICE, ObjectKind.ROUTE, ObjectKind.IMPORT)
 """The kinds that are pruned first, so that other objects can take over their ports and routes, and
 the objects that they used can be pruned too.
 """
 
 
 def _check_size(request: warren_pb2.ApplyDeclarationRequest) -> None:
-    for name in ("secrets", "configs", "volumes", "nodes", "services", "routes"):
+    for name in ("secrets", "configs", "volumes", "nodes", "services", "imports", "routes"):
         check_section_size(name, len(getattr(request, name)), SECTION_ITEMS_MAX)
 
 

@@ -110,7 +110,7 @@ class ImportsApi:
             if stored is not None:
                 options.require_version(stored.version, f"import {name}")
             remove = RemoveImport(name=name, expected_version=request.expected_version)
-            plan = import_plans.removal_lines(state, name) if stored is not None else ()
+            plan = import_plans.removal_lines(state, stored) if stored is not None else ()
             return WriteIntent(
                 command=remove if stored is not None else None,
                 version=stored.version if stored is not None else state.index,

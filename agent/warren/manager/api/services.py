@@ -10,6 +10,7 @@ from typing import Any
 from warren.api import convert, warren_pb2
 from warren.core import redaction, views
 from warren.core.plans import dependencies, service_mesh, services
+from warren.core.plans import imports as import_plans
 from warren.core.rollouts import starts
 from warren.core.specs import (
     assumptions,
@@ -154,6 +155,7 @@ class ServicesApi:
                 *pushed_specs.warnings(state, after, before),
                 *image_metadata.all_warnings(after, found),
                 *stateful_specs.warnings(after),
+                *import_plans.change_warnings(state, before, after, dry_run=options.dry_run),
             )
             return self._put(seen, edit, options, warnings, policy)
 
@@ -245,6 +247,8 @@ class ServicesApi:
             after = after or apply(state.fork(), applied.change)[0]
             plan += service_mesh.lines(after, edit.after.name)
             warnings += service_mesh.warnings(after, edit.after.name, edit.before)
+        if edit.needed:
+            plan += import_plans.service_lines(after or state, edit.before, edit.after)
         response = ServiceApplied(
             changed=applied.changed,
             before=redaction.redact(edit.before) if edit.before is not None else None,
@@ -325,6 +329,7 @@ class ServicesApi:
                 services.removal_plan, planning.fork_state(state), request.name, now, new_id
             )
             plan = await self._context.plan_executor.run(make, tasks)
+            plan += import_plans.service_removal_lines(state, state.services[request.name].spec)
         return warren_pb2.DeleteServiceResponse(changed=changed, plan=plan)
 
     async def watch_service(

@@ -15,7 +15,7 @@ from warren.api import methods, warren_pb2
 PREFIX = "/api/v1"
 CONTROL = warren_pb2.DESCRIPTOR.services_by_name["Control"]
 """The descriptor of the service that has all user-facing methods."""
-RESOURCES = ("service", "node", "secret", "config", "volume", "route")
+RESOURCES = ("service", "node", "secret", "config", "volume", "route", "import")
 """The resources that users declare. Each has Get, List, Apply and Delete methods."""
 
 

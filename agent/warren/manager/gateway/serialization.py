@@ -7,7 +7,7 @@ from typing import Any
 from google.protobuf.message import Message
 
 from warren.api import convert
-from warren.client import identities, reports, runs, traffic_reports
+from warren.client import identities, import_reports, reports, runs, traffic_reports
 from warren.client.answers import LogLine
 from warren.manager.gateway import field_types
 from warren.model import manifest, units
@@ -16,6 +16,7 @@ from warren.model.certificates import CertificateView
 from warren.model.clusters import ClusterSpec
 from warren.model.events import Event
 from warren.model.identity_ca import IdentityCaView, IdentityView
+from warren.model.imports import ImportSpec, ImportView
 from warren.model.leases import LeaseView
 from warren.model.nodes import NodeSpec
 from warren.model.rollouts import Rollout
@@ -65,6 +66,8 @@ _REPORT_BY_TYPE: Mapping[type, Report] = {
     Event: reports.event,
     IdentityCaView: identities.ca_report,
     IdentityView: identities.report,
+    ImportSpec: manifest.to_dict,
+    ImportView: import_reports.report,
     JoinTokenView: reports.join_token,
     LeaseView: reports.lease,
     LogLine: lambda line: reports.log_line(line, ""),

@@ -5,6 +5,7 @@ from warren.api import convert, warren_pb2
 from warren.manager.api.cluster import ClusterApi
 from warren.manager.api.configs import ConfigsApi
 from warren.manager.api.declarations import DeclarationsApi, ResourceApis
+from warren.manager.api.imports import ImportsApi
 from warren.manager.api.nodes import NodesApi
 from warren.manager.api.routes import RoutesApi
 from warren.manager.api.secrets import SecretsApi
@@ -31,6 +32,7 @@ def an_api(kit: Kit, services: ServicesApi | None = None) -> DeclarationsApi:
         cluster=ClusterApi(context),
         services=services or ServicesApi(context),
         routes=RoutesApi(context, Sessions()),
+        imports=ImportsApi(context),
     )
     return DeclarationsApi(context, parts)
 
