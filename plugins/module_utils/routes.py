@@ -64,6 +64,9 @@ def _result(module: WarrenModule, client: Client, applied: RouteApplied) -> dict
     if applied.changed and not module.check_mode:
         for problem in found.get("problems", ()):
             module.warn(f"route {name}: {problem}")
+    else:
+        for warning in applied.warnings:
+            module.warn(warning)
     before, after = changed_lines(applied.changes)
     return {
         "changed": applied.changed,

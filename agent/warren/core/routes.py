@@ -10,11 +10,13 @@ from types import MappingProxyType
 
 from warren.core.certificates import requirements
 from warren.core.certificates import views as certificate_views
+from warren.core.federation import public_names, sources
 from warren.model.certificates import CertificateState
 from warren.model.edges import EdgeReport
 from warren.model.errors import NotFound
 from warren.model.route_views import RouteView
 from warren.model.routes import NamedRoute, Route
+from warren.model.services import Protocol, ServiceSpec
 from warren.state import routes
 from warren.state.cluster import ClusterState
 
@@ -46,6 +48,23 @@ def views(
     reader = _ViewBuilder(state, now, reports, applied)
     found = (reader.view(*each) for each in _all_routes(state))
     return tuple(sorted(found, key=lambda view: (view.spec.host, view.spec.path)))
+
+
+def warnings(state: ClusterState, spec: NamedRoute) -> tuple[str, ...]:
+    """Returns the problems of a standalone route that involve peered clusters."""
+    is_imported = spec.service in state.imports and spec.service not in state.services
+    problem = _target_problem(state, spec) if is_imported else ""
+    found = (problem, *public_names.problems(state, spec, spec.service))
+    return tuple(f"route {spec.name}: {each}" for each in found if each)
+
+
+def service_warnings(state: ClusterState, spec: ServiceSpec) -> tuple[str, ...]:
+    """Returns the problems of a service's routes that involve peered clusters."""
+    return tuple(
+        f"{each.id}: {problem}"
+        for each in routes.of_service(spec)
+        for problem in public_names.problems(state, each.route, spec.name)
+    )
 
 
 def reported_problems(reports: EdgeReports) -> Mapping[str, str]:
@@ -81,6 +100,23 @@ def _all_routes(state: ClusterState) -> Iterator[tuple[str, NamedRoute, int]]:
                 yield each.id, _as_named_route(each.route, name), service.version
     for name, stored in state.routes.items():
         yield f"routes.{name}", stored.spec, stored.version
+
+
+def _target_problem(state: ClusterState, spec: NamedRoute) -> str:
+    """Returns why a route without a local service cannot reach an import, or "" if it can."""
+    imported, port = state.imports.get(spec.service), routes.imported_port(spec)
+    if imported is None:
+        return f"there is no service {spec.service}"
+    if not port:
+        return f"{spec.service} is an import, so the route's port must be a number"
+    peers = sources.of_import(state, imported.spec)
+    source = sources.serving(peers)
+    if source is None or source.service is None:
+        return f"no peer serves import {spec.service}: {'; '.join(p.problem for p in peers)}"
+    tcp = (each for each in source.service.ports if each.protocol is Protocol.TCP)
+    if source.service.open_ports or any(each.first <= port <= each.last for each in tcp):
+        return ""
+    return f"{source.name} does not export port {port} of {source.service.name}"
 
 
 def _as_named_route(route: Route, service: str) -> NamedRoute:
@@ -133,11 +169,12 @@ class _ViewBuilder:
             yield "there is no edge node"
         service = self._state.services.get(spec.service)
         if spec.service and (service is None or service.removing):
-            yield f"there is no service {spec.service}"
+            yield from filter(None, (_target_problem(self._state, spec),))
         elif service is not None and routes.port(service.spec, spec.port) is None:
             yield f"service {spec.service} has no port {spec.port or 'with protocol TCP'}"
         if problem := certificate_views.route_problem(self._state, spec, self._now):
             yield problem
+        yield from public_names.problems(self._state, spec, spec.service)
 
     def _reported(self, id_: str, spec: NamedRoute) -> Iterator[str]:
         """Yields each distinct problem with the nodes that report it: `w1 and 2 more: …`."""
@@ -159,4 +196,4 @@ def _certificate_state(state: ClusterState, spec: NamedRoute) -> CertificateStat
     known = state.certificates.get(requirements.secret_for_route(spec))
     if known is not None:
         return known.state
-    return CertificateState.OWN if spec.tls_secret else CertificateState.WANTED
+    return CertificateState.OWN if spec.tls_secret or spec.tls_from else CertificateState.WANTED

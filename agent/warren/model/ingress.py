@@ -17,6 +17,8 @@ NEW = ":new"
 """The name suffix of the pool for a rollout's new tasks."""
 WAITING = ":wait"
 """The name suffix of the pool in which requests wait for the first task."""
+READY_PATH = "/.well-known/warren/ready"
+"""The path at which ingress nodes say whether a host has ready tasks in this cluster."""
 
 
 class RouteMode(Enum):
@@ -121,6 +123,16 @@ class TrafficSplit:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class HostState:
+    """What the proxy itself answers about a host."""
+
+    is_ready: bool = False
+    """True if this cluster can serve the host without a peer."""
+    thumbprint: str = ""
+    """The ACME account thumbprint of the peer that orders the host's certificate, if one does."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class ProxyConfig:
     """The complete configuration of an ingress proxy."""
 
@@ -152,6 +164,8 @@ class ProxyConfig:
     They return 503, so that their requests do not reach a route with a shorter path, which may lack
     their access rules.
     """
+    host_states: Mapping[str, HostState] = field(default_factory=dict)
+    """The state of each host that has a route."""
 
 
 # These names were released and remain as aliases.

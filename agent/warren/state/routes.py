@@ -123,6 +123,12 @@ def port(spec: ServiceSpec, requested: str) -> Port | None:
     return next((p for p in tcp if requested in ("", p.name, str(p.target))), None)
 
 
+def imported_port(route: Route) -> int:
+    """Returns the port of a route to an import, or 0. Peers do not send the names of ports."""
+    is_number = route.port.isascii() and route.port.isdecimal() and len(route.port) <= 5
+    return int(route.port) if is_number and int(route.port) <= 65535 else 0
+
+
 def is_routable(port: Port) -> bool:
     """Returns True if a route can send requests to the port."""
     return port.protocol is Protocol.TCP

@@ -145,6 +145,8 @@ def _print_result(options: Options, client: "Client", applied: RouteApplied) -> 
     if options.dry_run:
         for change in applied.changes:
             print(f"  {change.path}  {deploy.change_text(change)}")
+        for warning in applied.warnings:
+            common.print_stderr(warning)
     else:
         deploy.print_route_problems(options, client, [applied])
     return 0

@@ -46,6 +46,9 @@ def _find_by_name(state: ClusterState, name: str, needed: Collection[str]) -> Ce
 def _blocker(state: ClusterState, certificate: Certificate, needed: Collection[str]) -> str:
     """Returns why the certificate cannot be ordered and what to do, or "" if it can."""
     assert state.cluster is not None, "certificates exist only in an initialized cluster"
+    secret = state.secrets.get(certificate.secret)
+    if secret is not None and secret.spec.from_:
+        return f"is imported from {secret.spec.from_}; renew it in that cluster"
     if certificate.state is CertificateState.OWN:
         return f"is user-provided; replace it with warren secret rotate {certificate.secret}"
     if certificate.secret not in needed:

@@ -12,15 +12,16 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
-from warren.core.certificates import directories, renewal, requirements
+from warren.core.certificates import directories, renewal, requirements, sharing
 from warren.core.certificates.requirements import RoutesById
+from warren.core.certificates.sharing import NOT_SHARED, Sharing
 from warren.core.decisions import earliest
 from warren.model.certificates import AcmeSettings, Certificate, CertificateState
 from warren.model.errors import AuthorityUnavailable, WarrenError
 from warren.model.secrets import FileKind
 from warren.state import references
 from warren.state.cluster import ClusterState
-from warren.state.commands import ForgetCertificate, PutCertificate
+from warren.state.commands import ForgetCertificate, PutCertificate, PutSecret
 from warren.state.routes import edge_nodes
 
 ISSUE_COOLDOWN = timedelta(hours=1)
@@ -33,13 +34,14 @@ UNUSED_RETENTION = timedelta(days=7)
 """The retention time of an unused certificate. A route that returns within it needs no new
 order.
 """
+_Command = PutCertificate | ForgetCertificate | PutSecret
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class CertificatePlan:
     """The work that is due for all certificates, and the time to plan again."""
 
-    commands: tuple[PutCertificate | ForgetCertificate, ...] = ()
+    commands: tuple[_Command, ...] = ()
     due: tuple[str, ...] = ()
     """The secrets whose next step is due: place or finalize an order, or read a user's
     certificate.
@@ -52,15 +54,21 @@ def plan(state: ClusterState, routes: RoutesById, now: datetime) -> CertificateP
     if state.cluster is None:
         return CertificatePlan()
     needed = requirements.required_secrets(routes.values())
-    commands: list[PutCertificate | ForgetCertificate] = [*_create_missing(state, needed, now)]
+    shared = sharing.by_host(routes.values())
+    commands: list[_Command] = [*_create_missing(state, needed, shared, now)]
     due: list[str] = []
     wake_ups: list[datetime | None] = []
     for name, certificate in sorted(state.certificates.items()):
         changed = _refresh(certificate, now, needed=name in needed)
-        if changed is None:
+        peers = shared.get(certificate.host, NOT_SHARED)
+        is_managed = certificate.host and not sharing.name_conflict(state, name, certificate.host)
+        if changed is None or (is_managed and sharing.is_abandoned(state, certificate, peers)):
             expected = certificate.version
             commands.append(ForgetCertificate(secret=name, expected_version=expected))
             continue
+        if is_managed:
+            commands += filter(None, (sharing.secret_update(state, certificate, peers, now),))
+            changed = sharing.with_source(changed, peers, now) if needed.get(name) else changed
         if changed != certificate:
             commands.append(PutCertificate(certificate=changed))
         if certificate.unneeded_since is not None:
@@ -68,6 +76,8 @@ def plan(state: ClusterState, routes: RoutesById, now: datetime) -> CertificateP
         if certificate.facts is not None and not certificate.warned:
             wake_ups.append(renewal.warns_at(certificate.facts))
         step = next_step_at(state, certificate) if name in needed else None
+        if step is not None and peers.export_to and certificate.state is CertificateState.ORDERED:
+            step += sharing.VALIDATION_DELAY
         wake_ups.append(step)
         if step is not None and step <= now:
             due.append(name)
@@ -163,14 +173,18 @@ def _renewal_at(state: ClusterState, certificate: Certificate) -> datetime | Non
 
 
 def _create_missing(
-    state: ClusterState, needed: Mapping[str, str], now: datetime
+    state: ClusterState, needed: Mapping[str, str], shared: Mapping[str, Sharing], now: datetime
 ) -> Iterator[PutCertificate]:
     for secret, host in sorted(needed.items()):
-        if secret not in state.certificates:
-            kind = CertificateState.WANTED if host else CertificateState.OWN
-            yield PutCertificate(
-                certificate=Certificate(secret=secret, host=host, state=kind, since=now)
-            )
+        is_imported = bool(shared.get(host, NOT_SHARED).from_)
+        if secret in state.certificates or (
+            is_imported and sharing.name_conflict(state, secret, host)
+        ):
+            continue
+        kind = CertificateState.WANTED if host and not is_imported else CertificateState.OWN
+        yield PutCertificate(
+            certificate=Certificate(secret=secret, host=host, state=kind, since=now)
+        )
 
 
 def _refresh(certificate: Certificate, now: datetime, *, needed: bool) -> Certificate | None:

@@ -27,11 +27,11 @@ def route_problem(state: ClusterState, route: Route, now: datetime) -> str:
     if route.tls_secret and route.tls_secret not in state.secrets:
         return f"there is no secret {route.tls_secret}"
     reason = _reason(state, certificate) if certificate is not None else ""
-    if certificate is None and not route.tls_secret:
+    if certificate is None and not route.tls_secret and not route.tls_from:
         reason = orders.order_blocker(state, route.host)
     if facts is None or requirements.served_version(state, route) is None:
         return reason or "no certificate yet"
-    if route.tls_secret or facts.not_after <= now:
+    if route.tls_secret or route.tls_from or facts.not_after <= now:
         return _problem(facts, reason, now)
     return f"the certificate expires at {_format_time(facts.not_after)}: {reason}" if reason else ""
 
@@ -47,8 +47,10 @@ def views(state: ClusterState, routes: RoutesById, now: datetime) -> tuple[Certi
             hosts=(each.host,) if each.host else each.facts.names if each.facts else (),
             state=each.state,
             expires_at=each.facts.not_after if each.facts is not None else None,
-            renews_at=renewal.renews_at(each) if each.host else None,
-            reason=_reason(state, each) if each.host else _problem(each.facts, each.reason, now),
+            renews_at=renewal.renews_at(each) if _is_ordered(each) else None,
+            reason=_reason(state, each)
+            if _is_ordered(each)
+            else _problem(each.facts, each.reason, now),
             routes=tuple(users[name]),
         )
         for name, each in sorted(state.certificates.items())
@@ -64,7 +66,7 @@ def events(
     if facts is not None and facts != before:
         yield EventKind.CERTIFICATE_ISSUED, f"{what} is valid until {_format_time(facts.not_after)}"
         # A CA whose clock is a few seconds ahead of ours should not cause an event.
-        if not new.host and (invalidity := _validity_error(facts, now)):
+        if not _is_ordered(new) and (invalidity := _validity_error(facts, now)):
             yield EventKind.CERTIFICATE_FAILED, f"{what}: {invalidity}"
     if new.reason and (old is None or (old.reason, old.failures) != (new.reason, new.failures)):
         yield EventKind.CERTIFICATE_FAILED, f"{what}: {new.reason}"
@@ -82,6 +84,11 @@ def incomplete_chain(issuer: str) -> str:
         f"the chain does not include the issuer's certificate ({issuer}), so only clients that "
         "already trust this issuer accept it: add the issuer's certificate to the secret"
     )
+
+
+def _is_ordered(certificate: Certificate) -> bool:
+    """Returns False for a certificate that a user or a peered cluster provides."""
+    return bool(certificate.host) and certificate.state is not CertificateState.OWN
 
 
 def _problem(facts: CertificateFacts | None, reason: str, now: datetime) -> str:

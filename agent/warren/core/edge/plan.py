@@ -8,7 +8,9 @@ work. `worker/network/edge.py` calls this on every change.
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 
-from warren.core.edge import slots, validation
+from warren.core.edge import host_states, slots, validation
+from warren.core.edge.host_states import RouteStatus
+from warren.model import failover
 from warren.model.assignments import Endpoint, ServiceTraffic
 from warren.model.certificates import covers, summarize_names
 from warren.model.edges import EdgeRoute, EdgeTable
@@ -26,11 +28,13 @@ from warren.model.ingress import (
     Users,
 )
 from warren.model.ingress_settings import IngressSettings
+from warren.model.links import BORDER_NODES_MAX
 from warren.model.routes import ForwardAuth
 from warren.model.services import Affinity
 from warren.model.web_addresses import ANY_HOST
 
 _SHARE_SCALE = 10_000
+_LINKS_MAX = BORDER_NODES_MAX**2
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -87,6 +91,8 @@ class RoutePlan:
     pools: Mapping[str, Slots] = field(default_factory=dict)
     trial: TrafficSplit | None = None
     is_waiting: bool = False
+    status: RouteStatus | None = None
+    """The status for the route's host, or None if the host is invalid."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -161,29 +167,53 @@ def _plan_route(
     if error := validation.address_error(route):
         return RoutePlan(inputs=inputs, problem=error)
     if error := validation.options_error(edge_route) or _missing_ca(edge_route, secrets):
-        return RoutePlan(inputs=inputs, problem=error, unserved=(route.host, route.path))
+        unserved, status = (route.host, route.path), RouteStatus(host=route.host)
+        return RoutePlan(inputs=inputs, problem=error, unserved=unserved, status=status)
     auth_address, auth_problem = _auth_backend(route.forward_auth, services)
     users = secrets.users.get(route.users_secret, Users(version=0))
     site = replace(_site(edge_route, traffic), auth_address=auth_address, hashes=users.hashes)
     certificate = secrets.certificates.get(edge_route.certificate)
     has_certificate = certificate is not None and covers(certificate.names, edge_route.route.host)
+    mode = _route_mode(edge_route, has_certificate=has_certificate)
     part = RoutePlan(
         inputs=inputs,
         problem=_secret_problem(edge_route, secrets) or users.problem or auth_problem,
         site=site,
-        door=_route_mode(edge_route, has_certificate=has_certificate),
+        door=mode,
+        status=_status(edge_route, traffic, mode),
         has_certificate=has_certificate,
     )
     if edge_route.redirect:
         return part
-    endpoints = traffic.endpoints if traffic is not None else ()
+    endpoints = failover.endpoints(traffic, edge_route.target) if traffic is not None else ()
     return replace(
         part,
         problem=part.problem if traffic else f"there is no service {edge_route.service}",
-        pools=_pools(site.name, edge_route.target, endpoints, before),
+        pools=_pools(site.name, edge_route.target, endpoints, before, room=_room(traffic)),
         trial=_traffic_split(edge_route.service, endpoints),
         is_waiting=not endpoints,
     )
+
+
+def _status(edge_route: EdgeRoute, traffic: ServiceTraffic | None, mode: RouteMode) -> RouteStatus:
+    # A cluster that orders the certificate must stay in DNS, so that the CA can reach it.
+    awaits_peer = mode is RouteMode.PENDING and bool(edge_route.route.tls_from)
+    needs_tasks = not edge_route.redirect and not edge_route.is_imported
+    return RouteStatus(
+        host=edge_route.route.host,
+        is_open=mode is not RouteMode.CLOSED and not awaits_peer,
+        has_tasks=bool(traffic and traffic.endpoints) if needs_tasks else None,
+        is_imported=edge_route.is_imported,
+        thumbprint=edge_route.thumbprint,
+    )
+
+
+def _room(traffic: ServiceTraffic | None) -> int:
+    """Returns the slots that a pool needs so that neither a failback nor a new link reloads."""
+    if traffic is None:
+        return 0
+    is_shared = traffic.imported is not None and 0 < traffic.imported.share < 100
+    return len(traffic.endpoints) + (_LINKS_MAX if is_shared else 0)
 
 
 def _missing_ca(edge_route: EdgeRoute, secrets: EdgeSecretValues) -> str:
@@ -204,7 +234,7 @@ def _auth_backend(
         return "", f"forward_auth: there is no service {auth.service}, {result}"
     if not traffic.vip or all(port.target != auth.port for port in traffic.ports):
         return traffic.vip, f"forward_auth: service {auth.service} has no port {auth.port}"
-    if not traffic.endpoints:
+    if not failover.endpoints(traffic, auth.port):
         return traffic.vip, f"forward_auth: service {auth.service} has no ready task, {result}"
     return traffic.vip, ""
 
@@ -238,6 +268,7 @@ def _build_config(
         ca_bundles={name: secrets.ca_bundles[name] for name in sorted(ca_secrets)},
         default_certificate=chosen or catch_all,
         unserved=frozenset(part.unserved for part in parts if part.unserved),
+        host_states=host_states.of_routes(part.status for part in parts if part.status),
     )
 
 
@@ -250,7 +281,7 @@ def _site(edge_route: EdgeRoute, traffic: ServiceTraffic | None) -> Site:
     route = edge_route.route
     if route.maintenance:
         route = replace(route, maintenance=False)
-    static = replace(edge_route, certificate="", route=route)
+    static = replace(edge_route, certificate="", thumbprint="", is_imported=False, route=route)
     name = site_name(edge_route.id)
     if traffic is None:
         return Site(name=name, route=static)
@@ -287,13 +318,13 @@ def _secret_problem(edge_route: EdgeRoute, secrets: EdgeSecretValues) -> str:
 
 
 def _pools(
-    name: str, port: int, endpoints: tuple[Endpoint, ...], before: ProxyConfig
+    name: str, port: int, endpoints: tuple[Endpoint, ...], before: ProxyConfig, *, room: int
 ) -> Mapping[str, Slots]:
     """Returns a site's server pools, with separate pools for old and new tasks while both exist."""
     new, old = _split_new_and_old(endpoints)
     is_split = bool(new and old)
     # The main pool must fit all endpoints when the split ends, so that no reload is needed then.
-    room = len(endpoints)
+    room = max(room, len(endpoints))
     pools = {name: _slots(before, name, old if is_split else endpoints, port, room=room)}
     if is_split or name + NEW in before.pools:
         pools[name + NEW] = _slots(before, name + NEW, new if is_split else (), port)

@@ -10,7 +10,14 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 
 from warren.core.cluster import ca_rotation
-from warren.core.federation import credentials, export_readiness, files, lifecycle, links
+from warren.core.federation import (
+    credentials,
+    export_readiness,
+    files,
+    lifecycle,
+    links,
+    public_names,
+)
 from warren.core.federation.export_readiness import Readiness
 from warren.model.catalogs import Catalog, ExportedPort, ExportedService
 from warren.model.links import PeeringRole
@@ -172,9 +179,8 @@ def _with_changed_routes(old: ClusterState, state: ClusterState) -> Iterator[str
             yield from route.tls_export_to
             if target := state.services.get(route.service):
                 yield from target.spec.export_to
-    for name in maps.changed_keys(old.certificates, state.certificates):
-        if secret := state.secrets.get(name):
-            yield from secret.spec.export_to
+    if old.certificates is not state.certificates:
+        yield from public_names.certificate_importers(state)
 
 
 def _listed(node: Node | None) -> object:
@@ -204,6 +210,8 @@ def _describe(state: ClusterState, peering: Peering, exports: Mapping[str, _Expo
         services=tuple(_services(peering, exports)),
         files=files.exported_files(state, name),
         imported_services=tuple(sorted(imported)),
+        acme_thumbprint=public_names.thumbprint_for(state, name),
+        ordered_hosts=public_names.ordered_hosts(state, name),
     )
     if peering.role is PeeringRole.ACCEPTOR:
         return replace(

@@ -235,7 +235,7 @@ def _certificate(subject: str, view: RouteView, now: datetime) -> Iterator[Findi
     message = f"expires on {view.expires_at:%Y-%m-%d}" if view.expires_at else "has no certificate"
     fix = (
         f"Store a new certificate in the secret {view.spec.tls_secret}."
-        if view.certificate is CertificateState.OWN
+        if view.certificate is CertificateState.OWN and view.spec.tls_secret
         else "Fix the error that `warren certificate ls` shows, and run `warren certificate renew "
         "--all`."
     )

@@ -21,7 +21,13 @@ _FRAMING = ("connection", "content-length", "transfer-encoding", "upgrade")
 _PASSTHROUGH_OPTIONS = frozenset(
     ("host", "port", "tls", "allow", "max_requests", "timeout", "maintenance", "proxy_protocol")
 )
-_TLS_OPTIONS = ("tls_secret", "default_certificate", "client_ca_secret")
+_TLS_OPTIONS = (
+    "tls_secret",
+    "default_certificate",
+    "client_ca_secret",
+    "tls_export_to",
+    "tls_from",
+)
 
 
 def check(route: Route, path: str) -> None:
@@ -29,6 +35,7 @@ def check(route: Route, path: str) -> None:
     if route.tls is RouteTls.PASSTHROUGH:
         _check_passthrough(route, path)
     _check_tls(route, path)
+    _check_sharing(route, path)
     _check_task_connection(route, path)
     if route.allow_preflight and not (route.users_secret or route.forward_auth):
         raise InvalidInput("requires users_secret or forward_auth", path=f"{path}.allow_preflight")
@@ -67,6 +74,18 @@ def _check_tls(route: Route, path: str) -> None:
     elif route.host == ANY_HOST and route.client_ca_secret:
         message = "requires a host name or a wildcard: the CA is selected by SNI"
         raise InvalidInput(message, path=f"{path}.client_ca_secret")
+
+
+def _check_sharing(route: Route, path: str) -> None:
+    if route.tls_from and route.tls_export_to:
+        message = "cannot be used with tls_from: only the cluster that orders it exports it"
+        raise InvalidInput(message, path=f"{path}.tls_export_to")
+    for name, key in (("tls_export_to", "export_to"), ("tls_from", "from")):
+        if route.tls_secret and getattr(route, name):
+            message = f"cannot be used with tls_secret: set {key} on secret {route.tls_secret}"
+            raise InvalidInput(message, path=f"{path}.{name}")
+    if len(set(route.tls_export_to)) < len(route.tls_export_to):
+        raise InvalidInput("names a peer more than once", path=f"{path}.tls_export_to")
 
 
 def _check_task_connection(route: Route, path: str) -> None:

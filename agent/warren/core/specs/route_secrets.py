@@ -6,10 +6,11 @@ expire later.
 
 from collections.abc import Callable, Iterable, Iterator
 
-from warren.core.certificates import pem
+from warren.core.certificates import pem, requirements, sharing
 from warren.core.edge import passwords
 from warren.model.errors import InvalidInput
 from warren.model.routes import Route
+from warren.model.secrets import SecretSpec
 from warren.state import routes
 from warren.state.cluster import ClusterState
 from warren.state.routes import SECRET_FIELDS, RouteEntry
@@ -28,7 +29,8 @@ def check_routes(
     seen = {(route.host, *use) for route in known for use in _uses(route)}
     for each in wanted:
         for field, name in _uses(each.route):
-            if name not in state.secrets or (each.route.host, field, name) in seen:
+            secret = state.secrets.get(name)
+            if secret is None or not secret.versions or (each.route.host, field, name) in seen:
                 continue
             if error := _secret_error(each.route, field, name, open_secret(name)):
                 subject = "" if field == "users_secret" else f"secret {name} "
@@ -38,9 +40,24 @@ def check_routes(
 def check_secret(state: ClusterState, name: str, value: bytes) -> None:
     """Raises InvalidInput if a route uses the secret and could not use this value."""
     for each in routes.all_routes(state):
-        for field, used in _uses(each.route):
+        imported = requirements.secret_for_route(each.route) if each.route.tls_from else ""
+        for field, used in (*_uses(each.route), ("tls_secret", imported)):
             if used == name and (error := _secret_error(each.route, field, name, value)):
                 raise InvalidInput(f"{error} (used by {each.id})", path=f"{name}.value")
+
+
+def check_sharing(state: ClusterState, before: SecretSpec | None, after: SecretSpec) -> None:
+    """Raises InvalidInput if a user changes the peers of a secret that follow its routes."""
+    certificate = state.certificates.get(after.name)
+    if before is None or certificate is None or before.labels != sharing.labels(certificate.host):
+        return
+    for key, route_key, is_changed in (
+        ("export_to", "tls_export_to", before.export_to != after.export_to),
+        ("from", "tls_from", before.from_ != after.from_),
+    ):
+        if is_changed:
+            message = f"follows the routes of {certificate.host}: set {route_key} on one of them"
+            raise InvalidInput(message, path=f"{after.name}.{key}")
 
 
 def _uses(route: Route) -> Iterator[tuple[str, str]]:

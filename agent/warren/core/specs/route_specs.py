@@ -54,10 +54,14 @@ def check_standalone(spec: NamedRoute, state: ClusterState) -> None:
         raise InvalidInput(message, path=spec.name)
     if spec.service:
         service = state.services.get(spec.service)
-        if service is None or service.removing:
+        if service is not None and not service.removing:
+            _check_port(service.spec, spec, spec.name)
+        elif spec.service not in state.imports:
             message = f"there is no service {spec.service}"
             raise FailedPrecondition(f"{spec.name}.service: {message}")
-        _check_port(service.spec, spec, spec.name)
+        elif not routes.imported_port(spec):
+            message = f"{spec.service} is an import, so its port must be a number, such as 8080"
+            raise InvalidInput(message, path=f"{spec.name}.port")
     elif _is_redirect_loop(spec):
         message = f"{spec.redirect} matches this route, which would cause a redirect loop"
         raise InvalidInput(message, path=f"{spec.name}.redirect")
@@ -100,7 +104,8 @@ def _check_conflicts(state: ClusterState, wanted: tuple[routes.RouteEntry, ...])
 def _conflict_candidates(state: ClusterState, route: Route) -> Iterator[routes.RouteEntry]:
     """Yields the stored routes that can conflict with the TLS options of `route`."""
     is_special = route.tls is RouteTls.PASSTHROUGH or route.host == web_addresses.ANY_HOST
-    if is_special or route.client_ca_secret or route.default_certificate:
+    is_shared = route.tls_from or route.tls_export_to
+    if is_special or is_shared or route.client_ca_secret or route.default_certificate:
         yield from routes.all_routes(state)
         return
     # Only a passthrough route can conflict, and its path is /. This avoids a scan of all services.
@@ -138,7 +143,18 @@ def _tls_conflict(wanted: routes.RouteEntry, other: routes.RouteEntry) -> str:
             f"{wanted.id}.client_ca_secret: {other.id} uses {theirs.client_ca_secret} for the same"
             " host, and a host has one client CA secret"
         )
-    return ""
+    return _sharing_conflict(wanted, other)
+
+
+def _sharing_conflict(wanted: routes.RouteEntry, other: routes.RouteEntry) -> str:
+    """Returns a message if two routes of one host disagree on who orders its certificate."""
+    mine, theirs = (
+        each.route.tls_from or ("this cluster" if each.route.tls_export_to else "")
+        for each in (wanted, other)
+    )
+    if not mine or not theirs or mine == theirs:
+        return ""
+    return f"{wanted.id}: {other.id} has the same host, and has {theirs} order its certificate"
 
 
 def _raise_if(error: str) -> None:

@@ -9,8 +9,11 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, fields, replace
 
 from warren.core.certificates import requirements
+from warren.core.federation import public_names
 from warren.model.certificates import Certificate
 from warren.model.edges import EdgeRoute, EdgeTable
+from warren.model.imports import Import
+from warren.model.peerings import Peering
 from warren.model.routes import NamedRoute, Route, StoredRoute
 from warren.model.secrets import VersionedSecret
 from warren.model.services import Service
@@ -27,6 +30,8 @@ class EdgeTables:
     objects: Mapping[str, StoredRoute] = field(default_factory=dict)
     secrets: Mapping[str, VersionedSecret] = field(default_factory=dict)
     certificates: Mapping[str, Certificate] = field(default_factory=dict)
+    imports: Mapping[str, Import] = field(default_factory=dict)
+    peerings: Mapping[str, Peering] = field(default_factory=dict)
 
 
 def advance(before: EdgeTables, state: ClusterState) -> EdgeTables:
@@ -53,6 +58,8 @@ def advance(before: EdgeTables, state: ClusterState) -> EdgeTables:
         objects=state.routes,
         secrets=state.secrets,
         certificates=state.certificates,
+        imports=state.imports,
+        peerings=state.peerings,
     )
 
 
@@ -65,7 +72,13 @@ def _changes(
         for key, route in before.table.routes.items():
             if requirements.secret_for_route(route.declared) in secrets:
                 changes[key] = replace(route, certificate=_certificate(state, route.declared))
-    if state.services is before.services and state.routes is before.objects:
+    if state.peerings is not before.peerings:
+        for key, route in before.table.routes.items():
+            if route.declared.tls_from:
+                thumbprint = public_names.peer_thumbprint(state, route.declared)
+                changes[key] = replace(changes.get(key) or route, thumbprint=thumbprint)
+    has_same_targets = state.services is before.services and state.imports is before.imports
+    if has_same_targets and state.routes is before.objects:
         return changes
     for _, was, now in maps.changes(before.services, state.services):
         if was is not None:
@@ -99,6 +112,7 @@ def _service_routes(state: ClusterState, service: Service) -> Iterator[EdgeRoute
                 service=service.spec.name,
                 target=port.target,
                 certificate=_certificate(state, placed.route),
+                thumbprint=public_names.peer_thumbprint(state, placed.route),
             )
 
 
@@ -107,15 +121,21 @@ def _standalone_routes(state: ClusterState) -> Iterator[EdgeRoute]:
         spec = stored.spec
         service = state.services.get(spec.service)
         port = routes.port(service.spec, spec.port) if service is not None else None
-        if port is None and not spec.redirect:
+        target = port.target if port is not None else 0
+        is_imported = spec.service in state.imports and (service is None or service.removing)
+        if is_imported:
+            target = target or routes.imported_port(spec)
+        if not target and not spec.redirect:
             continue
         yield EdgeRoute(
             id=f"routes.{name}",
             route=_as_route(spec),
             service=spec.service,
-            target=port.target if port is not None else 0,
+            target=target,
             redirect=spec.redirect,
             certificate=_certificate(state, spec),
+            is_imported=is_imported,
+            thumbprint=public_names.peer_thumbprint(state, spec),
         )
 
 
@@ -136,6 +156,7 @@ def _secrets(state: ClusterState, table: Mapping[str, EdgeRoute]) -> Mapping[str
     certificates = {route.certificate for route in table.values()} - {""}
     declared = (route.declared for route in table.values())
     others = {name for route in declared for name in (route.users_secret, *route.ca_secrets)}
-    found = {name: state.secrets[name].newest.number for name in others & state.secrets.keys()}
+    stored = (state.secrets[name] for name in others & state.secrets.keys())
+    found = {each.spec.name: each.newest.number for each in stored if each.versions}
     found |= {name: state.certificates[name].number for name in certificates}
     return dict(sorted(found.items()))

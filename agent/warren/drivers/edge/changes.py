@@ -12,6 +12,7 @@ from typing import TypeVar
 from warren.model.ingress import (
     NEW,
     WAITING,
+    HostState,
     ProxyCertificate,
     ProxyConfig,
     RouteMode,
@@ -78,7 +79,23 @@ class SetCertificate:
     certificate: ProxyCertificate
 
 
-Change = SetServer | SetRouteMode | SetTrafficSplit | SetWaiting | SetUsers | SetCertificate
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SetHostState:
+    """Sets what the proxy itself answers about a host."""
+
+    host: str
+    state: HostState
+
+
+Change = (
+    SetServer
+    | SetRouteMode
+    | SetTrafficSplit
+    | SetWaiting
+    | SetUsers
+    | SetCertificate
+    | SetHostState
+)
 
 
 def between(before: ProxyConfig, after: ProxyConfig) -> tuple[Change, ...]:
@@ -111,6 +128,10 @@ def between(before: ProxyConfig, after: ProxyConfig) -> tuple[Change, ...]:
             SetRouteMode(site=site, mode=mode)
             for site, mode in _changed_values(before.doors, after.doors)
         ),
+        *(
+            SetHostState(host=host, state=state)
+            for host, state in _changed_values(before.host_states, after.host_states)
+        ),
         *removed,
     )
 
@@ -137,6 +158,7 @@ def full_sync(config: ProxyConfig, kept: ProxyConfig) -> tuple[Change, ...]:
             for slot, server in enumerate(slots)
         ),
         *(SetRouteMode(site=site, mode=mode) for site, mode in config.doors.items()),
+        *(SetHostState(host=host, state=state) for host, state in config.host_states.items()),
     )
 
 
@@ -145,6 +167,7 @@ def without(config: ProxyConfig, sites: Set[str]) -> ProxyConfig:
     if not sites:
         return config
     routes = [site.route.route for name, site in config.sites.items() if name in sites]
+    hosts = {route.host for route in routes}
     return replace(
         config,
         unserved=config.unserved | {(route.host, route.path) for route in routes},
@@ -153,6 +176,10 @@ def without(config: ProxyConfig, sites: Set[str]) -> ProxyConfig:
         doors={name: mode for name, mode in config.doors.items() if name not in sites},
         trials={name: split for name, split in config.trials.items() if name not in sites},
         waiting=config.waiting - sites,
+        host_states={
+            host: replace(state, is_ready=False) if host in hosts else state
+            for host, state in config.host_states.items()
+        },
     )
 
 
@@ -177,6 +204,7 @@ def apply(config: ProxyConfig, changes: tuple[Change, ...]) -> ProxyConfig:
     pools = {name: list(slots) for name, slots in config.pools.items()}
     modes, splits, waiting = dict(config.doors), dict(config.trials), set(config.waiting)
     users, certificates = dict(config.users), dict(config.certificates)
+    host_states = dict(config.host_states)
     for change in changes:
         match change:
             case SetServer():
@@ -194,6 +222,8 @@ def apply(config: ProxyConfig, changes: tuple[Change, ...]) -> ProxyConfig:
                 users[change.secret] = change.users
             case SetCertificate():
                 certificates[change.secret] = change.certificate
+            case SetHostState():
+                host_states[change.host] = change.state
     return replace(
         config,
         pools={name: tuple(slots) for name, slots in pools.items()},
@@ -202,6 +232,7 @@ def apply(config: ProxyConfig, changes: tuple[Change, ...]) -> ProxyConfig:
         waiting=frozenset(waiting),
         users=users,
         certificates=certificates,
+        host_states=host_states,
     )
 
 
@@ -218,6 +249,8 @@ def _is_applicable(config: ProxyConfig, change: Change) -> bool:
             return change.secret in config.users
         case SetCertificate():
             return change.secret in config.certificates
+        case SetHostState():
+            return change.host in config.host_states
         case _:
             return change.site in config.sites
 

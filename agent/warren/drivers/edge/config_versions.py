@@ -17,7 +17,7 @@ from datetime import datetime
 from pathlib import Path
 
 from warren import files as whole_files
-from warren.drivers.edge import changes, files, tls
+from warren.drivers.edge import changes, files, tls, well_known
 from warren.drivers.host_errors import as_driver_error
 from warren.model.ingress import (
     CaBundle,
@@ -135,12 +135,12 @@ class ConfigVersions:
 def static_parts(texts: Mapping[str, str]) -> Mapping[str, str]:
     """Returns the parts of the files that only a reload can change.
 
-    Server addresses, route states, users and certificate contents are omitted.
+    Server addresses, route and host states, users and certificate contents are omitted.
     """
     return {
         name: _SERVER.sub(r"\1", text) if name == files.CONFIGURATION else text
         for name, text in texts.items()
-        if name not in ("states.map", "users.map", files.SECRETS)
+        if name not in ("states.map", "users.map", well_known.HOSTS, files.SECRETS)
         and (not name.endswith(".pem") or len(text) > changes.PEM_MAX)
     }
 

@@ -15,6 +15,7 @@ from warren.drivers.edge import (
     settings,
     sites,
     tls,
+    well_known,
 )
 from warren.drivers.edge.routing import PASSTHROUGH, Routing
 from warren.drivers.edge.settings import HostSettings
@@ -63,6 +64,7 @@ def render(config: ProxyConfig, host_settings: HostSettings) -> RenderedConfig:
         "verified.map": "",  # HAProxy fills it in memory.
         SECRETS: json.dumps(_secrets(config)),
         **routing.maps(),
+        **well_known.maps(config),
         **passthrough.maps(config),
         **tls.files(config, routing.reachable),
         **replies.files(config),

@@ -6,7 +6,7 @@ Every rule here runs for every request, so rules that no route needs are omitted
 import re
 from collections.abc import Iterator
 
-from warren.drivers.edge import clients, logs, passthrough, replies, rollouts, tls
+from warren.drivers.edge import clients, logs, passthrough, replies, rollouts, tls, well_known
 from warren.drivers.edge.routing import PASSTHROUGH, UNSERVED, Routing
 from warren.drivers.edge.settings import HostSettings
 from warren.drivers.edge.syntax import section
@@ -40,6 +40,7 @@ def sections(host_settings: HostSettings, config: ProxyConfig, routing: Routing)
     text += section(
         f"backend {UNSERVED}", (replies.respond(503, unserved, config.settings.error_pages),)
     )
+    text += well_known.readiness_backend()
     if passthrough.is_used(config):
         misdirected = "This host needs a TLS connection of its own, with its name in SNI."
         text += section(f"backend {PASSTHROUGH}", (replies.respond(421, misdirected, {}),))
@@ -59,6 +60,7 @@ def _edge(host_settings: HostSettings, config: ProxyConfig, routing: Routing) ->
     yield from _validation(config)
     yield from clients.forwarded_headers(config)
     yield from routing.rules()
+    yield well_known.SELECT_READINESS
     not_found = replies.respond(404, "No route leads here.", config.settings.error_pages)
     yield f"{not_found} if !{{ var(txn.to) -m found }}"
     yield "http-request set-var(txn.state) var(txn.to),map(states.map)"
@@ -79,12 +81,10 @@ def _builtin_paths(config: ProxyConfig) -> Iterator[str]:
     if path := config.settings.health_path:
         yield f"http-request set-log-level silent if {{ path -m str {path} }}"
         yield f"{replies.respond(200, 'OK', {})} if {{ path -m str {path} }}"
+    yield from well_known.peer_challenges(config)
     if _THUMBPRINT.fullmatch(config.thumbprint):
         yield (
-            "http-request return status 200 content-type text/plain"
-            f' lf-string "%[path,field(4,/)].{config.thumbprint}"'
-            " if !{ ssl_fc } { path_beg /.well-known/acme-challenge/ }"
-            " { path -m reg ^/.well-known/acme-challenge/[A-Za-z0-9_-]+$ }"
+            f"{well_known.challenge_response(config.thumbprint)} if {well_known.IS_CHALLENGE}"
             f"{passthrough.own_hosts_condition(config)}"
         )
 

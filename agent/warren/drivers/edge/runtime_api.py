@@ -4,10 +4,11 @@ import asyncio
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 
-from warren.drivers.edge import tls
+from warren.drivers.edge import tls, well_known
 from warren.drivers.edge.changes import (
     Change,
     SetCertificate,
+    SetHostState,
     SetServer,
     SetUsers,
 )
@@ -65,6 +66,9 @@ def commands(changes: Iterable[Change], states: dict[str, str]) -> tuple[str, ..
                     found[f"add map users.map {change.secret}:{added} 1"] = None
                 for removed in sorted(before - change.users.sums):
                     found[f"del map users.map {change.secret}:{removed}"] = None
+            case SetHostState():
+                value = well_known.value(change.state)
+                found[f"set map {well_known.HOSTS} {change.host} {value}"] = None
             case SetCertificate():
                 continue
             case _:

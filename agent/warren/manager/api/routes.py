@@ -1,5 +1,7 @@
 """Applies and deletes standalone routes, and gets and lists routes of every kind."""
 
+from functools import partial
+
 from warren.api import convert, warren_pb2
 from warren.core import routes as known_routes
 from warren.core.specs import assumptions, route_specs
@@ -62,7 +64,8 @@ class RoutesApi:
                 now=self._context.now(),
             )
             edit = SpecEdit(before=before, after=after, version=version)
-            return apply_intent(edit, command, "route", warren_pb2.RouteApplied)
+            respond = partial(warren_pb2.RouteApplied, warnings=known_routes.warnings(seen, after))
+            return apply_intent(edit, command, "route", respond)
 
         return decide
 

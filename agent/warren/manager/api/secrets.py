@@ -6,7 +6,7 @@ the services that follow the secret, in the same command.
 
 from warren.api import convert, warren_pb2
 from warren.core import secrets
-from warren.core.specs import shared_files
+from warren.core.specs import route_secrets, shared_files
 from warren.core.specs.merging import SpecEdit
 from warren.manager import time_slices
 from warren.manager.api import versioned_files
@@ -49,6 +49,7 @@ class SecretsApi:
             before = stored.spec if stored is not None else None
             after = secrets.merge_secret(before, given, request.fields)
             after = shared_files.settle(after, request.fields, has_value=value is not None)
+            route_secrets.check_sharing(state, before, after)
             versioned_files.check_value(state, FileKind.SECRET, after, value)
             edit = SpecEdit(before=before, after=after, version=version)
             command = PutSecret(

@@ -13,7 +13,7 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 
 from warren.api import certificates as keys
-from warren.core.certificates import directories, orders, pem, requirements, views
+from warren.core.certificates import directories, orders, pem, requirements, sharing, views
 from warren.core.certificates.orders import CertificatePlan
 from warren.core.cluster import nodes
 from warren.drivers.ports import AcmeClient
@@ -27,10 +27,10 @@ from warren.model.certificates import (
     CertificateState,
 )
 from warren.model.errors import DriverError, FailedPrecondition, InvalidInput, WarrenError
-from warren.model.secrets import SecretSpec
+from warren.model.secrets import FileKind, SecretSpec
 from warren.model.services import Secret
 from warren.retrying import RetryBackoff
-from warren.state import maps, versions
+from warren.state import maps, references, versions
 from warren.state.cluster import ClusterState
 from warren.state.commands import Batch, PutCertificate, PutSecret
 from warren.state.routes import edge_nodes
@@ -226,6 +226,8 @@ class CertificateIssuer:
             return replace(
                 certificate, number=0, facts=None, reason=f"secret {certificate.secret} not found"
             )
+        if not secret.versions:
+            return replace(certificate, number=0, facts=None, reason="")
         seen = replace(certificate, number=secret.newest.number, reason="", warned=False)
         try:
             bundle = pem.load(self._decryptor.newest(state, certificate.secret))
@@ -249,18 +251,15 @@ class CertificateIssuer:
             return orders.record_failure(certificate, error, self._context.now())
 
     async def _place_order(self, state: ClusterState, certificate: Certificate) -> Certificate:
-        name, secret = certificate.secret, state.secrets.get(certificate.secret)
-        if secret is not None and secret.spec.labels != _labels(certificate):
-            raise FailedPrecondition(
-                f"secret {name} already exists and is not managed by ACME; remove it, or use "
-                "tls_secret"
-            )
+        name = certificate.secret
+        if conflict := sharing.name_conflict(state, name, certificate.host):
+            raise FailedPrecondition(conflict)
         client, directory = await self._acme_client(state), directories.configured_url(state)
         replaces = ""
         if certificate.facts and not directories.is_stale(state, certificate.directory):
             replaces = certificate.facts.identifier
         url = await client.order(certificate.host, replaces)
-        number = secret.newest.number + 1 if secret is not None else 1
+        number = references.newest_number(state, FileKind.SECRET, name) + 1
         now, state = self._context.now(), self._context.store.state
         key = self._decryptor.sealer(state).seal(name, number, keys.new_key().encode(), now)
         return replace(
@@ -282,7 +281,7 @@ class CertificateIssuer:
         chain = await client.complete(order.url, key)
         value = f"{chain.rstrip()}\n{key}".encode()
         facts = pem.read(value)
-        number = await self._store(certificate.secret, value, _labels(certificate))
+        number = await self._store(certificate.secret, value, sharing.labels(certificate.host))
         return replace(
             certificate,
             state=CertificateState.ISSUED,
@@ -339,6 +338,8 @@ class CertificateIssuer:
         await ensure_secret_keys(self._context)
         state, now = self._context.store.state, self._context.now()
         secret = state.secrets.get(name)
+        if secret is not None and secret.spec.from_:
+            raise FailedPrecondition(f"secret {name} is imported from {secret.spec.from_}")
         newest = secret.newest if secret is not None else None
         version = self._decryptor.sealer(state).successor(newest, name, value, now)
         if version is None:
@@ -365,11 +366,6 @@ def _for_older_managers(certificate: Certificate) -> Certificate:
     """Omits the fields that managers of the previous release cannot store."""
     order = replace(certificate.order, directory="") if certificate.order is not None else None
     return replace(certificate, directory="", retry_after=None, order=order)
-
-
-def _labels(certificate: Certificate) -> dict[str, str]:
-    """Returns the labels that mark a secret as managed by the issuer."""
-    return {"certificate": certificate.host}
 
 
 def _affects_certificates(one: ClusterState, other: ClusterState) -> bool:
