@@ -9,6 +9,7 @@ from typing import Any
 
 from warren.api import convert, warren_pb2
 from warren.core import redaction, views
+from warren.core import routes as route_views
 from warren.core.plans import dependencies, service_mesh, services
 from warren.core.plans import imports as import_plans
 from warren.core.rollouts import starts
@@ -249,6 +250,9 @@ class ServicesApi:
             warnings += service_mesh.warnings(after, edit.after.name, edit.before)
         if edit.needed:
             plan += import_plans.service_lines(after or state, edit.before, edit.after)
+        if edit.needed and edit.after.routes and state.peerings:
+            after = after or apply(state.fork(), applied.change)[0]
+        warnings += route_views.service_warnings(after or state, edit.after)
         response = ServiceApplied(
             changed=applied.changed,
             before=redaction.redact(edit.before) if edit.before is not None else None,
