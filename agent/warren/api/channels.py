@@ -71,6 +71,15 @@ def for_joiner(endpoint: str, credentials: grpc.ChannelCredentials) -> grpc.Chan
     return grpc.secure_channel(endpoint, credentials, _options(*USERS.options))
 
 
+def for_redeemer(
+    address: str, credentials: grpc.ChannelCredentials, bytes_max: int
+) -> grpc.aio.Channel:
+    """Opens a leader's channel to the join port of another cluster, to redeem an invitation."""
+    limits = {"grpc.max_receive_message_length": bytes_max, "grpc.use_local_subchannel_pool": 1}
+    options = {**dict(_options(*USERS.options)), **limits}
+    return grpc.aio.secure_channel(address, credentials, tuple(options.items()))
+
+
 def for_manager(address: str, credentials: grpc.ChannelCredentials) -> grpc.aio.Channel:
     """Opens a channel from one manager to another."""
     options = _options(*MANAGERS.options, ("grpc.max_reconnect_backoff_ms", 1_000))

@@ -229,6 +229,41 @@ class ControlStub:
                 request_serializer=warren_dot_api_dot_warren__pb2.CancelVolumeMoveRequest.SerializeToString,
                 response_deserializer=warren_dot_api_dot_warren__pb2.CancelVolumeMoveResponse.FromString,
                 _registered_method=True)
+        self.InvitePeer = channel.unary_unary(
+                '/warren.v1.Control/InvitePeer',
+                request_serializer=warren_dot_api_dot_warren__pb2.InvitePeerRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.PeeringChange.FromString,
+                _registered_method=True)
+        self.AcceptPeering = channel.unary_unary(
+                '/warren.v1.Control/AcceptPeering',
+                request_serializer=warren_dot_api_dot_warren__pb2.AcceptPeeringRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.PeeringChange.FromString,
+                _registered_method=True)
+        self.GetPeering = channel.unary_unary(
+                '/warren.v1.Control/GetPeering',
+                request_serializer=warren_dot_api_dot_warren__pb2.GetPeeringRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.PeeringView.FromString,
+                _registered_method=True)
+        self.ListPeerings = channel.unary_unary(
+                '/warren.v1.Control/ListPeerings',
+                request_serializer=warren_dot_api_dot_warren__pb2.ListPeeringsRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.ListPeeringsResponse.FromString,
+                _registered_method=True)
+        self.PausePeering = channel.unary_unary(
+                '/warren.v1.Control/PausePeering',
+                request_serializer=warren_dot_api_dot_warren__pb2.ChangePeeringRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.PeeringChange.FromString,
+                _registered_method=True)
+        self.ResumePeering = channel.unary_unary(
+                '/warren.v1.Control/ResumePeering',
+                request_serializer=warren_dot_api_dot_warren__pb2.ChangePeeringRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.PeeringChange.FromString,
+                _registered_method=True)
+        self.DeletePeering = channel.unary_unary(
+                '/warren.v1.Control/DeletePeering',
+                request_serializer=warren_dot_api_dot_warren__pb2.ChangePeeringRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.PeeringChange.FromString,
+                _registered_method=True)
         self.ApplyRoute = channel.unary_unary(
                 '/warren.v1.Control/ApplyRoute',
                 request_serializer=warren_dot_api_dot_warren__pb2.ApplyRouteRequest.SerializeToString,
@@ -759,6 +794,48 @@ class ControlServicer:
         raise NotImplementedError('Method not implemented!')
 
     def CancelVolumeMove(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def InvitePeer(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def AcceptPeering(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def GetPeering(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ListPeerings(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def PausePeering(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ResumePeering(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def DeletePeering(self, request, context):
         """Missing associated documentation comment in .proto file."""
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -1320,6 +1397,41 @@ def add_ControlServicer_to_server(servicer, server):
                     servicer.CancelVolumeMove,
                     request_deserializer=warren_dot_api_dot_warren__pb2.CancelVolumeMoveRequest.FromString,
                     response_serializer=warren_dot_api_dot_warren__pb2.CancelVolumeMoveResponse.SerializeToString,
+            ),
+            'InvitePeer': grpc.unary_unary_rpc_method_handler(
+                    servicer.InvitePeer,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.InvitePeerRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.PeeringChange.SerializeToString,
+            ),
+            'AcceptPeering': grpc.unary_unary_rpc_method_handler(
+                    servicer.AcceptPeering,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.AcceptPeeringRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.PeeringChange.SerializeToString,
+            ),
+            'GetPeering': grpc.unary_unary_rpc_method_handler(
+                    servicer.GetPeering,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.GetPeeringRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.PeeringView.SerializeToString,
+            ),
+            'ListPeerings': grpc.unary_unary_rpc_method_handler(
+                    servicer.ListPeerings,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.ListPeeringsRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.ListPeeringsResponse.SerializeToString,
+            ),
+            'PausePeering': grpc.unary_unary_rpc_method_handler(
+                    servicer.PausePeering,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.ChangePeeringRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.PeeringChange.SerializeToString,
+            ),
+            'ResumePeering': grpc.unary_unary_rpc_method_handler(
+                    servicer.ResumePeering,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.ChangePeeringRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.PeeringChange.SerializeToString,
+            ),
+            'DeletePeering': grpc.unary_unary_rpc_method_handler(
+                    servicer.DeletePeering,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.ChangePeeringRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.PeeringChange.SerializeToString,
             ),
             'ApplyRoute': grpc.unary_unary_rpc_method_handler(
                     servicer.ApplyRoute,
@@ -2665,6 +2777,195 @@ class Control:
             '/warren.v1.Control/CancelVolumeMove',
             warren_dot_api_dot_warren__pb2.CancelVolumeMoveRequest.SerializeToString,
             warren_dot_api_dot_warren__pb2.CancelVolumeMoveResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def InvitePeer(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/InvitePeer',
+            warren_dot_api_dot_warren__pb2.InvitePeerRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.PeeringChange.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def AcceptPeering(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/AcceptPeering',
+            warren_dot_api_dot_warren__pb2.AcceptPeeringRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.PeeringChange.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def GetPeering(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/GetPeering',
+            warren_dot_api_dot_warren__pb2.GetPeeringRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.PeeringView.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ListPeerings(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/ListPeerings',
+            warren_dot_api_dot_warren__pb2.ListPeeringsRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.ListPeeringsResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def PausePeering(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/PausePeering',
+            warren_dot_api_dot_warren__pb2.ChangePeeringRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.PeeringChange.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ResumePeering(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/ResumePeering',
+            warren_dot_api_dot_warren__pb2.ChangePeeringRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.PeeringChange.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def DeletePeering(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/DeletePeering',
+            warren_dot_api_dot_warren__pb2.ChangePeeringRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.PeeringChange.FromString,
             options,
             channel_credentials,
             insecure,
@@ -4261,6 +4562,11 @@ class MembershipStub:
                 request_serializer=warren_dot_api_dot_warren__pb2.GetJoinKeyRequest.SerializeToString,
                 response_deserializer=warren_dot_api_dot_warren__pb2.GetJoinKeyResponse.FromString,
                 _registered_method=True)
+        self.RedeemInvitation = channel.unary_unary(
+                '/warren.v1.Membership/RedeemInvitation',
+                request_serializer=warren_dot_api_dot_warren__pb2.RedeemInvitationRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.RedeemInvitationResponse.FromString,
+                _registered_method=True)
 
 
 class MembershipServicer:
@@ -4278,6 +4584,12 @@ class MembershipServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def RedeemInvitation(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
 
 def add_MembershipServicer_to_server(servicer, server):
     rpc_method_handlers = {
@@ -4290,6 +4602,11 @@ def add_MembershipServicer_to_server(servicer, server):
                     servicer.GetJoinKey,
                     request_deserializer=warren_dot_api_dot_warren__pb2.GetJoinKeyRequest.FromString,
                     response_serializer=warren_dot_api_dot_warren__pb2.GetJoinKeyResponse.SerializeToString,
+            ),
+            'RedeemInvitation': grpc.unary_unary_rpc_method_handler(
+                    servicer.RedeemInvitation,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.RedeemInvitationRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.RedeemInvitationResponse.SerializeToString,
             ),
     }
     generic_handler = grpc.method_handlers_generic_handler(
@@ -4346,6 +4663,33 @@ class Membership:
             '/warren.v1.Membership/GetJoinKey',
             warren_dot_api_dot_warren__pb2.GetJoinKeyRequest.SerializeToString,
             warren_dot_api_dot_warren__pb2.GetJoinKeyResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def RedeemInvitation(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Membership/RedeemInvitation',
+            warren_dot_api_dot_warren__pb2.RedeemInvitationRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.RedeemInvitationResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -80,6 +80,13 @@ class ControlStub:
     ReleaseVolume: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ReleaseVolumeRequest, _warren_pb2.ReleaseVolumeResponse]
     MoveVolume: _grpc.UnaryUnaryMultiCallable[_warren_pb2.MoveVolumeRequest, _warren_pb2.VolumeMovePlan]
     CancelVolumeMove: _grpc.UnaryUnaryMultiCallable[_warren_pb2.CancelVolumeMoveRequest, _warren_pb2.CancelVolumeMoveResponse]
+    InvitePeer: _grpc.UnaryUnaryMultiCallable[_warren_pb2.InvitePeerRequest, _warren_pb2.PeeringChange]
+    AcceptPeering: _grpc.UnaryUnaryMultiCallable[_warren_pb2.AcceptPeeringRequest, _warren_pb2.PeeringChange]
+    GetPeering: _grpc.UnaryUnaryMultiCallable[_warren_pb2.GetPeeringRequest, _warren_pb2.PeeringView]
+    ListPeerings: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ListPeeringsRequest, _warren_pb2.ListPeeringsResponse]
+    PausePeering: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ChangePeeringRequest, _warren_pb2.PeeringChange]
+    ResumePeering: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ChangePeeringRequest, _warren_pb2.PeeringChange]
+    DeletePeering: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ChangePeeringRequest, _warren_pb2.PeeringChange]
     ApplyRoute: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ApplyRouteRequest, _warren_pb2.RouteApplied]
     GetRoute: _grpc.UnaryUnaryMultiCallable[_warren_pb2.GetRouteRequest, _warren_pb2.RouteView]
     ListRoutes: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ListRoutesRequest, _warren_pb2.ListRoutesResponse]
@@ -202,6 +209,13 @@ class ControlAsyncStub(ControlStub):
     ReleaseVolume: _aio.UnaryUnaryMultiCallable[_warren_pb2.ReleaseVolumeRequest, _warren_pb2.ReleaseVolumeResponse]  # type: ignore[assignment]
     MoveVolume: _aio.UnaryUnaryMultiCallable[_warren_pb2.MoveVolumeRequest, _warren_pb2.VolumeMovePlan]  # type: ignore[assignment]
     CancelVolumeMove: _aio.UnaryUnaryMultiCallable[_warren_pb2.CancelVolumeMoveRequest, _warren_pb2.CancelVolumeMoveResponse]  # type: ignore[assignment]
+    InvitePeer: _aio.UnaryUnaryMultiCallable[_warren_pb2.InvitePeerRequest, _warren_pb2.PeeringChange]  # type: ignore[assignment]
+    AcceptPeering: _aio.UnaryUnaryMultiCallable[_warren_pb2.AcceptPeeringRequest, _warren_pb2.PeeringChange]  # type: ignore[assignment]
+    GetPeering: _aio.UnaryUnaryMultiCallable[_warren_pb2.GetPeeringRequest, _warren_pb2.PeeringView]  # type: ignore[assignment]
+    ListPeerings: _aio.UnaryUnaryMultiCallable[_warren_pb2.ListPeeringsRequest, _warren_pb2.ListPeeringsResponse]  # type: ignore[assignment]
+    PausePeering: _aio.UnaryUnaryMultiCallable[_warren_pb2.ChangePeeringRequest, _warren_pb2.PeeringChange]  # type: ignore[assignment]
+    ResumePeering: _aio.UnaryUnaryMultiCallable[_warren_pb2.ChangePeeringRequest, _warren_pb2.PeeringChange]  # type: ignore[assignment]
+    DeletePeering: _aio.UnaryUnaryMultiCallable[_warren_pb2.ChangePeeringRequest, _warren_pb2.PeeringChange]  # type: ignore[assignment]
     ApplyRoute: _aio.UnaryUnaryMultiCallable[_warren_pb2.ApplyRouteRequest, _warren_pb2.RouteApplied]  # type: ignore[assignment]
     GetRoute: _aio.UnaryUnaryMultiCallable[_warren_pb2.GetRouteRequest, _warren_pb2.RouteView]  # type: ignore[assignment]
     ListRoutes: _aio.UnaryUnaryMultiCallable[_warren_pb2.ListRoutesRequest, _warren_pb2.ListRoutesResponse]  # type: ignore[assignment]
@@ -555,6 +569,55 @@ class ControlServicer(metaclass=_abc_1.ABCMeta):
         request: _warren_pb2.CancelVolumeMoveRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_warren_pb2.CancelVolumeMoveResponse, _abc.Awaitable[_warren_pb2.CancelVolumeMoveResponse]]: ...
+
+    @_abc_1.abstractmethod
+    def InvitePeer(
+        self,
+        request: _warren_pb2.InvitePeerRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.PeeringChange, _abc.Awaitable[_warren_pb2.PeeringChange]]: ...
+
+    @_abc_1.abstractmethod
+    def AcceptPeering(
+        self,
+        request: _warren_pb2.AcceptPeeringRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.PeeringChange, _abc.Awaitable[_warren_pb2.PeeringChange]]: ...
+
+    @_abc_1.abstractmethod
+    def GetPeering(
+        self,
+        request: _warren_pb2.GetPeeringRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.PeeringView, _abc.Awaitable[_warren_pb2.PeeringView]]: ...
+
+    @_abc_1.abstractmethod
+    def ListPeerings(
+        self,
+        request: _warren_pb2.ListPeeringsRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.ListPeeringsResponse, _abc.Awaitable[_warren_pb2.ListPeeringsResponse]]: ...
+
+    @_abc_1.abstractmethod
+    def PausePeering(
+        self,
+        request: _warren_pb2.ChangePeeringRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.PeeringChange, _abc.Awaitable[_warren_pb2.PeeringChange]]: ...
+
+    @_abc_1.abstractmethod
+    def ResumePeering(
+        self,
+        request: _warren_pb2.ChangePeeringRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.PeeringChange, _abc.Awaitable[_warren_pb2.PeeringChange]]: ...
+
+    @_abc_1.abstractmethod
+    def DeletePeering(
+        self,
+        request: _warren_pb2.ChangePeeringRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.PeeringChange, _abc.Awaitable[_warren_pb2.PeeringChange]]: ...
 
     @_abc_1.abstractmethod
     def ApplyRoute(
@@ -985,12 +1048,14 @@ class MembershipStub:
     def __new__(cls, channel: _aio.Channel) -> MembershipAsyncStub: ...
     Join: _grpc.UnaryUnaryMultiCallable[_warren_pb2.JoinRequest, _warren_pb2.JoinResponse]
     GetJoinKey: _grpc.UnaryUnaryMultiCallable[_warren_pb2.GetJoinKeyRequest, _warren_pb2.GetJoinKeyResponse]
+    RedeemInvitation: _grpc.UnaryUnaryMultiCallable[_warren_pb2.RedeemInvitationRequest, _warren_pb2.RedeemInvitationResponse]
 
 @_typing.type_check_only
 class MembershipAsyncStub(MembershipStub):
     def __init__(self, channel: _aio.Channel) -> None: ...
     Join: _aio.UnaryUnaryMultiCallable[_warren_pb2.JoinRequest, _warren_pb2.JoinResponse]  # type: ignore[assignment]
     GetJoinKey: _aio.UnaryUnaryMultiCallable[_warren_pb2.GetJoinKeyRequest, _warren_pb2.GetJoinKeyResponse]  # type: ignore[assignment]
+    RedeemInvitation: _aio.UnaryUnaryMultiCallable[_warren_pb2.RedeemInvitationRequest, _warren_pb2.RedeemInvitationResponse]  # type: ignore[assignment]
 
 class MembershipServicer(metaclass=_abc_1.ABCMeta):
     @_abc_1.abstractmethod
@@ -1006,6 +1071,13 @@ class MembershipServicer(metaclass=_abc_1.ABCMeta):
         request: _warren_pb2.GetJoinKeyRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_warren_pb2.GetJoinKeyResponse, _abc.Awaitable[_warren_pb2.GetJoinKeyResponse]]: ...
+
+    @_abc_1.abstractmethod
+    def RedeemInvitation(
+        self,
+        request: _warren_pb2.RedeemInvitationRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.RedeemInvitationResponse, _abc.Awaitable[_warren_pb2.RedeemInvitationResponse]]: ...
 
 def add_MembershipServicer_to_server(servicer: MembershipServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...
 

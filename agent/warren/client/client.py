@@ -29,6 +29,7 @@ from warren.client.import_calls import ImportCalls
 from warren.client.job_calls import JobCalls
 from warren.client.lease_calls import LeaseCalls
 from warren.client.node_calls import NodeCalls
+from warren.client.peering_calls import PeeringCalls
 from warren.client.pushed_image_calls import PushedImageCalls
 from warren.client.rollout_calls import RolloutCalls
 from warren.client.route_calls import RouteCalls
@@ -94,6 +95,7 @@ class Client(
     JobCalls,
     SecretCalls,
     RouteCalls,
+    PeeringCalls,
     ImportCalls,
     VolumeCalls,
     ImageCalls,

@@ -32,6 +32,7 @@ from warren.manager.api.members import MembersApi, QueryMember, query_unavailabl
 from warren.manager.api.membership import MembershipApi
 from warren.manager.api.mesh import MeshApi
 from warren.manager.api.nodes import NodesApi
+from warren.manager.api.peerings import PeeringsApi
 from warren.manager.api.pushed_images import PushedImagesApi
 from warren.manager.api.rebalancing import RebalancingApi
 from warren.manager.api.rollouts import RolloutsApi
@@ -122,6 +123,7 @@ def api_handlers(
         MembersApi(context),
         MembershipApi(context),
         MeshApi(context, sessions),
+        PeeringsApi(context, sessions),
         PushedImagesApi(context, sessions, image_keeper or ImageKeeper(context, sessions)),
         RebalancingApi(context),
         RolloutsApi(context, prepuller),

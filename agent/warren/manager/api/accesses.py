@@ -12,11 +12,12 @@ from typing import Any
 
 from warren.api import certificates, convert, warren_pb2
 from warren.api.certificates import OPERATOR_LIFETIME
+from warren.api.methods import PEER
 from warren.bootstrap import access_tokens
 from warren.manager.api import writes
 from warren.manager.api.certificates import user_ca
 from warren.manager.api.writes import WriteIntent, WriteOptions, execute_write
-from warren.manager.authorization import ApiCaller
+from warren.manager.authorization import ApiCaller, peering_of
 from warren.manager.context import ManagerContext, cluster_of
 from warren.model.accesses import USER_NAME, Access, AccessRole, AccessToken, id_before
 from warren.model.errors import FailedPrecondition, InvalidInput, NotFound
@@ -86,6 +87,8 @@ class AccessesApi:
         self, request: warren_pb2.RenewAccessRequest, caller: ApiCaller
     ) -> warren_pb2.IssueOperatorCertificateResponse:
         state = await self._context.store.barrier()
+        if PEER in caller.roles:
+            return self._renew_peer(state, request.csr, caller)
         access = state.accesses.get(caller.access)
         if access is None:
             raise FailedPrecondition(f"the certificate of {caller.name} cannot be renewed")
@@ -121,6 +124,18 @@ class AccessesApi:
             )
 
         return await execute_write(self._context, options, decide)
+
+    def _renew_peer(
+        self, state: ClusterState, csr: str, caller: ApiCaller
+    ) -> warren_pb2.IssueOperatorCertificateResponse:
+        """Renews a dialer's certificate. Nothing is stored, so a peer cannot fill the log."""
+        peering, authority = peering_of(caller, state), user_ca(cluster_of(state))
+        certificate = certificates.sign_peer(
+            authority, csr, name=caller.name, access_id=peering.access_id, now=self._context.now()
+        )
+        return warren_pb2.IssueOperatorCertificateResponse(
+            certificate=certificate, ca_certificate=authority.certificate, access=peering.access_id
+        )
 
     async def _issue_certificate(
         self, csr: str, access: Access, caller: ApiCaller

@@ -7,7 +7,14 @@ from typing import Any
 from google.protobuf.message import Message
 
 from warren.api import convert
-from warren.client import identities, import_reports, reports, runs, traffic_reports
+from warren.client import (
+    identities,
+    import_reports,
+    peering_reports,
+    reports,
+    runs,
+    traffic_reports,
+)
 from warren.client.answers import LogLine
 from warren.manager.gateway import field_types
 from warren.model import manifest, units
@@ -19,6 +26,7 @@ from warren.model.identity_ca import IdentityCaView, IdentityView
 from warren.model.imports import ImportSpec, ImportView
 from warren.model.leases import LeaseView
 from warren.model.nodes import NodeSpec
+from warren.model.peerings import PeeringView
 from warren.model.rollouts import Rollout
 from warren.model.route_views import RouteView
 from warren.model.routes import NamedRoute
@@ -76,6 +84,7 @@ _REPORT_BY_TYPE: Mapping[type, Report] = {
     NodeImages: reports.node_images,
     NodeSpec: manifest.to_dict,
     NodeView: reports.node,
+    PeeringView: peering_reports.peering,
     Rebalanced: reports.rebalanced,
     Rollout: reports.rollout_record,
     RolloutPlan: reports.rollout_plan,
