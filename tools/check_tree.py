@@ -25,6 +25,7 @@ POLLING_MODULES = (
     "loop_monitor",
     "autoscaler",
     "border",
+    "border_probe",
     "calls",
     "ingress_monitor",
     "isolation_monitor",

@@ -107,6 +107,7 @@ def _drivers(config: Config, member: NodeMembership) -> Drivers:
     from warren.drivers.task_files import HostTaskFiles
     from warren.drivers.volumes import available_drivers
     from warren.drivers.wireguard.interface import WireGuard
+    from warren.drivers.wireguard.pings import Pinger
 
     mounts = SystemMounts()
     runtime = Containerd(
@@ -141,6 +142,7 @@ def _drivers(config: Config, member: NodeMembership) -> Drivers:
             task_network=CniNetwork(config.cni_config_dir, runtime_dir=runtime.network_dir),
         ),
         traffic=traffic.TrafficDrivers(
+            pinger=Pinger,
             balancer=Nftables(),
             resolver=Unbound(config.dns_dir) if config.dns else None,
             guard=NftablesGuard(),

@@ -11,7 +11,7 @@ import logging
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 
-from warren.core.federation import export_frontends, import_callers
+from warren.core.federation import border_reach, export_frontends, import_callers
 from warren.core.tasks import endpoints
 from warren.core.traffic import dns, ipv6_ports, network_policy
 from warren.drivers.ports import (
@@ -32,7 +32,9 @@ from warren.model.nodes import HeldPort
 from warren.model.proxies import MtlsMode
 from warren.model.tasks import Task
 from warren.worker.conditions import CheckFactory, ignore, unchecked
+from warren.worker.network.border_probe import BorderProbe
 from warren.worker.network.edge import IngressController
+from warren.worker.network.mesh_probe import Ping
 from warren.worker.network.proxies import ProxyController
 from warren.worker.notify import Notifier
 from warren.worker.sync_loop import SyncLoop
@@ -55,6 +57,7 @@ class TrafficDrivers:
     guard: Guard | None = None
     ingress: Ingress | None = None
     ipv6: Ipv6Ports | None = None
+    pinger: Ping | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
@@ -156,6 +159,7 @@ class TrafficController:
         self._source_filters = network_policy.SourceFilters()
         self._imports = import_callers.ImportIndex()
         self._exports = export_frontends.ExportFrontends()
+        self._borders = BorderProbe(drivers.pinger, self.refresh)
         self._published = ipv6_ports.PublishedPorts()
         self._held_on_ipv4: tuple[HeldPort, ...] = ()
 
@@ -202,6 +206,7 @@ class TrafficController:
         """Keeps the traffic configuration in sync until canceled."""
         async with asyncio.TaskGroup() as group:
             group.create_task(self._balancer.run())
+            group.create_task(self._borders.run())
             if self._drivers.resolver is not None:
                 group.create_task(self._resolver.run())
             if self._drivers.guard is not None:
@@ -218,10 +223,12 @@ class TrafficController:
         assignment = self._assignment
         if assignment is None:
             return
-        before = self._services
-        self._services = endpoints.with_local_statuses(
-            assignment, self._node_id, self._reporter.latest, before
+        self._imports = import_callers.update_index(self._imports, assignment)
+        self._borders.assign(self._imports)
+        local = endpoints.with_local_statuses(
+            assignment, self._node_id, self._reporter.latest, self._services
         )
+        self._services = border_reach.avoid(local, self._imports.imports, self._borders.unreachable)
         self._guard.set_desired(self._desired_firewall(assignment))
         self._exports = export_frontends.update(self._exports, assignment.border, self._services)
         desired = _DesiredTraffic(assignment=assignment, services=self._exports.balanced)
@@ -236,7 +243,6 @@ class TrafficController:
         self._source_filters = network_policy.update_source_filters(
             self._source_filters, self._services
         )
-        self._imports = import_callers.update_index(self._imports, assignment)
         callers = network_policy.for_node(assignment, self._node_id, statuses, self._source_filters)
         links = import_callers.for_node(assignment, statuses, self._imports)
         return _DesiredFirewall(
