@@ -251,6 +251,57 @@ groups:
           summary: "The identity CA expires within 180 days."
           description: "Run: warren identity rotate-ca."
           runbook_url: https://github.com/cuemby/warren-ansible/blob/HEAD/docs/cluster-ca.md
+      - alert: WarrenPeeringFailing
+        expr: max by (peering) (warren_peering_connected == 0 or warren_peering_problems > 0)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The peering with {{ $labels.peering }} is disconnected or has a problem."
+          description: "To see why, run: warren peering inspect {{ $labels.peering }}."
+          runbook_url: https://github.com/cuemby/warren-ansible/blob/HEAD/docs/federation.md
+      - alert: WarrenLinkDown
+        expr: max by (peering, node, remote_node) (warren_link_up) == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The link from {{ $labels.node }} to {{ $labels.remote_node }} in {{ $labels.peering }} is down."
+          description: "To see all links, run: warren peering inspect {{ $labels.peering }}."
+          runbook_url: https://github.com/cuemby/warren-ansible/blob/HEAD/docs/federation.md
+      - alert: WarrenImportUnavailable
+        expr: max by (import) (warren_import_available) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The import {{ $labels.import }} refuses connections."
+          description: "To see why no peer serves it, run: warren import inspect {{ $labels.import }}."
+          runbook_url: https://github.com/cuemby/warren-ansible/blob/HEAD/docs/federation.md
+      - alert: WarrenImportFailedOver
+        expr: max by (import) (warren_import_failed_over) == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The import {{ $labels.import }} has failed over."
+          description: "To see who serves it and why, run: warren import inspect {{ $labels.import }}."
+          runbook_url: https://github.com/cuemby/warren-ansible/blob/HEAD/docs/federation.md
+      - alert: WarrenImportedFileOutdated
+        expr: >-
+          max by (kind, name) (time() - warren_imported_file_pending_timestamp_seconds
+          - 2 * warren_imported_file_delay_seconds) > 600
+        labels: {severity: warning}
+        annotations:
+          summary: "The imported {{ $labels.kind }} {{ $labels.name }} is outdated."
+          description: "The inspect command of the secret or config shows the reason."
+          runbook_url: https://github.com/cuemby/warren-ansible/blob/HEAD/docs/federation.md
+      - alert: WarrenImportedFileUnavailable
+        expr: >-
+          max by (kind, name) (warren_imported_file_state{state="unavailable"} == 1
+          unless on (peering) warren_peering_paused == 1)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The imported {{ $labels.kind }} {{ $labels.name }} gets no new versions."
+          description: "Export it again in the peer, or clear its from to manage it in this cluster."
+          runbook_url: https://github.com/cuemby/warren-ansible/blob/HEAD/docs/federation.md
       - alert: WarrenBackupOld
         expr: time() - max(max_over_time(warren_backup_timestamp_seconds[7d])) > 26 * 3600
         labels: {severity: warning}

@@ -11,6 +11,7 @@ from datetime import datetime
 from warren.core import names, redaction
 from warren.core.autoscaling import events as autoscale_events
 from warren.core.certificates import views as certificate_views
+from warren.core.federation import events as federation_events
 from warren.core.images import views as image_views
 from warren.core.jobs import views as job_views
 from warren.core.plans import services
@@ -50,6 +51,7 @@ def derive(before: ClusterState, after: ClusterState, now: datetime) -> tuple[Ev
         *_volume_events(before, after, now),
         *_image_events(before, after, now),
         *_task_events(before, after, now),
+        *federation_events.derive(before, after, now),
     )
 
 

@@ -18,6 +18,7 @@ from warren.manager.api import ca, identities
 from warren.manager.api.command_streams import StreamRelays
 from warren.manager.context import ManagerContext
 from warren.manager.event_log import EventLog
+from warren.manager.federation import metrics as federation_metrics
 from warren.manager.federation.exchange import CatalogExchange
 from warren.manager.federation.files import FileExporter, FileImporter
 from warren.manager.federation.link_keeper import LinkKeeper
@@ -211,8 +212,14 @@ class Manager:
         identity = identity_metrics.of_cluster(
             store.state, self._sessions.identity_reports(), self._context.now()
         )
+        federation: tuple[exposition.Metric, ...] = ()
+        if store.status.is_leader:
+            peerings = federation_metrics.peering_views(self._context, self._sessions)
+            federation = await asyncio.to_thread(
+                federation_metrics.of_cluster, store.state.fork(), peerings
+            )
         # The metrics go over all tasks, which takes too long for the event loop of a large cluster.
-        return sessions + identity + await asyncio.to_thread(measure)
+        return sessions + identity + federation + await asyncio.to_thread(measure)
 
     async def _wait_first_leader(self, stop: asyncio.Event) -> None:
         """Waits for a leader before reporting ready, which rolling restarts of managers rely on.

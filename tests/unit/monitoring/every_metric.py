@@ -5,10 +5,12 @@ from datetime import UTC, datetime, timedelta
 
 from warren.api import exposition
 from warren.api.exposition import Metric
+from warren.core.federation import views as peering_views
 from warren.core.tasks.lifecycle import TaskProgress
 from warren.drivers.ports import DropCounts, IngressStats, PeerStatus, RouteStats
 from warren.manager import identity_metrics
 from warren.manager import metrics as of_managers
+from warren.manager.federation import metrics as federation_metrics
 from warren.manager.loop_monitor import EventLoopMonitor
 from warren.manager.workers.metrics import session_metrics
 from warren.manager.workers.publisher import PublisherCounts
@@ -17,15 +19,18 @@ from warren.model.autoscaling import AutoscaleMetric, AutoscalePolicy, Autoscale
 from warren.model.identity_ca import IdentityReport, ServedIdentity
 from warren.model.images import DiskSpace
 from warren.model.jobs import RunState
+from warren.model.links import LinkReport
+from warren.model.peerings import PeeringContact
 from warren.model.proxies import ProxySettings
 from warren.model.proxy_stats import LATENCY_BOUNDS_MS, CallCounts, OutboundStats, ProxyStats
 from warren.model.rollouts import RolloutState
+from warren.model.secrets import FileImport
 from warren.model.stores import EtcdEndpointView, EtcdView
 from warren.model.tasks import TaskState
 from warren.model.usages import TaskUsage, Usage
 from warren.model.volumes import VolumeUsage
 from warren.store.log import LogMetrics, LogStatus, MemberMetrics
-from warren.testing import builders
+from warren.testing import builders, federation_builders
 from warren.worker.metrics import node_metrics as of_workers
 from warren.worker.metrics import proxy_metrics, task_metrics
 from warren.worker.tasks.pruner import PrunerMetrics
@@ -86,6 +91,7 @@ def all_manager_metrics() -> tuple[Metric, ...]:
     return (
         session_metrics(1, PublisherCounts())
         + _identity_metrics()
+        + _federation_metrics()
         + of_managers.manager_metrics(
             replace(LOG, etcd=ETCD),
             status,
@@ -107,6 +113,21 @@ def _identity_metrics() -> tuple[Metric, ...]:
     state = with_identity_ca(builders.a_state(nodes=[builders.a_node()], tasks=[task]))
     expired = ServedIdentity(task_id=task.id, issued_at=NOW, expires_at=NOW)
     return identity_metrics.of_cluster(state, {"w1": IdentityReport(identities=(expired,))}, NOW)
+
+
+def _federation_metrics() -> tuple[Metric, ...]:
+    link = federation_builders.a_link()
+    west = federation_builders.a_peering(links=[link])
+    secret = builders.a_secret(from_="west")
+    state = federation_builders.federated(
+        builders.a_state(secrets=[replace(secret, imported=FileImport(outdated_since=NOW))]),
+        peerings=[west],
+        imports=[federation_builders.an_import()],
+    )
+    report = LinkReport(block=link.block, up=True, round_trip=timedelta(milliseconds=2))
+    contact = PeeringContact(connected=True, heard_at=NOW)
+    view = peering_views.view(state, west, contact, {link.block: report}, NOW)
+    return federation_metrics.of_cluster(state, [view])
 
 
 def all_worker_metrics() -> tuple[Metric, ...]:

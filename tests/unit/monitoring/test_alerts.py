@@ -20,6 +20,7 @@ RULES: list[dict[str, Any]] = yaml.safe_load((MONITORING / "alerts.yml").read_te
 ]
 HOST, SERVICE = {"instance": "m1:7447"}, {"service": "web"}
 TASK = {**HOST, **SERVICE, "task": "web.1"}
+IMPORT, FILE = {"import": "web"}, {"kind": "secret", "name": "db"}
 DAY = 24 * 60
 
 CASES: list[tuple[str, dict[str, str], int, int, dict[str, str]]] = [
@@ -182,6 +183,53 @@ CASES: list[tuple[str, dict[str, str], int, int, dict[str, str]]] = [
         14,
         17,
         {},
+    ),
+    (
+        "WarrenPeeringFailing",
+        {
+            'warren_peering_connected{peering="west"}': "1 0x3 1x9",
+            'warren_peering_problems{peering="west"}': "0x3 1x9",
+        },
+        5,
+        6,
+        {"peering": "west"},
+    ),
+    (
+        "WarrenLinkDown",
+        {'warren_link_up{peering="west",node="w1",remote_node="b1"}': "1 0x9"},
+        2,
+        3,
+        {"peering": "west", "node": "w1", "remote_node": "b1"},
+    ),
+    ("WarrenImportUnavailable", {'warren_import_available{import="web"}': "1 0x9"}, 1, 2, IMPORT),
+    (
+        "WarrenImportFailedOver",
+        {'warren_import_failed_over{import="web"}': "0 1x19"},
+        10,
+        11,
+        IMPORT,
+    ),
+    (
+        "WarrenImportedFileOutdated",
+        {
+            'warren_imported_file_pending_timestamp_seconds{kind="secret",name="db"}': "60x30",
+            'warren_imported_file_delay_seconds{kind="secret",name="db"}': "300x30",
+        },
+        21,
+        22,
+        FILE,
+    ),
+    (
+        "WarrenImportedFileUnavailable",
+        {
+            'warren_imported_file_state{kind="secret",name="db",peering="a",state="unavailable"}': (
+                "1x40"
+            ),
+            'warren_peering_paused{peering="a"}': "1x9 0x30",
+        },
+        24,
+        25,
+        FILE,
     ),
     ("WarrenBackupOld", {"warren_backup_timestamp_seconds": "0x200 _x2000"}, DAY, DAY + 121, {}),
 ]
