@@ -18,7 +18,7 @@ from ansible_collections.warren.core.plugins.module_utils.secrets import config_
 from ansible_collections.warren.core.plugins.module_utils.warren import WarrenModule, fail
 
 try:
-    from warren.client import declaration_files, reports, rollouts
+    from warren.client import declaration_files, imported_files, reports, rollouts
     from warren.client import declarations as ends
     from warren.model import declarations, manifest_text
     from warren.model.errors import InvalidInput
@@ -116,11 +116,14 @@ def results_of(
     )
     for line in undeclared:
         module.warn(line)
+    waits = module.params["wait"] and not module.check_mode
+    timeout = timedelta(seconds=module.params["wait_timeout"])
+    for line in imported_files.wait_declared(client, applied, timeout if waits else None):
+        module.warn(line)
     found = services.results_of(module, client, applied.services)
     pruned = applied.pruned
     deferred_removal = module.check_mode and any(each.later for each in pruned)
-    if module.params["wait"] and not module.check_mode:
-        timeout = timedelta(seconds=module.params["wait_timeout"])
+    if waits:
         _wait_followers(module, client, applied, timeout)
         pruned = ends.remove_late(client, pruned, timeout)
         before = {each.key for each in applied.pruned if each.later}

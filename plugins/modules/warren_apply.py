@@ -67,6 +67,8 @@ options:
     description:
       - Secret manifests. The keys are the options of M(warren.core.warren_secret), such as C(value)
         or C(src). If no value is given, the current value is kept.
+      - A secret with C(from) can be declared together with the services that use it. Their tasks
+        wait until its first version has arrived from the peer cluster.
     type: raw
     version_added: 0.2.0
   configs:
@@ -83,13 +85,13 @@ options:
     description:
       - TLS secrets, which routes reference in C(tls_secret). Each has a C(certificate) with the
         full chain and a C(key), both in PEM format. Use C(certificate_src) and C(key_src) to read
-        them from files.
+        them from files. C(export_to) lists the peer clusters that may import the secret.
     type: raw
     version_added: 0.2.0
   registries:
     description:
       - Registry credentials, which services reference in C(registry_secret). Each has a C(username)
-        and a C(password), and is stored as a secret.
+        and a C(password), and is stored as a secret, which C(export_to) exports to peer clusters.
     type: raw
     version_added: 0.2.0
   nodes:

@@ -4,13 +4,17 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 from datetime import timedelta
-from typing import TypeVar
+from typing import TYPE_CHECKING, TypeVar
 
+from warren.client.answers import DeclarationApplied
 from warren.model.errors import DeadlineExceeded, NotFound, Unavailable, WaitFailed
 from warren.model.records import replace
 from warren.model.secrets import FileImportState
 from warren.model.units import format_duration
 from warren.model.views import ConfigApplied, ConfigView, SecretApplied, SecretView
+
+if TYPE_CHECKING:
+    from warren.client import Client
 
 A = TypeVar("A", SecretApplied, ConfigApplied)
 
@@ -23,6 +27,21 @@ def require_arrived(view: ConfigView) -> None:
         raise NotFound(f"config {view.spec.name} has no version yet: {view.imported.message}")
 
 
+def wait_declared(
+    client: "Client", applied: DeclarationApplied, timeout: timedelta | None
+) -> list[str]:
+    """Returns the warnings of a declaration's secrets and configs.
+
+    With a `timeout`, first waits for each like `wait_first_version`.
+    """
+    secrets, configs = applied.secrets, applied.configs
+    if timeout is not None:
+        secrets = tuple(wait_first_version(each, client.get_secret, timeout) for each in secrets)
+        configs = tuple(wait_first_version(each, client.get_config, timeout) for each in configs)
+    warnings = (*(each.warnings for each in secrets), *(each.warnings for each in configs))
+    return [line for lines in warnings for line in lines]
+
+
 def wait_first_version(
     applied: A, get: Callable[[str], SecretView | ConfigView], timeout: timedelta
 ) -> A:
@@ -31,7 +50,7 @@ def wait_first_version(
     A peer that does not export the file yet is no error, so that the clusters can be configured in
     any order. Raises WaitFailed if the version is still on its way after `timeout`.
     """
-    if applied.number or applied.warnings:
+    if not applied.after.from_ or applied.number or applied.warnings:
         return applied
     name, deadline = applied.after.name, time.monotonic() + timeout.total_seconds()
     what = f"{'secret' if isinstance(applied, SecretApplied) else 'config'} {name}"

@@ -20,7 +20,7 @@ from warren.model.imports import ImportSpec
 from warren.model.nodes import NodeSpec
 from warren.model.provenance import ObjectKey
 from warren.model.routes import NamedRoute
-from warren.model.secrets import ConfigSpec, SecretSpec
+from warren.model.secrets import ConfigSpec, PeerNames, SecretSpec
 from warren.model.services import Secret, ServiceSpec
 from warren.model.volumes import VolumeSpec
 
@@ -135,6 +135,7 @@ class _CertificateManifest:
     key: Secret | None = None
     certificate_src: str | None = None
     key_src: str | None = None
+    export_to: PeerNames = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -142,6 +143,7 @@ class _RegistryManifest:
     name: Annotated[str, DNS_LABEL]
     username: Annotated[str, ONE_LINE]
     password: Secret
+    export_to: PeerNames = ()
 
 
 MANIFESTS: Mapping[str, type] = {
@@ -238,20 +240,26 @@ def _declared(
 
 def _certificate(data: Any, read: Read) -> Declared[SecretSpec]:
     """Converts a certificate manifest to the secret that routes expect: the chain, then the key."""
-    parsed, _ = manifest.parse(_CertificateManifest, data, "certificate")
+    parsed, given = manifest.parse(_CertificateManifest, data, "certificate")
     parts = [
         _value(parsed, (name, "", f"{name}_src"), read, needed=True)
         for name in ("certificate", "key")
     ]
     value = b"".join((part or b"").rstrip(b"\n") + b"\n" for part in parts)
-    return Declared(spec=SecretSpec(name=parsed.name), fields=("name",), value=value)
+    return _converted_secret(parsed, given, value)
 
 
 def _registry(data: Any) -> Declared[SecretSpec]:
     """Converts a registry manifest to the secret that `registry_secret` expects."""
-    parsed, _ = manifest.parse(_RegistryManifest, data, "registry")
+    parsed, given = manifest.parse(_RegistryManifest, data, "registry")
     value = json.dumps({"username": parsed.username, "password": parsed.password}).encode()
-    return Declared(spec=SecretSpec(name=parsed.name), fields=("name",), value=value)
+    return _converted_secret(parsed, given, value)
+
+
+def _converted_secret(parsed: Any, given: tuple[str, ...], value: bytes) -> Declared[SecretSpec]:
+    spec = SecretSpec(name=parsed.name, export_to=parsed.export_to)
+    names = tuple(name for name in given if name in ("name", "export_to"))
+    return Declared(spec=spec, fields=names, value=value)
 
 
 def _value(

@@ -29,6 +29,8 @@ CONFIGS_ROOT = "/run/configs"
 _MODE = Pattern(r"0[0-7]{3}", 'a file mode in quotes, such as "0400"')
 _ID_MAX = 2**31 - 1
 
+PeerNames = Annotated[tuple[Annotated[str, DNS_LABEL], ...], ONE_OR_MORE]
+
 
 class FileKind(Enum):
     """Distinguishes secrets from configs."""
@@ -101,7 +103,7 @@ class SecretSpec:
     labels: Mapping[str, str] = field(default_factory=dict)
     keep_versions: Annotated[int, Range(1, 100)] = KEEP_VERSIONS
     """The number of recent versions to retain, in addition to any that a service may still need."""
-    export_to: Annotated[tuple[Annotated[str, DNS_LABEL], ...], ONE_OR_MORE] = ()
+    export_to: PeerNames = ()
     """The peered clusters that may import the secret."""
     from_: Annotated[str, OrNothing(DNS_LABEL)] = ""
     """The peered cluster that writes the secret's versions, or empty if users do."""
@@ -116,7 +118,7 @@ class ConfigSpec:
     name: Annotated[str, DNS_LABEL]
     labels: Mapping[str, str] = field(default_factory=dict)
     keep_versions: Annotated[int, Range(1, 100)] = KEEP_VERSIONS
-    export_to: Annotated[tuple[Annotated[str, DNS_LABEL], ...], ONE_OR_MORE] = ()
+    export_to: PeerNames = ()
     """The peered clusters that may import the config."""
     from_: Annotated[str, OrNothing(DNS_LABEL)] = ""
     """The peered cluster that writes the config's versions, or empty if users do."""

@@ -71,9 +71,12 @@ def apply(options: Options) -> int:
 
 def wait_and_report(options: Options, client: "Client", applied: "DeclarationApplied") -> int:
     """Waits for the applied changes, unless `--detach` is set, and prints the results."""
-    from warren.client import declarations, rollouts
+    from warren.client import declarations, imported_files, rollouts
 
     for line in _undeclared_keys_lines(options, applied):
+        common.print_stderr(line)
+    timeout = None if options.detach else options.wait_timeout
+    for line in imported_files.wait_declared(client, applied, timeout):
         common.print_stderr(line)
     has_output = applied.services or options.output != "table"
     code = deploy.wait_and_report(options, client, applied.services) if has_output else 0
@@ -150,11 +153,13 @@ def _print_ownership_changes(
 def _plan_data(each: "Outcome") -> dict[str, Any]:
     from warren.client import declarations
 
-    last = {"last_change": declarations.provenance(each.provenance)}
+    last: dict[str, Any] = {"last_change": declarations.provenance(each.provenance)}
     if each.kind.value == "service":
         return deploy.plan_data(each.answer) | last
     if each.kind.value == "import":
         last |= deploy.notes_data(each.answer)
+    if each.kind.value in ("secret", "config") and each.answer.warnings:
+        last |= {"warnings": list(each.answer.warnings)}
     return {each.kind.value: each.name, **deploy.change_data(each.answer), **last}
 
 
