@@ -72,6 +72,7 @@ build_ignore:
   - mkdocs.yml
   - molecule
   - move-store.yml
+  - peering.yml
   - promote.yml
   - pyproject.toml
   - rebalance.yml

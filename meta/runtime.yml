@@ -28,6 +28,8 @@ action_groups:
     - warren_mesh_keys
     - warren_node
     - warren_node_info
+    - warren_peering
+    - warren_peering_info
     - warren_prune
     - warren_rebalance
     - warren_rollout

@@ -29,9 +29,9 @@ def peering(view: PeeringView) -> dict[str, Any]:
     }
 
 
-def diff(first: PeeringChange, last: PeeringChange) -> dict[str, Any]:
-    """Returns the part of a peering that users control, before and after a series of changes."""
-    return {"before": _settings(first.before), "after": _settings(last.after)}
+def diff(change: PeeringChange) -> dict[str, Any]:
+    """Returns the part of a peering that users control, before and after a change."""
+    return {"before": _settings(change.before), "after": _settings(change.after)}
 
 
 def _settings(view: PeeringView | None) -> dict[str, Any]:

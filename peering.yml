@@ -1,0 +1,3 @@
+---
+- name: Peer two clusters
+  ansible.builtin.import_playbook: playbooks/peering.yml
