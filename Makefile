@@ -26,8 +26,8 @@ SEEDS ?= 500
 START ?= 1
 
 .PHONY: help setup apt generate lock lint types contracts unit simulation modules sanity molecule applications \
-        vm test test-quick test-full test-repeat dashboard bench bench-quick bench-edge bench-install bench-scale bench-service-mesh bench-store bench-workloads simulate simulate-rollouts simulate-jobs \
-        chaos demo demo-down example example-bench example-down fleet fleet-down drill traffic rollouts bundle release release-bundles site test-release test-core format clean
+        vm test test-quick test-full test-repeat dashboard bench bench-quick bench-edge bench-federation bench-install bench-scale bench-service-mesh bench-store bench-workloads simulate simulate-rollouts simulate-jobs \
+        chaos demo demo-down demo-federation demo-federation-down example example-bench example-down fleet fleet-down drill traffic rollouts bundle release release-bundles site test-release test-core format clean
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -55,6 +55,12 @@ demo: setup ## Start a three-host cluster with an example service; safe to rerun
 
 demo-down: ## Remove the demo completely
 	@tools/demo down
+
+demo-federation: setup ## Peer two clusters and show a failover between them; safe to rerun
+	@tools/demo-federation up
+
+demo-federation-down: ## Remove both clusters completely
+	@tools/demo-federation down
 
 example: setup ## Serve examples/hardened-hello over HTTPS from a host behind NAT; safe to rerun
 	@tools/apt-install tests/example/apt-packages.txt
@@ -107,6 +113,9 @@ bench-workloads: setup ## Measure sidecar starts, volume moves and autoscaling o
 
 bench-service-mesh: setup ## Measure the service mesh; PARTS="cpu identities costs retries rollouts"
 	@PARTS="$(PARTS)" tools/run-tests bench_service_mesh
+
+bench-federation: setup ## Measure two peered clusters; VM=1 gives one side kernel WireGuard
+	@WARREN_TEST_VM="$(VM)" tools/run-tests bench_federation
 
 simulate: setup ## Simulate SEEDS=500 clusters from START=1, on all cores
 	@python -m tests.simulation.log --seeds $(SEEDS) --start $(START)
