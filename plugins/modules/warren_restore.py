@@ -259,6 +259,11 @@ def verify(module: AnsibleModule) -> dict[str, Any]:
     checked, state = backups.read(Path(params["src"]), _passphrase(params))
     for damage in checked.damaged:
         module.warn(f"{params['src']}: {damage}; everything else can be restored")
+    if state.peerings:
+        module.warn(
+            f"the peerings with {', '.join(sorted(state.peerings))} are restored as paused; if "
+            "this cluster replaces the original, run peering.yml or `warren peering resume NAME`"
+        )
     mark = restore.identity_of(checked.head)
     resumed = mark in [each.strip() for each in params["marks"]]
     return {

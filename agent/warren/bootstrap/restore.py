@@ -8,7 +8,7 @@ that returns under its old name keeps its mesh addresses, labels and availabilit
 are dropped. All tasks are marked as lost, so the services are scheduled again.
 
 Join tokens are not restored, because they may have leaked since. The secret that managers share is
-replaced.
+replaced. Peerings are paused.
 """
 
 import shutil
@@ -27,6 +27,7 @@ from warren.bootstrap.node_files import Membership, NodeCredentials
 from warren.config import Config
 from warren.core import assignment
 from warren.core.cluster import allocator
+from warren.core.federation import lifecycle
 from warren.files import write_atomic
 from warren.model.clusters import Cluster
 from warren.model.errors import FailedPrecondition, InvalidInput, WarrenError
@@ -169,6 +170,7 @@ def restored_state(
         nodes=nodes,
         tasks=_mark_tasks_lost(before, now, index),
         tokens={},
+        peerings=lifecycle.restored(before),
         volumes=_reassign_volumes(before, nodes.values()),
         images=_restored_images(before),
     )

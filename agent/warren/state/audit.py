@@ -50,6 +50,10 @@ _ACTIONS: Mapping[type, tuple[str, str, str]] = {
     c.TakeLease: ("taken", "lease", "lease.name"),
     c.ReleaseLease: ("released", "lease", "claim.name"),
     c.PutCertificate: ("ordered", "certificate", "certificate.secret"),
+    c.PutInvitation: ("created an invitation for", "peering", "spec.name"),
+    c.RedeemInvitation: ("redeemed the invitation for", "peering", "name"),
+    c.AcceptInvitation: ("accepted an invitation for", "peering", "name"),
+    c.RemovePeering: ("removed", "peering", "name"),
     c.BeginStoreMove: ("requested a move to", "store", "engine.value"),
 }
 """The action, the object kind, and the attribute that holds the object's name, by command type."""
@@ -104,6 +108,9 @@ def _change(
         return _declared_object_change(before, after, command, key)
     if type(command) in _CLUSTER_ACTIONS:
         return {"object": "cluster", "did": _CLUSTER_ACTIONS[type(command)]}
+    if isinstance(command, c.PutPeeringSpec):
+        did = "paused" if command.spec.paused else "resumed"
+        return {"object": f"peering {command.spec.name}", "did": did}
     if type(command) not in _ACTIONS:
         return None
     action, kind, place = _ACTIONS[type(command)]

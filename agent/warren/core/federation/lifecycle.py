@@ -46,6 +46,18 @@ def require_common_block(
     )
 
 
+def without_credentials(state: ClusterState) -> Mapping[str, Peering]:
+    """Returns the peerings for a backup without the CA key. Each needs a new invitation.
+
+    A dialer's key would let the holder of the backup fetch the peer's current secrets, and an
+    acceptor's certificates are worthless under the new CA that such a backup is restored with.
+    """
+    return {
+        name: replace(peering, access_id="", credential=None)
+        for name, peering in state.peerings.items()
+    }
+
+
 def restored(state: ClusterState) -> Mapping[str, Peering]:
     """Returns the peerings for a cluster that is restored from `state`.
 
@@ -58,6 +70,7 @@ def restored(state: ClusterState) -> Mapping[str, Peering]:
             spec=replace(peering.spec, paused=True),
             restored=True,
             invitation=None,
+            problem="",
             links=(),
         )
         for name, peering in state.peerings.items()

@@ -59,6 +59,8 @@ def _problems(state: ClusterState, peering: Peering, now: datetime) -> Iterator[
             "paused because this cluster was restored from a backup; if it replaces the original, "
             f"run `warren peering resume {name}`"
         )
+    if peering.cluster_id and not peering.access_id:
+        yield "the backup had no credential for this peering; it needs a new invitation"
     if peering.spec.paused:
         return
     if not peering.cluster_id:

@@ -13,6 +13,7 @@ from dataclasses import replace
 
 import warren
 from warren.api import convert, warren_pb2
+from warren.core.federation import lifecycle
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext, cluster_of
 from warren.model.services import Secret
@@ -68,7 +69,7 @@ def _without_ca_key(state: ClusterState) -> ClusterState:
     if rotation is not None:
         rotation = replace(rotation, next_key=Secret(""))
     cluster = replace(cluster, ca_key=Secret(""), ca_rotation=rotation, identity_ca=None)
-    return replace(state, cluster=cluster)
+    return replace(state, cluster=cluster, peerings=lifecycle.without_credentials(state))
 
 
 def _parts(pieces: Iterator[bytes]) -> Iterator[bytes]:

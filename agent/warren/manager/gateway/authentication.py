@@ -15,6 +15,7 @@ from datetime import datetime
 from starlette.requests import Request
 
 from warren.api import certificates
+from warren.api.methods import PEER
 from warren.bootstrap import access_tokens
 from warren.manager import authorization
 from warren.manager.authorization import ApiCaller
@@ -73,6 +74,8 @@ class Authenticator:
         if certificate:
             subject = certificates.subject_of(certificates.pem_from_der(certificate))
             roles = frozenset(subject.roles)
+            if PEER in roles:
+                raise Unauthenticated("the certificate of a peer cluster is not valid here")
             return ApiCaller(name=subject.name, roles=roles, access=subject.access)
         if request.state.has_untrusted_certificate:
             raise Unauthenticated(
