@@ -97,7 +97,8 @@ options:
   nodes:
     description:
       - Settings of cluster nodes, with the keys C(labels), C(availability), C(weight),
-        C(mesh_keepalive) and C(edge). The given labels replace the node's current labels.
+        C(mesh_keepalive), C(edge), C(border) and C(border_address). The given labels replace the
+        node's current labels.
     type: raw
     version_added: 0.2.0
   cluster:
