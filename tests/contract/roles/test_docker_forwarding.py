@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 from ansible_collections.warren.core.plugins.module_utils import docker_forwarding, firewalls
 from ansible_collections.warren.core.plugins.module_utils.docker_forwarding import Docker
-from ansible_collections.warren.core.plugins.module_utils.firewall_plans import Command, Needs
+from ansible_collections.warren.core.plugins.module_utils.firewall_plans import Command, File, Needs
 
 from tests.contract.support import namespaces
 from tests.contract.support.namespaces import run
@@ -85,3 +85,16 @@ def test_the_printed_commands_satisfy_the_check() -> None:
 def test_preflight_reports_the_policy_only_if_no_known_program_explains_it() -> None:
     assert len(firewalls.foreign_firewalls()) == 1
     assert firewalls.foreign_firewalls(checked=[firewalls.IPTABLES_FORWARD]) == []
+
+
+def test_the_links_of_a_border_node_are_accepted_until_it_is_none() -> None:
+    needs = NEEDS._replace(border_interface="warren1")
+    script = docker_forwarding.script((*needs.task_networks, "warren1"), keeps_policy=True)
+    run("iptables -N DOCKER-ISOLATION-STAGE-2")
+
+    run("sh", text=script)
+
+    loaded = installed()._replace(script=script)
+    assert (loaded.missing_commands(needs), loaded.additions(needs)) == ([], [])
+    assert loaded.removals(needs) == []
+    assert loaded.removals(NEEDS)[0] == File(docker_forwarding.SCRIPT, SCRIPT)

@@ -136,3 +136,12 @@ def test_only_manager_facts_from_this_run_describe_the_cluster() -> None:
         "unreachable": ["off", "gone"],
         "clusters": {"here": "demo", "outside": "demo"},
     }
+
+
+def test_a_third_border_node_is_reported() -> None:
+    answers = {"a": True, "b": "yes", "c": "True", "d": "no"}
+    hostvars = {host: {"warren_node_border": answer} for host, answer in answers.items()}
+
+    assert inventory_problems(
+        {"warren_managers": ["a"], "warren_workers": [*answers]}, hostvars
+    ) == ["warren_node_border is true for 3 hosts (a, b, c): a cluster has at most 2 border nodes"]

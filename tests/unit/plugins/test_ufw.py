@@ -93,3 +93,13 @@ def test_a_kept_port_is_not_closed() -> None:
     found = ufw.removals(Needs(kept_ports=((2379, "tcp"),)))
 
     assert list(map(str, found)) == own("ufw delete allow 7443/tcp")
+
+
+def test_a_border_node_accepts_the_traffic_of_its_links() -> None:
+    ufw = Ufw(POLICIES, "", "\n".join(own(*ALL)))
+
+    assert ufw.missing_commands(NEEDS._replace(border_interface="warren1")) == [
+        "ufw allow in on warren1",
+        "ufw route allow in on warren1",
+        "ufw route allow out on warren1",
+    ]

@@ -22,6 +22,7 @@ from warren.api import convert, warren_pb2
 from warren.model.assignments import Assignment, Peer, ServiceTraffic
 from warren.model.edges import EdgeRoute
 from warren.model.errors import InvalidInput
+from warren.model.links import BorderTable
 from warren.model.tasks import Task
 from warren.state import maps
 
@@ -189,6 +190,7 @@ def _assemble(pieces: Mapping[str, Mapping[str, bytes]]) -> Assignment:
         head = replace(head, edge=replace(head.edge, routes=routes))
     return replace(
         head,
+        border=read("border", warren_pb2.BorderTable, BorderTable).get(""),
         peers=tuple(sorted(peers, key=lambda peer: peer.name)),
         tasks=tuple(tasks[task_id] for task_id in sorted(tasks)),
         services=maps.bucketed_if_large(read("service", warren_pb2.ServiceTraffic, ServiceTraffic)),
@@ -197,7 +199,9 @@ def _assemble(pieces: Mapping[str, Mapping[str, bytes]]) -> Assignment:
 
 def _changes(before: Assignment | None, after: Assignment) -> _Changes:
     edge = replace(after.edge, routes={}) if after.edge is not None else None
-    yield _HEAD, "", replace(after, tasks=(), peers=(), services={}, edge=edge)
+    yield _HEAD, "", replace(after, tasks=(), peers=(), services={}, edge=edge, border=None)
+    if after.border != (before.border if before else None):
+        yield "border", "", after.border
     yield from _differences("service", before.services if before else {}, after.services)
     yield from _differences("task", _tasks(before), _tasks(after))
     if before is None or before.peers is not after.peers:

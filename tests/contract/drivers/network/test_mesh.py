@@ -16,7 +16,7 @@ import pytest
 from warren.drivers.ports import Mesh, PeerStatus
 from warren.drivers.wireguard.interface import WireGuard
 from warren.drivers.wireguard.userspace import UserspaceDevice
-from warren.model.errors import DriverError
+from warren.model.errors import DriverError, PartlyApplied
 from warren.model.nodes import NodeMesh
 from warren.testing.builders import a_mesh_key
 from warren.testing.fake_mesh import FakeMesh
@@ -472,3 +472,37 @@ def a_status(number: int) -> PeerStatus:
 def quiet(peers: tuple[PeerStatus, ...]) -> list[PeerStatus]:
     """Clears the sent byte counts, because a device sends handshakes on its own."""
     return [replace(peer, sent_bytes=0) for peer in peers]
+
+
+async def test_link_blocks_are_routed_to_their_border_node_while_they_exist(
+    hosts: tuple[Host, Host],
+) -> None:
+    first, second = hosts
+    await connect(first, second)
+    border = replace(await peer_of(second), networks=("10.94.0.0/24",))
+    second.ip("addr add 10.94.0.2/32 dev lo")
+    first.ip("route add 10.0.0.0/8 via 192.168.9.254")
+
+    with namespaces.entered(first.netns):
+        await first.mesh.apply(a_config(border))
+        run("ping -c 1 -W 5 10.94.0.2", netns=first.netns)
+        await first.mesh.apply(a_config(replace(border, networks=())))
+
+    assert first.ip("route show root 10.94.0.0/15") == []
+
+
+@pytest.mark.parametrize(
+    "own", ["addr add 10.94.0.7/22 dev under0", "route add 10.94.0.0/24 via 192.168.9.254"]
+)
+async def test_a_link_block_never_takes_a_network_from_the_host(
+    hosts: tuple[Host, Host], own: str
+) -> None:
+    first, _ = hosts
+    first.ip(own)
+    border = replace(a_peer(2), networks=("10.94.0.0/24", "10.94.9.0/24"))
+
+    with namespaces.entered(first.netns), pytest.raises(PartlyApplied, match="--link-network"):
+        await first.mesh.apply(a_config(border))
+
+    assert "dev under0" in first.ip("route get 10.94.0.2")[0]
+    assert f"dev {first.interface}" in first.ip("route get 10.94.9.2")[0]

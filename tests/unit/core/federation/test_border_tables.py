@@ -1,7 +1,9 @@
 """Tests the links in the assignments of border nodes, and their blocks in those of the others."""
 
+from contextlib import closing
 from dataclasses import replace
 from itertools import pairwise
+from pathlib import Path
 
 from warren.core import assignment, assignment_deltas
 from warren.drivers.wireguard import peers
@@ -10,6 +12,7 @@ from warren.model.peerings import Peering
 from warren.state.cluster import ClusterState
 from warren.testing.builders import a_node, a_service, a_state
 from warren.testing.federation_builders import a_border_node, a_link, a_peering, federated
+from warren.worker.session.assignment_store import AssignmentStore
 
 NODES = a_state(nodes=[a_border_node("w1"), a_border_node("w2"), a_node("w3")])
 LINKS = (a_link(), a_link("10.94.1.0/24", "w2", up=False))
@@ -68,3 +71,14 @@ def test_a_local_write_recomputes_no_table() -> None:
 
     assert after.borders is before.borders
     assert after.peers is before.peers
+
+
+def test_a_worker_stores_each_table(tmp_path: Path) -> None:
+    store = AssignmentStore(tmp_path / "assignment")
+    linked = assignment.build(having(WEST)).of("w1")
+
+    for table in linked.border, BorderTable(), None:
+        store.save(replace(linked, border=table))
+        with closing(AssignmentStore(tmp_path / "assignment")) as reopened:
+            assert reopened.load() == replace(linked, border=table)
+    store.close()
