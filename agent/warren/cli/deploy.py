@@ -113,9 +113,12 @@ def print_route_problems(
     from warren.client import route_waits
 
     ids = frozenset() if options.detach else route_waits.changed(applied)
+    services = (each for each in applied if isinstance(each, ServiceApplied))
+    printed_with_services = {warning for each in services for warning in each.warnings}
     for view in route_waits.wait_applied(client, ids):
-        for problem in view.problems:
-            common.print_stderr(f"route {view.spec.name or view.id}: {problem}")
+        for line in (f"route {view.spec.name or view.id}: {each}" for each in view.problems):
+            if line not in printed_with_services:
+                common.print_stderr(line)
 
 
 def print_status_warnings(view: ServiceView) -> None:

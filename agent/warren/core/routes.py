@@ -61,7 +61,7 @@ def warnings(state: ClusterState, spec: NamedRoute) -> tuple[str, ...]:
 def service_warnings(state: ClusterState, spec: ServiceSpec) -> tuple[str, ...]:
     """Returns the problems of a service's routes that involve peered clusters."""
     return tuple(
-        f"{each.id}: {problem}"
+        f"route {each.id}: {problem}"
         for each in routes.of_service(spec)
         for problem in public_names.problems(state, each.route, spec.name)
     )
@@ -172,9 +172,12 @@ class _ViewBuilder:
             yield from filter(None, (_target_problem(self._state, spec),))
         elif service is not None and routes.port(service.spec, spec.port) is None:
             yield f"service {spec.service} has no port {spec.port or 'with protocol TCP'}"
-        if problem := certificate_views.route_problem(self._state, spec, self._now):
+        with_peers = tuple(public_names.problems(self._state, spec, spec.service))
+        is_awaited = spec.tls_from and requirements.served_version(self._state, spec) is None
+        problem = certificate_views.route_problem(self._state, spec, self._now)
+        if problem and not (is_awaited and with_peers):
             yield problem
-        yield from public_names.problems(self._state, spec, spec.service)
+        yield from with_peers
 
     def _reported(self, id_: str, spec: NamedRoute) -> Iterator[str]:
         """Yields each distinct problem with the nodes that report it: `w1 and 2 more: …`."""

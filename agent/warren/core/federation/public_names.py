@@ -16,7 +16,7 @@ from warren.model.secrets import FileKind
 from warren.model.services import Service
 from warren.state.cluster import ClusterState
 
-ORDERED_HOSTS_MAX = 1000
+ORDERED_HOSTS_MAX = 200
 """The number of hosts that a catalog lists. They serve only for warnings."""
 
 
