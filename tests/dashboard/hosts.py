@@ -9,17 +9,18 @@ import itertools
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from dataclasses import replace
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 
 from warren.api import convert, warren_pb2
 from warren.core.assignment_deltas import apply_delta
 from warren.core.traffic import call_counts
 from warren.model.assignments import Assignment, AssignmentDelta
+from warren.model.links import BorderReport, BorderTable, LinkReport
 from warren.model.nodes import NodeRole
 from warren.model.proxy_stats import CallCounts, OutboundStats, ProxyStats
 from warren.model.tasks import DesiredState, Task, TaskState, TaskStatus
 from warren.state import commands
-from warren.testing.builders import a_node
+from warren.testing.builders import a_mesh_key, a_node
 
 from tests.unit.manager.manager_kit import RunningManager, ScriptedWorker
 
@@ -97,6 +98,8 @@ class Host:
         ]
         if reports:
             self._worker.say(status=warren_pb2.StatusReport(tasks=reports))
+        if assignment.border is not None:
+            self._worker.say(border=convert.to_message(_border_report(assignment.border)))
         self._worker.say(carried=warren_pb2.Carried(index=assignment.index))
 
     def _calls(self, command: warren_pb2.CallsCommand) -> warren_pb2.CallsAnswer:
@@ -149,6 +152,15 @@ class Host:
                 return
             if number >= 10:
                 await asyncio.sleep(BETWEEN_LINES)
+
+
+def _border_report(table: BorderTable) -> BorderReport:
+    """Reports only the first link as up."""
+    links = tuple(
+        LinkReport(block=link.block, up=not number, round_trip=timedelta(milliseconds=12.5))
+        for number, link in enumerate(table.links)
+    )
+    return BorderReport(public_key=a_mesh_key("border"), links=links)
 
 
 def _stats(service: str, seconds: int) -> ProxyStats:

@@ -4,13 +4,19 @@ promotion.
 
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
-from datetime import timedelta
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
 
 from warren.api import warren_pb2
 from warren.model import manifest
+from warren.model.catalogs import Catalog
+from warren.model.links import DEFAULT_LINK_NETWORK
+from warren.model.peerings import Invitation, PeeringSpec
 from warren.model.rollouts import CanaryStep, Strategy, UpdatePolicy
 from warren.model.services import Port
+from warren.state import commands as c
 from warren.testing.builders import a_spec
+from warren.testing.federation_builders import a_remote_border, an_export
 
 from tests.dashboard.hosts import hosts
 from tests.unit.manager.gateway.gateway_kit import Site, a_site
@@ -65,6 +71,58 @@ async def a_mesh_scene() -> AsyncIterator[Site]:
             await site.apply(spec, *fields)
         await until(site, *services)
         yield site
+
+
+@asynccontextmanager
+async def a_federation_scene(words: str = "") -> AsyncIterator[Site]:
+    """Yields a cluster whose peer west has disconnected. The reason contains `words`."""
+    catalog = Catalog(
+        cluster_id="id-of-west",
+        link_network=DEFAULT_LINK_NETWORK,
+        border_nodes=(a_remote_border("b1"), a_remote_border("b2", "198.51.100.2:51821")),
+        services=(an_export("billing"), an_export("web", 3)),
+        imported_services=("shop",),
+    )
+    async with a_site() as site, hosts(site.manager, 1):
+        store = site.manager.context.store
+        node = store.state.node_named("w2")
+        assert node is not None
+        border = replace(node.spec, border=True)
+        await store.commit(
+            c.PutNodeSpec(node_id=node.id, spec=border, expected_version=node.version)
+        )
+        await _add_peering(site, "west", catalog, words or "the connection was closed")
+        for name, replicas in ("shop", 2), ("web", 0):
+            spec = a_spec(name, replicas=replicas, ports=(Port(target=80),), export_to=("west",))
+            await site.apply(spec, "replicas", "ports", "export_to")
+        for path, body in (
+            ("/imports/billing", {"from": ["west"]}),
+            ("/imports/web", {"from": ["west"]}),
+            ("/imports/mail", {"from": ["west", "south"]}),
+            ("/secrets/db", {"from": "west"}),
+            ("/configs/settings", {"content": "a=1", "export_to": ["west"]}),
+        ):
+            answer = await site.ask("PUT", path, body)
+            assert answer.status < 300, answer.body
+        yield site
+
+
+async def _add_peering(site: Site, name: str, catalog: Catalog, problem: str) -> None:
+    store, now = site.manager.context.store, datetime.now(UTC)
+    invitation = Invitation(secret_hash="hash", expires_at=now + timedelta(hours=1))
+    spec = PeeringSpec(name=name)
+    await store.commit(
+        c.PutInvitation(spec=spec, invitation=invitation, expected_version=0, now=now)
+    )
+    version = store.state.peerings[name].version
+    for command in (
+        c.RedeemInvitation(
+            name=name, cluster_id=catalog.cluster_id, access_id="a", expected_version=version
+        ),
+        c.SetPeeringCatalog(name=name, access_id="a", catalog=catalog),
+        c.SetPeeringProblem(name=name, access_id="a", problem=problem),
+    ):
+        await store.commit(command)
 
 
 def a_port(published: int) -> Port:

@@ -18,7 +18,7 @@ from warren.testing.builders import a_node, a_portable_runtime, a_spec
 from tests.dashboard import journeys
 from tests.dashboard.browser import Tab, picture, tab
 from tests.dashboard.conftest import HOSTILE
-from tests.dashboard.scenes import a_mesh_scene, a_scene, sign_in
+from tests.dashboard.scenes import a_federation_scene, a_mesh_scene, a_scene, sign_in
 from tests.unit.device_kit import a_gpu_node
 from tests.unit.manager.gateway.gateway_kit import PORT, Site, a_site
 
@@ -103,6 +103,33 @@ async def test_the_nodes_screen_shows_devices_and_their_problems(chrome: Browser
         await expect(opened.page.locator("td[data-name=Devices]")).to_have_text(
             ["", "nvidia.com/gpu: 0 of 2", "CDI spec a: bad"]
         )
+
+
+async def test_the_federation_screen_shows_who_serves_each_import(chrome: Browser) -> None:
+    """This must also run before the first test that uses `site`."""
+    async with (
+        a_federation_scene(HOSTILE) as site,
+        tab(chrome, await sign_in(site), phone=True) as opened,
+    ):
+        page = opened.page
+        await page.get_by_role("link", name="Federation").click()
+
+        served_by = page.locator("td[data-name='Served by']")
+        await expect(served_by).to_have_text(["west", "nobody", "west failed over"])
+        peerings = page.get_by_role("table", name="Peerings")
+        await expect(peerings).to_contain_text(f"disconnected{HOSTILE}")
+        await expect(peerings).to_contain_text("up w2 to b1")
+        await expect(peerings).to_contain_text("down w2 to b2")
+        exported_to = ["west", "west does not import it", "west"]
+        await expect(page.locator("td[data-name=To]")).to_have_text(exported_to)
+        await expect(page.locator("td[data-name=Version]")).to_have_text(["none yet"])
+        assert await page.locator("#evil, img").count() == 0
+        assert await page.evaluate("document.documentElement.scrollWidth") == 390
+
+        await site.ask("POST", "/peerings/west/pause", {})
+
+        await expect(served_by).to_have_text(["nobody"] * 3)
+        assert opened.complaints == []
 
 
 async def test_the_graph_shows_calls_and_leads_to_services_by_keyboard(chrome: Browser) -> None:
@@ -335,6 +362,10 @@ async def test_pictures_for_the_docs(chrome: Browser, pictures: Path | None) -> 
         await opened.page.get_by_role("link", name="Traffic").click()
         await opened.page.locator(".graph").wait_for()
         (pictures / "traffic.webp").write_bytes(await picture(opened.page))
+    async with a_federation_scene() as site, tab(chrome, await sign_in(site)) as opened:
+        await opened.page.get_by_role("link", name="Federation").click()
+        await opened.page.get_by_text("failed over").wait_for()
+        (pictures / "federation.webp").write_bytes(await picture(opened.page))
 
 
 async def listen(site: Site, port: int) -> None:

@@ -29,7 +29,7 @@ HEARTBEAT = 15.0
 NAMES_MAX = 200
 """The maximum number of names per kind in a transition. Above it, all count as changed."""
 
-_KINDS = ("services", "secrets", "configs", "volumes", "routes", "leases")
+_KINDS = ("services", "secrets", "configs", "volumes", "routes", "leases", "peerings", "imports")
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -24,6 +24,7 @@ VIEWS = (
     "/services/{name}",
     "/services/{name}/rollout",
     "/traffic",
+    "/federation",
     "/events",
     "/logs",
 )

@@ -7,6 +7,7 @@ import {Services} from "./services.js";
 import {Service} from "./service.js";
 import {Rollout} from "./rollout.js";
 import {Traffic} from "./traffic.js";
+import {Federation} from "./federation.js";
 import {Nodes} from "./nodes.js";
 import {EventsView} from "./events.js";
 import {Logs} from "./logs.js";
@@ -17,12 +18,13 @@ const VIEWS = [
   [/^\/services\/([^/]+)$/, Service],
   [/^\/services\/([^/]+)\/rollout$/, Rollout],
   [/^\/traffic$/, Traffic],
+  [/^\/federation$/, Federation],
   [/^\/nodes$/, Nodes],
   [/^\/events$/, EventsView],
   [/^\/logs$/, Logs],
 ];
 const MENU = [["/", "Overview"], ["/services", "Services"], ["/traffic", "Traffic"], ["/nodes", "Nodes"],
-  ["/events", "Events"], ["/logs", "Logs"]];
+  ["/federation", "Federation"], ["/events", "Events"], ["/logs", "Logs"]];
 
 const currentLocation = () => ({path: location.pathname, search: location.search});
 
