@@ -88,7 +88,8 @@ def _import_problem(state: ClusterState, route: Route) -> str:
     if peering.spec.paused:
         return f"the peering with {name} is paused, so the certificate is not renewed"
     if any(each.kind is FileKind.SECRET and each.name == secret for each in catalog.files):
-        return ""
+        stored = state.secrets.get(secret)
+        return stored.imported.problem if stored is not None and stored.imported else ""
     return (
         f"{name} does not export a certificate for {route.host}: its route needs tls_export_to, "
         "and its first order must succeed"
