@@ -10,6 +10,7 @@ from datetime import timedelta
 from pathlib import Path
 
 from warren.drivers import commands, netlink_dumps
+from warren.drivers.host_errors import as_driver_error
 from warren.drivers.netlink import NetlinkClient
 from warren.drivers.wireguard.kernel import KernelDevice
 from warren.drivers.wireguard.userspace import SOCKETS, UserspaceDevice
@@ -50,9 +51,12 @@ class UserspaceInterface(UserspaceDevice):
         self._systemctl = systemctl
 
     async def ensure(self) -> None:
-        """Starts wireguard-go if the interface is missing, and waits until it responds."""
-        if netlink_dumps.link(BORDER_INTERFACE) is not None:
-            return
+        if netlink_dumps.link(BORDER_INTERFACE) is None:
+            await self._start()
+        _disable_redirects()
+
+    async def _start(self) -> None:
+        """Starts wireguard-go, and waits until it responds."""
         await self._systemctl("start")
         loop, backoff = asyncio.get_running_loop(), RetryBackoff(_START_BACKOFF)
         deadline = loop.time() + _START_SECONDS
@@ -69,3 +73,17 @@ class UserspaceInterface(UserspaceDevice):
     async def delete(self) -> None:
         if netlink_dumps.link(BORDER_INTERFACE) is not None:
             await self._systemctl("stop")
+
+
+def _disable_redirects() -> None:
+    """Turns off ICMP redirects on the interface, as the kernel does for its own WireGuard devices.
+
+    A packet for an export without tasks is routed back to the link before it is rejected. The
+    redirect for it would use up the ICMP rate limit, and a UDP client would never be refused. An
+    interface sends redirects if either setting is on, so other interfaces keep sending them.
+    """
+    for name in "all", BORDER_INTERFACE:
+        setting = Path(f"/proc/sys/net/ipv4/conf/{name}/send_redirects")
+        with as_driver_error(f"write {setting}"):
+            if setting.read_text().strip() != "0":
+                setting.write_text("0\n")
