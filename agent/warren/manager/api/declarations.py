@@ -212,6 +212,7 @@ class DeclarationsApi:
                 _provenances(state, (*keys, *to_prune)),
                 undeclared,
                 draft.state,
+                options.dry_run,
             ),
             summary=_summary(command),
             during_commit=lambda: _during_commit(intents),
@@ -344,11 +345,15 @@ class _DeclarationResult:
     provenances: dict[str, Provenance]
     undeclared_keys: tuple[ManifestKeys, ...]
     after: ClusterState
+    dry_run: bool
 
     def each(self) -> Iterator[tuple[DeclarationPart, Any]]:
         """Yields each part with its own response."""
         for part, intent in zip(self.parts, self.intents, strict=True):
-            made = self.changed and (intent.needed or intent.version == self.version)
+            # An earlier attempt may have made the change. In a dry run, an equal version only
+            # means that the newest log entry wrote the object.
+            was_made = not self.dry_run and intent.version == self.version
+            made = self.changed and (intent.needed or was_made)
             yield part, intent.respond(made, self.version if made else intent.version)
 
 
