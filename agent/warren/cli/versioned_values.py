@@ -121,7 +121,7 @@ def remove(noun: str, names: Iterable[str], delete: Callable[[str], bool]) -> No
 
 def manifest(options: Options, name: str) -> dict[str, Any]:
     """Returns the manifest for the options, without the value."""
-    given = _sharing(options, name) if "from_peer" in options else {"name": name}
+    given: dict[str, Any] = _sharing(options, name) if "from_peer" in options else {"name": name}
     if options.label:
         given["labels"] = common.parse_pairs(options.label, "--label")
     if options.keep_versions:

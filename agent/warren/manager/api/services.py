@@ -240,7 +240,8 @@ class ServicesApi:
         """
         edit, state = applied.edit, applied.state
         plan, rollout_plan = await applied.plan.get() if edit.needed else ((), None)
-        if edit.needed and (edit.after.depends_on or edit.after.is_job):
+        may_wait = edit.after.depends_on or references.awaited(state, edit.after)
+        if edit.needed and (may_wait or edit.after.is_job):
             after = after or apply(state.fork(), applied.change)[0]
             plan = dependencies.annotate(plan, after, edit.after.name)
         warnings = applied.warnings

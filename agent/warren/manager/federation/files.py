@@ -12,7 +12,7 @@ from datetime import datetime, timedelta
 from typing import Any
 
 from warren.core import secrets
-from warren.core.federation import files
+from warren.core.federation import files, stream_problems
 from warren.manager.context import ManagerContext, ensure_secret_keys
 from warren.manager.workers.task_files import SecretDecryptor
 from warren.model.backoff import Backoff
@@ -168,7 +168,10 @@ class FileImporter:
             secrets.check_users(state, file.kind, file.name, value)
             put = self._put(state, found, value, now)
         except (InvalidInput, FailedPrecondition) as error:
-            return f"cannot use the value from {peer}: {error}"
+            return f"cannot use the value from {peer}: {stream_problems.printable(str(error))}"
+        except Exception as error:  # noqa: BLE001 - it is recorded as the problem
+            # A peer's value must not stop the manager. The error's text might contain the value.
+            return f"cannot use the value from {peer}: its check raised {type(error).__name__}"
         record = files.record_stored(found, file)
         if put is None:
             await self._context.store.commit(record)
