@@ -103,7 +103,7 @@ class WorkQueue:
             *of_tasks,
             *self._affected_by_nodes(before, state),
         ]
-        shared = ("cluster", "services", "nodes", "volumes")
+        shared = ("cluster", "services", "nodes", "volumes", "imports")
         is_affected = uses_capacity or files.affects_waiting_tasks(before, state)
         if is_affected or any(getattr(before, n) is not getattr(state, n) for n in shared):
             names += self._unsteady

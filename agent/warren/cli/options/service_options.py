@@ -72,6 +72,9 @@ def add_update_options(parser: argparse.ArgumentParser) -> None:
         help="return to the default traffic policy; with other --traffic-policy options, replace "
         "the whole policy",
     )
+    parser.add_argument(
+        "--no-export-to", action="store_true", help="stop exporting the service to peered clusters"
+    )
     _add_shared(parser)
     update_options.add_removal_options(parser)
 
@@ -304,7 +307,7 @@ def changed_manifest(options: Options, before: ServiceSpec) -> dict[str, Any]:
         if removed:
             kept = {k: v for k, v in now.get(key, {}).items() if k not in removed}
             now[key], given[key] = kept, given.get(key, {})
-    for key in ("autoscale", "traffic_policy"):
+    for key in ("autoscale", "traffic_policy", "export_to"):
         if getattr(options, f"no_{key}"):
             now[key] = None
             given.setdefault(key, None)

@@ -204,6 +204,7 @@ def _forgers(state: ClusterState, spec: ServiceSpec, networks: Iterable[str]) ->
     for port in spec.ports:
         if port.published and port.target in ports and call_pairs.is_proxied(port):
             yield f"clients of the published port {port.published}"
+    yield from (f"the peer cluster {each}" for each in spec.export_to)
 
 
 def _task_networks_in(state: ClusterState, spec: ServiceSpec) -> list[str]:

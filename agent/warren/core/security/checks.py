@@ -181,6 +181,8 @@ _TABLE = (
           "A caller can bypass the proxy, with its policies, and name another service as caller."),
     Check("SVC-21", _LOW, "services", "A published port bypasses a service's proxy",
           "Its clients can send a Warren-Caller header, which the application may trust."),
+    Check("SVC-22", _LOW, "services", "An export bypasses a service's proxy",
+          "A peered cluster connects without mutual TLS, and can send a Warren-Caller header."),
     Check("RTE-01", _MEDIUM, "routes", "A route has no TLS",
           "Anyone on the network path can read and change its requests."),
     Check("RTE-02", _HIGH, "routes", "A route authenticates users without TLS",

@@ -204,6 +204,10 @@ def _proxy(subject: str, spec: ServiceSpec) -> Iterator[Finding]:
             message = f"publishes {port.app_protocol.value} port {port.target} as {port.published}"
             fix = "Remove `published` from the port, and use a route, which removes the header."
             yield Finding("SVC-21", subject, message, fix, _port_name(port))
+    has_http = any(port.app_protocol is not AppProtocol.TCP for port in spec.ports)
+    if spec.export_to and (has_http or spec.mtls is MtlsMode.STRICT):
+        fix = "Set `export_to: []`, unless you trust every service of those clusters."
+        yield Finding("SVC-22", subject, f"is exported to {', '.join(spec.export_to)}", fix)
 
 
 def _open_ports(spec: ServiceSpec) -> Iterator[Port]:

@@ -187,3 +187,4 @@ def test_a_strict_service_is_closed_to_networks_but_not_on_a_published_port() ->
 
     assert findings({**strict, "allow_from": ["0.0.0.0/0"]}) == []
     assert names(findings({**strict, "ports": published})) == ["SVC-21 80/tcp"]
+    assert names(findings({**strict, "export_to": "east"})) == ["SVC-22"]
