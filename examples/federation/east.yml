@@ -26,6 +26,9 @@
         imports:
           billing: {from: west, allow_from: [shop]}
           web: {from: west}
+        secrets:
+          # A service that mounts it would wait until west has exported it.
+          billing-token: {from: west, delay: 10m}
       register: applied
 
     - name: Show the summary

@@ -1,6 +1,6 @@
 ---
-# The west half of two peered clusters, whose contexts and peerings are named west and east. It exports two services.
-# The two playbooks can run in either order:
+# The west half of two peered clusters, whose contexts and peerings are named west and east. It exports two services
+# and a secret. The two playbooks can run in either order:
 #
 #   ansible-playbook examples/federation/west.yml -e registry=registry.example --check --diff
 #   ansible-playbook examples/federation/west.yml -e registry=registry.example
@@ -25,6 +25,10 @@
             image: "{{ registry }}/hello:1"
             replicas: 2
             ports: [{target: 8080}]
+            export_to: [east]
+        secrets:
+          billing-token:
+            value: "{{ vault_billing_token | default('only-an-example') }}"
             export_to: [east]
       register: applied
 
