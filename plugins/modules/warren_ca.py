@@ -66,6 +66,14 @@ ca_digest:
   description: SHA-256 digest of the CA that signs the node certificates.
   returned: success
   type: str
+ca_peerings_left:
+  description:
+    - The peer clusters that dial this cluster and have no certificate from its newest CA. They need
+      a new invitation unless they connect before the rotation ends. The module warns about them.
+  returned: success
+  type: list
+  elements: str
+  version_added: 0.2.0
 ca_rotation:
   description:
     - Progress of the current rotation, with C(phase), C(since), C(users_until), C(nodes_left) and
@@ -131,11 +139,15 @@ def rotate(module: WarrenModule) -> dict[str, Any]:
             changed = rotations.replace_ca(
                 client, overlap=overlap, older_than=max_age, timeout=timeout
             )
-        view = reports.cluster(client.get_cluster())
+        cluster = client.get_cluster()
+    for warning in rotations.ca_warnings(cluster):
+        module.warn(warning)
+    view = reports.cluster(cluster)
     return {
         "changed": changed,
         "ca_digest": view["ca_digest"],
         "ca_rotation": view["ca_rotation"],
+        "ca_peerings_left": view["ca_peerings_left"],
     }
 
 

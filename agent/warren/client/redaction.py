@@ -48,6 +48,7 @@ with working_dir capacity extra_task_networks network network_warnings networks 
 alarms endpoints engine error etcd manager prefix quota_bytes store
 gpus groups withheld
 features depends_on
+ca_peerings_left
 groups host_ipc host_network host_pid network_mode target_end
 sidecars once
 circuit_breaker consecutive_failures ejection_time identity max_concurrent_requests max_connections

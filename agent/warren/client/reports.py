@@ -558,6 +558,7 @@ def cluster(view: ClusterView) -> dict[str, Any]:
         "tasks_running": view.tasks_running,
         "autolock": view.autolock,
         "ca_rotation": _ca_rotation(view.ca_rotation),
+        "ca_peerings_left": list(view.ca_peerings_left),
         "networks": [
             {"network": each.network, "used": each.used, "capacity": each.capacity}
             for each in view.networks

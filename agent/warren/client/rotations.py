@@ -20,14 +20,16 @@ from warren.model.errors import (
     WaitFailed,
 )
 from warren.model.nodes import Node, NodeState
+from warren.model.peerings import PeeringState
 from warren.model.units import format_duration
-from warren.model.views import CaRotationView, SecretKeysView
+from warren.model.views import CaRotationView, ClusterView, SecretKeysView
 
 _POLL_INTERVAL = 0.3
 _FEW_NODES = 5
 """The number of nodes up to which each is read on its own, instead of the list of all nodes."""
 _NODES_PER_SECOND = 200
 """The rate at which a wait reads nodes, which makes it poll a large cluster less often."""
+_PEERS_WAIT = timedelta(seconds=10)
 _FIRST_OVERLAP = timedelta(hours=1)
 
 Progress = Callable[[str], None]
@@ -169,6 +171,8 @@ def replace_ca(
                 return changed
             if rotation.phase is CaPhase.USERS:
                 renewal.renew(client)
+                if must_shorten or overlap > timeout:
+                    _wait_peers_renewed(client)
                 if must_shorten:
                     changed |= client.rotate_ca(overlap=overlap)
                     must_shorten = False
@@ -181,6 +185,28 @@ def replace_ca(
         if time.monotonic() > deadline:
             raise WaitFailed(f"CA rotation not finished after {format_duration(timeout)}: {reason}")
         time.sleep(_POLL_INTERVAL)
+
+
+def ca_warnings(view: ClusterView) -> tuple[str, ...]:
+    """Returns a warning about the peer clusters that have not followed a CA rotation, if any."""
+    if not view.ca_peerings_left:
+        return ()
+    remedy = "each needs a new invitation to connect again"
+    if view.ca_rotation is not None:
+        remedy = "each must connect before the rotation ends, or it needs a new invitation"
+    names = ", ".join(view.ca_peerings_left)
+    return (f"peer clusters that have no certificate from the new CA: {names}; {remedy}",)
+
+
+def _wait_peers_renewed(client: Client) -> None:
+    """Gives connected peer clusters the moment that they need to renew their certificates."""
+    deadline = time.monotonic() + _PEERS_WAIT.total_seconds()
+    with suppress(Unavailable, DeadlineExceeded):
+        while (left := client.get_cluster().ca_peerings_left) and time.monotonic() < deadline:
+            states = {each.spec.name: each.state for each in client.list_peerings()}
+            if all(states.get(name) is not PeeringState.CONNECTED for name in left):
+                return
+            time.sleep(_POLL_INTERVAL)
 
 
 def _ca_rotation_status(rotation: CaRotationView) -> str:

@@ -138,7 +138,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
 
 def info(options: Options) -> int:
     """Prints a summary of the cluster and a table of its managers."""
-    from warren.client import reports
+    from warren.client import reports, rotations
 
     with common.client(options) as client:
         view = client.get_cluster(stale=options.stale, members=True)
@@ -152,7 +152,7 @@ def info(options: Options) -> int:
     common.print_table(headers, [_member_row(each) for each in view.managers])
     store.print_endpoints(storage)
     warnings = (storage.error, *storage.warnings, *view.network_warnings, *view.image_warnings)
-    for warning in filter(None, (*warnings, *view.identity_warnings)):
+    for warning in filter(None, (*warnings, *view.identity_warnings, *rotations.ca_warnings(view))):
         common.print_stderr(f"warning: {warning}")
     return 0
 
@@ -202,8 +202,10 @@ def rotate_ca(options: Options) -> int:
             timeout=options.wait_timeout,
             on_progress=lambda line: print(line, flush=True),
         )
-        rotation = client.get_cluster().ca_rotation
-    if rotation is not None:
+        view = client.get_cluster()
+    for warning in rotations.ca_warnings(view):
+        common.print_stderr(f"warning: {warning}")
+    if view.ca_rotation is not None:
         print("the old CA is removed after that; run warren cluster info to follow the progress")
     else:
         print("the CA was replaced" if changed else "unchanged")

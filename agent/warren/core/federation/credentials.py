@@ -8,6 +8,7 @@ as soon as the two differ.
 from dataclasses import replace
 from hashlib import sha256
 
+from warren.core.cluster import ca_rotation
 from warren.model.catalogs import Catalog
 from warren.model.links import PeeringRole
 from warren.model.peerings import DialerCredential
@@ -42,13 +43,15 @@ def signer_digest(bundle: str) -> str:
     return sha256("".join(first[0].split()).encode()).hexdigest() if first else ""
 
 
-def peerings_without(state: ClusterState, ca_certificate: str) -> tuple[str, ...]:
-    """Returns the dialing peers that have not reported a certificate from this CA."""
-    digest = signer_digest(ca_certificate)
+def outdated_peers(state: ClusterState) -> tuple[str, ...]:
+    """Returns the dialers whose certificate is not from the CA that signs new ones."""
+    if state.cluster is None or not state.peerings:
+        return ()
+    digest = signer_digest(ca_rotation.user_ca(state.cluster)[0])
     return tuple(
         name
         for name, peering in sorted(state.peerings.items())
         if peering.role is PeeringRole.ACCEPTOR
-        and peering.access_id
-        and (peering.catalog is None or peering.catalog.credential_ca != digest)
+        and peering.catalog is not None
+        and peering.catalog.credential_ca != digest
     )

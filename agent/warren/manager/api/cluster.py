@@ -9,7 +9,7 @@ from warren.api import convert, warren_pb2
 from warren.core import views
 from warren.core.cluster import ca_rotation, capacity, identity_rotation, task_networks
 from warren.core.cluster.failure_detector import Silence
-from warren.core.federation import link_settings
+from warren.core.federation import credentials, link_settings
 from warren.core.images import views as image_views
 from warren.core.specs import merging, route_specs, service_mesh_specs
 from warren.core.specs.merging import SpecEdit
@@ -94,6 +94,7 @@ class ClusterApi:
             network_warnings=(*capacity.warnings(networks), *task_networks.warnings(state)),
             image_warnings=image_views.warnings(state),
             ca_rotation=ca_rotation.view(state, self._ca_followed()),
+            ca_peerings_left=credentials.outdated_peers(state),
             commands_version=self._context.store.commands_version,
             store=await store_view(self._context),
         )
