@@ -55,6 +55,7 @@ circuit_breaker consecutive_failures ejection_time identity max_concurrent_reque
 mtls proxy retry_budget_percent signal threads traffic_policy
 image_warnings pushed
 identity_lifetime identity_warnings
+border border_port link_network
 autoscale cpu_percent from_replicas last_step max memory_percent metrics min problem recommended
 requests_per_second scale_down_window scale_up_window to_replicas tolerance
 """

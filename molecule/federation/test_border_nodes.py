@@ -1,0 +1,82 @@
+"""Tests removing, adding and resetting the border nodes of peered clusters."""
+
+from collections.abc import Iterator
+
+import pytest
+from support.border_traffic import (
+    Addresses,
+    calling_each_other,
+    link_states,
+    probing,
+    wait,
+    wait_served,
+)
+from support.sites import Site, Sites
+from warren.model import manifest
+from warren.model.errors import FailedPrecondition
+
+from tests.bench import targets
+
+LEFTOVERS = (
+    "ip -o link | grep warren1; ls /var/lib/warren/border.key 2>/dev/null; "
+    "nft list tables | grep warren_border; "
+    "pgrep -af '[w]ireguard-go -f [w]arren1' | grep -v pgrep; true"
+)
+
+
+@pytest.fixture(scope="module")
+def imports(peered: Sites) -> Iterator[Addresses]:
+    with calling_each_other(peered) as found:
+        yield found
+
+
+@pytest.fixture(autouse=True)
+def _healthy(peered: Sites, imports: Addresses) -> Iterator[None]:
+    wait_served(imports)
+    yield
+    wait(peered.are_linked)
+
+
+def set_border(site: Site, host: str, *, border: bool) -> None:
+    with site.client() as client:
+        client.apply_node(host, *manifest.parse_node({"name": host, "border": border}))
+
+
+def test_a_border_node_is_removed_and_added(peered: Sites, imports: Addresses) -> None:
+    west = peered.west
+    with pytest.raises(FailedPrecondition, match="at most 2 border nodes"):
+        set_border(west, "m1", border=True)
+
+    try:
+        with probing(imports) as removal:
+            set_border(west, "m3", border=False)
+            wait(lambda: len(link_states(peered.east)) == 1)
+            wait(lambda: not west.ssh("m3", LEFTOVERS))
+            wait_served(imports)
+    finally:
+        with probing(imports) as addition:
+            set_border(west, "m3", border=True)
+            seconds = wait(peered.are_linked)
+            wait_served(imports)
+
+    longest = max(each["outage"] for each in removal.values())
+    targets.report("border node is turned off: failures last", longest, None, "s")
+    targets.report("border node is turned on: all links are up", seconds, None, "s")
+    assert [each["failed"] for each in addition.values()] == [0, 0], addition
+
+
+def test_reset_leaves_nothing_of_the_links(peered: Sites, imports: Addresses) -> None:
+    east = peered.east
+    assert east.ssh("w1", LEFTOVERS)
+
+    try:
+        east.play("reset.yml", "--limit", "w1", warren_reset_confirm="yes")
+        assert east.ssh("w1", LEFTOVERS) == ""
+        assert "warren" not in east.ssh("w1", "nft list ruleset")
+        assert east.ssh("w1", "ls /etc/systemd/system | grep warren; true") == ""
+        wait(lambda: not link_states(peered.west))
+        wait(lambda: "10.94." not in east.ssh("m1", "ip route; wg show all allowed-ips"))
+    finally:
+        east.play("site.yml", "--limit", "w1")
+
+    wait_served(imports)
