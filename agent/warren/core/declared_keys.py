@@ -27,6 +27,8 @@ def dropped_keys(state: ClusterState, declared: ManifestKeys) -> Mapping[str, An
     spec = provenances.stored(state, declared.object).spec
     if getattr(spec, "autoscale", None) is not None:
         omitted.discard("replicas")  # The count is the autoscaler's, and not a leftover.
+    if declared.object.kind is ObjectKind.IMPORT:
+        omitted.discard("from_")  # It is required, like a service's image.
     defaults = {
         each.name: each.default if each.default_factory is MISSING else each.default_factory()
         for each in fields(spec)

@@ -168,6 +168,23 @@ async def test_a_service_moves_here_and_away_with_one_declaration_each() -> None
         )
 
 
+async def test_prune_keys_never_resets_the_peers_of_an_import() -> None:
+    async with a_kit(STATE) as kit:
+        await declare(kit, "imports: {billing: {from: west, service: web}}")
+
+        applied = await declare(kit, "imports: {billing: {}}")
+
+    assert applied.imports[0].after == ImportSpec(name="billing", from_=("west",))
+
+
+async def test_older_managers_are_named_as_the_reason_for_a_refusal() -> None:
+    async with a_kit(STATE) as kit:
+        kit.log.known_version = 5
+
+        with pytest.raises(WarrenError, match="upgrade"):
+            await apply(kit, ImportSpec(name="billing", from_=("west",)), "from_", dry_run=True)
+
+
 def test_the_plan_says_when_each_peer_is_used() -> None:
     south = a_peering("south", services=[an_export()], links=[a_link("10.94.2.0/24")])
     state = a_state(nodes=[a_border_node()], services=[a_service("web")])
