@@ -48,15 +48,24 @@ def check_node(state: ClusterState, node: Node | None, after: NodeSpec) -> None:
         )
 
 
+def check_address(state: ClusterState, name: str, address: str) -> None:
+    """Raises FailedPrecondition if the routes of links could cut off a joining host."""
+    if state.cluster is None or not state.peerings:
+        return
+    network = state.cluster.spec.effective_link_network
+    if IPv4Address(address) in IPv4Network(network):
+        problem = f"link_network {network} contains the address {address} of node {name}"
+        raise FailedPrecondition(f"{problem}; {_CHOOSE_NETWORK}")
+
+
 def check_cluster(state: ClusterState, before: ClusterSpec, after: ClusterSpec) -> None:
     """Raises InvalidInput unless the link settings fit the cluster's other settings."""
     is_new_port = before.border_port != after.border_port
-    if is_new_port and (after.border_port or state.border_nodes()):  # noqa: SIM102 - too long
-        if problem := _port_problem(state, after):
-            raise InvalidInput(problem, path="cluster.border_port")
-    if all(
-        getattr(before, n) == getattr(after, n) for n in ("link_network", "extra_task_networks")
-    ):
+    needs_port = after.border_port or state.border_nodes()
+    if is_new_port and needs_port and (problem := _port_problem(state, after)):
+        raise InvalidInput(problem, path="cluster.border_port")
+    is_same_network = before.link_network == after.link_network
+    if is_same_network and before.extra_task_networks == after.extra_task_networks:
         return
     if after.link_network:
         _check_size_and_range(IPv4Network(after.link_network))

@@ -156,7 +156,8 @@ def _pairs(local: tuple[BorderNode, ...], peering: Peering, owners: _Owners) -> 
     listed = peering.catalog.border_nodes[:BORDER_NODES_MAX] if peering.catalog is not None else ()
     name = peering.spec.name
     by_key = {each.public_key: each for each in listed if _is_own_key(each, name, local, owners)}
-    return [(own.node_id, remote) for own in local for remote in by_key.values()]
+    by_id = {each.node_id: each for each in by_key.values()}
+    return [(own.node_id, remote) for own in local for remote in by_id.values()]
 
 
 def _is_own_key(

@@ -17,10 +17,13 @@ def select(peers: Iterable[Peer], interface: str) -> tuple[list[str], list[str]]
     blocks = [block for peer in peers for block in peer.networks]
     if not blocks:
         return [], []
-    taken = _host_networks(interface)
+    networks = {block: IPv4Network(block) for block in blocks}
+    first, last = min(networks.values())[0], max(networks.values())[-1]
+    # A host has a route for each task, so those far from all blocks are dropped first.
+    taken = [each for each in _host_networks(interface) if each[0] <= last and first <= each[-1]]
     conflicts = {
         block: other
-        for block, network in zip(blocks, map(IPv4Network, blocks), strict=True)
+        for block, network in networks.items()
         for other in taken
         if network.overlaps(other)
     }

@@ -153,6 +153,7 @@ class MembershipApi:
         host, _, port = request.endpoint.partition(":")
         endpoint = f"{host}:{port or cluster.spec.mesh_port}"
         mesh_keys.check(public_key=request.public_key, endpoint=endpoint)
+        link_settings.check_address(state, spec.name, host)
         now = self._context.now()
         return Node(
             id=new_id(NODE_ID_DIGITS),

@@ -199,3 +199,11 @@ def test_links_do_not_reach_a_later_peering_with_the_same_name() -> None:
     late = SetLinks(peering="west", cluster_id="earlier", links=(a_link(),))
 
     assert isinstance(apply(cluster(a_peering()), late)[1], Rejected)
+
+
+def test_a_border_node_that_is_listed_twice_gets_one_link() -> None:
+    twice = (a_remote_border("b1"), replace(a_remote_border("b2"), node_id="b1"))
+
+    state = settle(cluster(told(a_peering(role=ACCEPTOR), border_nodes=twice)))
+
+    assert blocks(state) == [FIRST]

@@ -81,3 +81,10 @@ def test_peering_needs_a_border_node_with_a_recent_agent_and_a_free_network() ->
     ):
         with pytest.raises(FailedPrecondition, match=message):
             link_settings.require_usable(state)
+
+
+def test_a_host_in_the_link_network_joins_only_a_cluster_without_peerings() -> None:
+    link_settings.check_address(a_state(), "w1", "10.94.0.7")
+
+    with pytest.raises(FailedPrecondition, match=r"contains the address 10\.94\.0\.7 of node w1"):
+        link_settings.check_address(federated(a_state(), peerings=[a_peering()]), "w1", "10.94.0.7")
