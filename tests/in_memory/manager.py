@@ -17,7 +17,7 @@ from unittest import mock
 import grpc
 import pytest
 from warren.api import certificates, channels, convert
-from warren.bootstrap import node_files
+from warren.bootstrap import join, node_files
 from warren.config import Config
 from warren.core import assignment, views
 from warren.core.rollouts import starts
@@ -30,6 +30,7 @@ from warren.manager.leader.reconciler import Reconciler
 from warren.manager.manager import Manager
 from warren.manager.rpc.tls_credentials import CredentialFiles
 from warren.model.assignments import Assignment
+from warren.model.errors import Unavailable
 from warren.model.events import Event
 from warren.model.nodes import Node
 from warren.model.peerings import PeeringContact
@@ -77,6 +78,7 @@ def isolated() -> Iterator[None]:
         refusal = AssertionError("the manager in memory must not connect to another manager")
         stack.enter_context(mock.patch.object(channels, "for_manager", side_effect=refusal))
         stack.enter_context(mock.patch.object(channels, "for_peer", _loopback_only))
+        stack.enter_context(mock.patch.object(join, "served_chain", _loopback_chain))
         yield
 
 
@@ -85,6 +87,13 @@ def _loopback_only(
 ) -> grpc.aio.Channel:
     """Makes the nodes' made-up addresses, which catalogs list, refuse connections."""
     return connect(address if address.startswith("127.") else "unix:/nonexistent", tls)
+
+
+def _loopback_chain(address: str, fetch: Any = join.served_chain) -> list[bytes]:
+    """Does the same for the addresses in an invitation."""
+    if not address.startswith("127."):
+        raise Unavailable("connection refused")
+    return fetch(address)
 
 
 class InMemoryManager:
@@ -131,6 +140,10 @@ class InMemoryManager:
     def listen_tls(self) -> str:
         """Serves mutual TLS on the loopback interface, and returns the endpoint."""
         return self._run(self._listen_tls)
+
+    def listen_join(self) -> str:
+        """Serves the join port on the loopback interface, and returns the endpoint."""
+        return self._run(lambda: self._listen_tls(requires_client=False))
 
     def stop(self) -> None:
         """Stops serving, and raises any error that stopped the manager or a worker."""
@@ -344,8 +357,8 @@ class InMemoryManager:
 
         self._workers[node.id], self._tasks[node.id] = worker, asyncio.create_task(run())
 
-    async def _listen_tls(self) -> str:
-        tls = CredentialFiles(self.config).server(requires_client=True)
+    async def _listen_tls(self, *, requires_client: bool = True) -> str:
+        tls = CredentialFiles(self.config).server(requires_client=requires_client)
         port = await self._listen(lambda server: server.add_secure_port("127.0.0.1:0", tls))
         return f"127.0.0.1:{port}"
 

@@ -6,6 +6,7 @@ A change reaches the other cluster through a socket, so wait for it with `wait_u
 from collections.abc import Callable
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
+from typing import Any
 
 import pytest
 from warren.api import certificates
@@ -22,6 +23,7 @@ from warren.state.commands import (
 from tests.in_memory.manager import InMemoryManager
 
 Pair = tuple[InMemoryManager, InMemoryManager]
+LOOPBACK = ("127.0.0.1",)
 
 
 @pytest.fixture
@@ -34,6 +36,24 @@ def peered(start_manager: Callable[..., InMemoryManager]) -> Pair:
     west.wait_until(lambda state: any(link.up for link in state.peerings["east"].links))
     east.wait_until(lambda state: any(link.up for link in state.peerings["west"].links))
     return west, east
+
+
+@pytest.fixture
+def unpeered(start_manager: Callable[..., InMemoryManager]) -> Pair:
+    """Returns `west` and `east`, which can be peered if west's invitation names `LOOPBACK`."""
+    west, east = start_manager("west-id"), start_manager("east-id")
+    add_border_nodes(west, "m2")
+    add_border_nodes(east, "m2")
+    api, join = (int(each.rpartition(":")[2]) for each in (west.listen_tls(), west.listen_join()))
+    configure(west, api_port=api, join_port=join)
+    return west, east
+
+
+def configure(manager: InMemoryManager, **settings: Any) -> None:
+    """Changes cluster settings, including those that users cannot change."""
+    cluster = cluster_of(manager.state)
+    changed = replace(cluster, spec=replace(cluster.spec, **settings))
+    manager.state = replace(manager.state, cluster=changed)
 
 
 def add_border_nodes(manager: InMemoryManager, *names: str) -> None:

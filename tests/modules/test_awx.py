@@ -155,6 +155,11 @@ JOBS: dict[str, tuple[dict[str, Any], int, str]] = {
     ),
     "mesh --check": ({"warren_mesh_group": "warren_managers"}, 2, UNFIT),
     "move_store": ({"warren_store": "raft", "move_store_timeout": "60"}, 0, "already uses raft"),
+    "peering": (
+        {"warren_peering_acceptor": "west", "warren_peering_dialer": ""},
+        2,
+        "the contexts of two different clusters",
+    ),
     "promote": ({"service_name": "shop", "promote_full": "yes"}, 2, "needs no promotion"),
     "rebalance": ({"rebalance_budget": "2"}, 0, "0 tasks moved"),
     "recover": ({}, 2, "no reachable manager among m1, m2, m3"),

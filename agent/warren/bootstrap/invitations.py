@@ -89,10 +89,11 @@ def parse(text: str) -> InvitationToken:
 def _decode(digest: str, secret: str, details: str) -> InvitationToken:
     # A later release may append details.
     peering, cluster_id, network, expiry, addresses, *_ = json.loads(tokens.from_base32(details))
-    rules = (DNS_LABEL, peering), (CLUSTER_ID, cluster_id), (Network(), network)
-    for rule, value in (*rules, *((SocketAddress(), each) for each in addresses)):
-        if not isinstance(value, str) or rule.check(value):
-            raise ValueError("invalid details")
+    if not all(isinstance(each, str) for each in (peering, cluster_id, network, *addresses)):
+        raise TypeError("the details must be text")
+    errors = DNS_LABEL.check(peering), CLUSTER_ID.check(cluster_id), Network().check(network)
+    if any(errors) or any(map(SocketAddress().check, addresses)):
+        raise ValueError("invalid details")
     if not 0 < len(addresses) <= ADDRESSES_MAX:
         raise ValueError("invalid number of addresses")
     return InvitationToken(

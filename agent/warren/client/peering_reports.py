@@ -31,7 +31,10 @@ def peering(view: PeeringView) -> dict[str, Any]:
 
 def diff(change: PeeringChange) -> dict[str, Any]:
     """Returns the part of a peering that users control, before and after a change."""
-    return {"before": _settings(change.before), "after": _settings(change.after)}
+    before, after = _settings(change.before), _settings(change.after)
+    if change.before and change.after and change.before.access_id != change.after.access_id:
+        after["credential"] = "new"
+    return {"before": before, "after": after}
 
 
 def _settings(view: PeeringView | None) -> dict[str, Any]:
@@ -42,7 +45,7 @@ def _settings(view: PeeringView | None) -> dict[str, Any]:
         "role": view.role.value,
         "paused": view.spec.paused,
         "cluster_id": view.cluster_id,
-        "access_id": view.access_id,
+        "credential": "issued" if view.access_id else None,
         "manager_addresses": list(view.spec.manager_addresses),
         "invitation_expires_at": _time(view.invitation_expires_at),
     }

@@ -19,7 +19,7 @@ from typing import Any
 
 import warren
 from warren import config
-from warren.client import daemon_pages, redaction, reports
+from warren.client import daemon_pages, peering_reports, redaction, reports
 from warren.client.client import Client
 from warren.model.errors import AlreadyExists, FailedPrecondition, WarrenError
 
@@ -141,6 +141,13 @@ PARTS = (
         name="cluster/routes.json",
         about="ingress routes",
         make=lambda source: [reports.route(v) for v in source.client.list_routes(stale=True)],
+    ),
+    Part(
+        name="cluster/peerings.json",
+        about="peer clusters, with their links and catalogs, without credentials",
+        make=lambda source: [
+            peering_reports.peering(v) for v in source.client.list_peerings(stale=True)
+        ],
     ),
     Part(
         name="cluster/secrets.json",

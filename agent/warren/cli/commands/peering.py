@@ -138,7 +138,7 @@ def _token(options: Options) -> str:
     if options.token_file is not None:
         try:
             with options.token_file.open("rb") as file:
-                data = file.read(_TOKEN_BYTES_MAX)
+                data: bytes = file.read(_TOKEN_BYTES_MAX)
         except OSError as error:
             message = f"cannot read {options.token_file}: {error.strerror}"
             raise InvalidInput(message, path="--token-file") from error
