@@ -13,7 +13,7 @@ import asyncio
 import re
 import socket
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 
 from warren.drivers.balancer.set_table import Contents, SetTable
 from warren.drivers.border.protocol import BorderConfig
@@ -36,8 +36,13 @@ class BorderFirewall:
         self._command = tuple(command)
         self._table = SetTable(TABLE, command)
         self._rules = _RULES.format(table=TABLE, link=f'"{BORDER_INTERFACE}"')
+        self._may_lack_rules = True
+        """True if the table has changed since its rules were last counted."""
 
     async def apply(self, config: BorderConfig) -> None:
+        if self._may_lack_rules:
+            self._may_lack_rules = False
+            await self._remove_if_incomplete()
         await self._table.apply(self._rules, _contents(config))
 
     async def open_blocks(self) -> frozenset[str]:
@@ -45,15 +50,30 @@ class BorderFirewall:
         _, stdout, _ = await run((*self._command, "list", "set", *TABLE.split(), "open"))
         return frozenset(f"{each}.0/24" for each in re.findall(r"([\d.]+)\.\d+/25", stdout))
 
+    def watch(self, changed: Callable[[], None]) -> AbstractContextManager[None]:
+        """Calls `changed` after each change of the table, while the context is open."""
+
+        def on_change() -> None:
+            self._may_lack_rules = True
+            changed()
+
+        return _watch(on_change)
+
     async def remove(self) -> None:
         script = f"add table {TABLE}\ndelete table {TABLE}\n"
         code, _, stderr = await run((*self._command, "-f", "-"), script)
         if code:
             raise DriverError(f"cannot remove the firewall rules for links: {stderr}")
 
+    async def _remove_if_incomplete(self) -> None:
+        """Removes the table if rules are missing. Flushing a chain leaves the digest unchanged."""
+        _, stdout, _ = await run((*self._command, "-t", "list", "table", *TABLE.split()))
+        if stdout and _count_rules(stdout) < _count_rules(self._rules):
+            await self.remove()
+
 
 @contextmanager
-def watch(changed: Callable[[], None]) -> Iterator[None]:
+def _watch(changed: Callable[[], None]) -> Iterator[None]:
     """Calls `changed` when the kernel reports a change of the table, while the context is open.
 
     The messages are not parsed. Every message about a table contains its name.
@@ -80,6 +100,12 @@ def watch(changed: Callable[[], None]) -> Iterator[None]:
             yield
         finally:
             loop.remove_reader(kernel)
+
+
+def _count_rules(table: str) -> int:
+    """Counts the lines in all chains. A rule has one line, in scripts and in listings."""
+    chains = re.findall(r"^\s*chain \w+ \{\n(.*?)^\s*\}$", table, re.MULTILINE | re.DOTALL)
+    return sum(len(chain.splitlines()) for chain in chains)
 
 
 def _contents(config: BorderConfig) -> Contents:

@@ -9,17 +9,19 @@ its route, and masqueraded connections their source.
 import asyncio
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager
+from dataclasses import replace
 from datetime import timedelta
 from pathlib import Path
 
 from warren.drivers import mesh_key
-from warren.drivers.border import firewall, peers
+from warren.drivers.border import peers
 from warren.drivers.border.firewall import BorderFirewall
 from warren.drivers.border.interface import KernelInterface, UserspaceInterface
 from warren.drivers.border.protocol import BorderConfig
 from warren.drivers.commands import run
 from warren.drivers.host_errors import as_driver_error
 from warren.drivers.netlink import NetlinkClient
+from warren.drivers.wireguard import link_routes
 from warren.drivers.wireguard.interface import derive_public_key
 from warren.drivers.wireguard.peers import PeerChange
 from warren.drivers.wireguard.pings import Pinger
@@ -68,6 +70,10 @@ class WireGuardLinks:
                 await self._remove_links()
                 return
             self._is_removed = False
+            conflicts = link_routes.conflicts([link.block for link in config.links])
+            config = replace(
+                config, links=tuple(e for e in config.links if e.block not in conflicts)
+            )
             try:
                 await self._firewall.apply(config)
             except DriverError:
@@ -75,10 +81,12 @@ class WireGuardLinks:
                 raise
             plan = await self._configure_interface(config)
             await self._end_removed_connections(plan.links)
-        if plan.errors:
-            raise PartlyApplied("; ".join(plan.errors))
+        if errors := (*plan.errors, *list(conflicts.values())[:1]):
+            raise PartlyApplied("; ".join(errors))
 
     async def ping(self, link: BorderLink, timeout: timedelta) -> timedelta | None:
+        if all(each.block != link.block for each in self._links):
+            return None  # Another host might answer at the address of a skipped link.
         # A socket keeps the route that it had at first, so each ping gets a new one.
         with Pinger(address_in(link.block, link.role.opposite, BORDER_NUMBER)) as pinger:
             return await pinger.ping(_PING_BYTES, timeout)
@@ -91,7 +99,7 @@ class WireGuardLinks:
                     await self._device.change((removal, peers.addition(each)))
 
     def watch(self, changed: Callable[[], None]) -> AbstractContextManager[None]:
-        return firewall.watch(changed)
+        return self._firewall.watch(changed)
 
     async def remove(self) -> None:
         async with self._lock:

@@ -4,7 +4,7 @@ A route to a block that is also one of the host's own networks would cut the hos
 network. Such a block is reported instead. A broader route through a gateway is not a conflict.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from ipaddress import IPv4Network
 
 from warren.drivers import netlink, netlink_dumps
@@ -15,24 +15,20 @@ from warren.model.links import BLOCK_PREFIX, BORDER_INTERFACE
 def select(peers: Iterable[Peer], interface: str) -> tuple[list[str], list[str]]:
     """Returns the blocks to route through `interface`, and a message if any must be left out."""
     blocks = [block for peer in peers for block in peer.networks]
-    if not blocks:
-        return [], []
-    networks = {block: IPv4Network(block) for block in blocks}
-    first, last = min(networks.values())[0], max(networks.values())[-1]
-    # A host has a route for each task, so those far from all blocks are dropped first.
-    taken = [each for each in _host_networks(interface) if each[0] <= last and first <= each[-1]]
-    conflicts = {
-        block: other
-        for block, network in networks.items()
+    found = conflicts(blocks, interface)
+    return [block for block in blocks if block not in found], list(found.values())[:1]
+
+
+def conflicts(blocks: Sequence[str], interface: str = BORDER_INTERFACE) -> dict[str, str]:
+    """Returns a message for each block that overlaps a network on another interface."""
+    taken = _host_networks(interface) if blocks else ()
+    return {
+        block: f"the link block {block} overlaps this host's network {other}, so this node cannot "
+        "use the link; choose a free network with: warren cluster update --link-network CIDR"
+        for block, network in zip(blocks, map(IPv4Network, blocks), strict=True)
         for other in taken
         if network.overlaps(other)
     }
-    messages = [
-        f"the link block {block} overlaps this host's network {other}, so this node cannot use the "
-        "link; choose a free network with: warren cluster update --link-network CIDR"
-        for block, other in conflicts.items()
-    ]
-    return [block for block in blocks if block not in conflicts], messages[:1]
 
 
 def _host_networks(interface: str) -> set[IPv4Network]:

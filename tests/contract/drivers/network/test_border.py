@@ -287,16 +287,17 @@ async def test_the_dialer_finds_an_acceptor_that_has_lost_its_interface(sites: S
     assert call(east.task, IMPORT_VIP) == f"west-task {GATEWAY}"
 
 
-async def test_flushed_rules_are_noticed_and_restored(sites: Sites) -> None:
+@pytest.mark.parametrize("flushed", ["ruleset", "chain ip warren_border from_link"])
+async def test_flushed_rules_are_noticed_and_restored(sites: Sites, flushed: str) -> None:
     west, east = sites
     changed = asyncio.Event()
 
     with namespaces.entered(west.border), west.links.watch(changed.set):
-        run("nft flush ruleset")
+        run(f"nft flush {flushed}")
         await asyncio.wait_for(changed.wait(), PATIENCE_SECONDS)
     await west.apply([west.link(web=2)], web(FIRST))
 
-    assert "warren_border" in ruleset(west)
+    assert "@exports" in ruleset(west)
     assert call(east.task, IMPORT_VIP) == f"west-task {GATEWAY}"
 
 
@@ -307,6 +308,19 @@ async def test_the_interface_does_not_exist_without_its_firewall(sites: Sites) -
         await west.new_driver(nft=("false",)).apply(a_config([west.link()]))
 
     assert attempt("ip link show warren1", netns=west.border)[1] != 0
+
+
+async def test_a_block_never_replaces_a_network_of_the_host(sites: Sites) -> None:
+    west, east = sites
+    on_lan = replace(THIRD, role=PeeringRole.DIALER, block="192.168.7.0/24")
+
+    with pytest.raises(PartlyApplied, match=r"overlaps this host's network 192\.168\.7\.0/24"):
+        await west.apply([west.link(web=2), on_lan], web(FIRST))
+
+    with namespaces.entered(west.border):
+        assert await west.links.ping(on_lan, timedelta(seconds=1)) is None
+    assert call(west.border, LAN_HOST) == f"west-lan {LAN_ADDRESS}"
+    assert call(east.task, IMPORT_VIP) == f"west-task {GATEWAY}"
 
 
 async def test_a_port_that_is_in_use_is_reported(sites: Sites) -> None:
