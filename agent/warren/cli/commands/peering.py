@@ -12,6 +12,7 @@ from warren.cli import common
 from warren.cli.common import Options, Subparsers
 from warren.cli.options.wait_options import add_wait_options
 from warren.cli.output import listing
+from warren.cli.parser import Parser
 from warren.model.errors import InvalidInput, NotFound
 from warren.model.peerings import PeeringChange, PeeringView
 
@@ -26,7 +27,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     """Registers the `peering` commands."""
     commands = common.add_group(subparsers, "peering", "connect this cluster with other clusters")
 
-    def add_change(name: str, summary: str, run: common.Command) -> argparse.ArgumentParser:
+    def add_change(name: str, summary: str, run: common.Command) -> Parser:
         parser = common.add_command(commands, shared, name, summary, run)
         parser.add_argument(
             "peering",
@@ -78,13 +79,14 @@ def _add_invite_options(parser: argparse.ArgumentParser) -> None:
     )
 
 
-def _add_accept_options(parser: argparse.ArgumentParser) -> None:
+def _add_accept_options(parser: Parser) -> None:
     parser.add_argument(
-        "token", nargs="?", metavar="TOKEN", help="the invitation token (default: read from stdin)"
+        "token", nargs="*", metavar="TOKEN", help="the invitation token (default: read from stdin)"
     )
     parser.add_argument(
         "--token-file", type=Path, metavar="FILE", help="read the token from a file"
     )
+    parser.arguments = "token"
     add_wait_options(parser, "1m")
     parser.set_defaults(wait_timeout=timedelta(minutes=1))
 
@@ -131,10 +133,10 @@ def accept(options: Options) -> int:
 def _token(options: Options) -> str:
     if options.peering.lower().startswith("warren-1-"):
         raise InvalidInput("is missing; run `warren peering accept PEER TOKEN`", path="PEER")
-    if options.token_file is not None and options.token is not None:
+    if options.token_file is not None and options.token:
         raise InvalidInput("cannot be combined with a TOKEN argument", path="--token-file")
-    if options.token not in (None, "-"):
-        return str(options.token).encode(errors="replace").decode()
+    if options.token not in ([], ["-"]):
+        return "".join(options.token).encode(errors="replace").decode()
     if options.token_file is not None:
         try:
             with options.token_file.open("rb") as file:

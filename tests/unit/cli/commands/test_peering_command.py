@@ -52,7 +52,7 @@ def test_a_token_is_read_from_a_file_or_an_argument(peering: Run, tmp_path: Path
 
     checked = peering("east", "accept", "west", token, "--dry-run")
     first = peering("east", "accept", "west", "--token-file", str(file), "-d")
-    second = peering("east", "accept", "west", token, "-d")
+    second = peering("east", "accept", "west", "-d", token)
     nameless = peering("east", "accept", token)
 
     assert [each.out for each in (checked, first, second)] == [
