@@ -15,7 +15,9 @@ from warren.drivers.ports import IngressReport
 from warren.model.conditions import ConditionState, NodeCondition
 from warren.model.edges import EdgeTable
 from warren.model.errors import DriverError, PartlyApplied, RuntimeUnavailable
+from warren.model.links import BorderTable
 from warren.testing.builders import at
+from warren.testing.fake_border import FakeBorder
 from warren.testing.fake_edge import FakeIngress
 from warren.testing.fake_guard import FakeGuard
 from warren.testing.fake_images import FakeImages
@@ -24,6 +26,7 @@ from warren.testing.fake_runtime import FakeRuntime
 from warren.testing.fake_volumes import fake_mount_drivers
 from warren.worker.disk_check import DiskCheck
 from warren.worker.network import node_network, traffic
+from warren.worker.network.border_role import BorderDrivers
 from warren.worker.worker import Drivers, Worker
 
 from tests.unit.worker.session.test_manager_session import a_manager
@@ -71,6 +74,7 @@ class Host(RunningWorker):
                 ingress=self.ingress,
             ),
             files=self.files,
+            border=BorderDrivers(create=FakeBorder),
             mounts=fake_mount_drivers(self.directory),
             images=self.image_store,
         )
@@ -153,6 +157,17 @@ async def test_an_edge_node_reports_on_its_ingress(tmp_path: Path) -> None:
         host.ingress.report = IngressReport(down="port 80 is held by nginx")
 
         await host.wait_reported({**ALL_OK, "ingress": "port 80 is held by nginx"})
+
+
+async def test_only_a_border_node_reports_on_its_links(tmp_path: Path) -> None:
+    async with a_host(tmp_path) as host:
+        assignment = an_assignment(managers=(host.manager.address,))
+        host.manager.assignment = replace(assignment, border=BorderTable())
+        await host.wait_reported({**ALL_OK, "border": "ok"})
+
+        await host.manager.assign(replace(assignment, index=2))
+
+        await host.wait_reported(ALL_OK)
 
 
 async def test_a_full_disk_of_images_stays_reported_when_the_runtime_goes_down() -> None:

@@ -10,6 +10,7 @@ from warren.drivers.ports import BalancerConfig
 from warren.model.assignments import Assignment, Endpoint, ServiceTraffic
 from warren.model.callers import Callers, Ipv6Port
 from warren.model.errors import DriverError
+from warren.model.links import BorderLink, BorderTable, PeeringRole
 from warren.model.nodes import HeldPort
 from warren.model.proxies import MtlsMode
 from warren.model.services import Port, Protocol
@@ -17,6 +18,7 @@ from warren.model.tasks import Health, TaskState, TaskStatus
 from warren.testing.fake_balancer import FakeBalancer
 from warren.testing.fake_guard import FakeGuard
 from warren.testing.fake_resolver import FakeResolver
+from warren.testing.federation_builders import a_remote_border
 from warren.worker.network.edge import IngressController
 from warren.worker.network.traffic import TrafficController, TrafficDrivers
 from warren.worker.tasks.reporter import StatusReporter
@@ -42,6 +44,7 @@ class RecordingBalancer(FakeBalancer):
         super().__init__()
         self.endpoints: list[int] = []
         self.configs: list[BalancerConfig] = []
+        self.vips: set[str] = set()
         self.seconds = 0.0
         """The duration of each call."""
 
@@ -51,6 +54,7 @@ class RecordingBalancer(FakeBalancer):
         await asyncio.sleep(self.seconds)
         held = await super().apply(config, services)
         self.configs.append(config)
+        self.vips = {each.vip for each in services.values()}
         self.endpoints.append(len(services["web"].endpoints))
         return held
 
@@ -99,6 +103,30 @@ async def test_an_assignment_is_applied_and_then_its_index_is_reported() -> None
             )
         ]
         assert host.carried == [7]
+
+
+@in_virtual_time
+async def test_the_applied_index_of_a_border_node_covers_its_exports() -> None:
+    link = BorderLink(
+        peering="east",
+        role=PeeringRole.ACCEPTOR,
+        block="10.94.0.0/24",
+        remote=a_remote_border(),
+        exports={"web": 2},
+    )
+    async with a_host() as host:
+        host.traffic.assign(assigned(7))
+        await asyncio.sleep(0.001)
+        host.balancer.seconds = 1
+
+        host.traffic.assign(replace(assigned(8), border=BorderTable(links=(link,))))
+        await asyncio.sleep(0.5)
+        before = host.carried[-1]
+        await asyncio.sleep(1)
+
+        assert (before, host.carried[-1]) == (7, 8)
+        assert host.balancer.vips == {"10.92.0.1", "10.94.0.2"}
+        assert host.balancer.configs[-1].export_network == "10.94.0.0/15"
 
 
 @in_virtual_time
