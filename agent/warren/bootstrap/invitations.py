@@ -17,7 +17,8 @@ from warren.model.constraints import DNS_LABEL, Network, Pattern, SocketAddress
 from warren.model.errors import InvalidInput
 from warren.model.services import Secret
 
-PLACEHOLDER_SECRET = bytes(32)
+SECRET_BYTES = 32
+PLACEHOLDER_SECRET = bytes(SECRET_BYTES)
 """The secret in the token from a dry run, which is good only for a dry run in the other cluster."""
 ADDRESSES_MAX = 16
 CLUSTER_ID = Pattern(r"[A-Za-z0-9-]{1,64}", "a cluster ID")

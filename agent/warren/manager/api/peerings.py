@@ -121,6 +121,8 @@ class PeeringsApi:
         self, request: warren_pb2.RedeemInvitationRequest, caller: ApiCaller
     ) -> warren_pb2.RedeemInvitationResponse:
         """Admits a dialer. Anyone can call this, so the secret is checked before anything else."""
+        if not len(request.secret) == len(request.claim) == invitations.SECRET_BYTES:
+            raise InvalidInput("the secret or the claim has the wrong length")
         name, access_id = request.peering, invitations.access_id_of(request.claim)
 
         def decide(

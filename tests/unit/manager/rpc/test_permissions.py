@@ -11,7 +11,7 @@ import grpc
 import pytest
 from warren.api import certificates, channels, duplex, status, warren_pb2
 from warren.api.certificates import ClusterCa
-from warren.api.methods import BACKUP, MANAGER, METHODS, OPERATOR, VIEWER, WORKER, Method
+from warren.api.methods import BACKUP, MANAGER, METHODS, OPERATOR, PEER, VIEWER, WORKER, Method
 from warren.bootstrap.node_files import NodeCredentials
 from warren.manager import authorization
 from warren.manager.api import autolock
@@ -19,7 +19,8 @@ from warren.manager.api.certificates import node_ca
 from warren.manager.authorization import ROOT
 from warren.manager.context import cluster_of
 from warren.manager.rpc.forwarding import open_channel
-from warren.state.commands import AddNode
+from warren.model.peerings import Invitation, PeeringSpec
+from warren.state.commands import AddNode, PutInvitation, RedeemInvitation
 from warren.testing.builders import a_node
 
 from tests.unit.manager.manager_kit import (
@@ -42,6 +43,8 @@ class Holder:
 
     name: str
     roles: tuple[str, ...]
+    access: str = ""
+    """The ID of a peer's credential."""
     authority: ClusterCa | None = None
     signed: datetime = NOW
     says: tuple[tuple[str, str], ...] = ()
@@ -54,6 +57,7 @@ HOLDERS = {
     "operator": Holder(name="anna", roles=(OPERATOR,)),
     "worker": Holder(name="w1", roles=(WORKER,)),
     "manager": Holder(name="m1", roles=(MANAGER, WORKER)),
+    "peer": Holder(name="east", roles=(PEER,), access="current"),
 }
 """The callers that have a column in the documented table, besides `nobody`."""
 
@@ -61,6 +65,8 @@ REFUSED = {
     "removed": Holder(name="gone", roles=(MANAGER, WORKER)),
     "removed, vouching for root": Holder(name="gone", roles=(MANAGER, WORKER), says=AS_ROOT),
     "demoted, vouching for root": Holder(name="w1", roles=(MANAGER, WORKER), says=AS_ROOT),
+    "removed peer": Holder(name="south", roles=(PEER,), access="current"),
+    "replaced peer": Holder(name="east", roles=(PEER,), access="former"),
     "expired": Holder(name="anna", roles=(OPERATOR,), signed=NOW - timedelta(days=4000)),
     "another cluster's": Holder(name="anna", roles=(OPERATOR,), authority=AUTHORITY),
 }
@@ -69,9 +75,19 @@ REFUSED = {
 
 @pytest.fixture
 async def running() -> AsyncIterator[RunningManager]:
-    """Yields the leader m1 of a cluster that also has the worker w1."""
+    """Yields the leader m1 of a cluster that also has the worker w1 and the peer east."""
     async with running_manager(an_address(), PORTS) as manager:
         await manager.context.store.commit(AddNode(node=a_node("w1", number=2)))
+        invitation, spec = Invitation(secret_hash="", expires_at=NOW), PeeringSpec(name="east")
+        store = manager.context.store
+        invited = await store.commit(
+            PutInvitation(spec=spec, invitation=invitation, expected_version=0, now=NOW)
+        )
+        await store.commit(
+            RedeemInvitation(
+                name="east", cluster_id="other", access_id="current", expected_version=invited.index
+            )
+        )
         yield manager
 
 
@@ -89,6 +105,11 @@ async def channel_of(manager: RunningManager, holder: Holder) -> AsyncIterator[g
         roles=holder.roles,
         now=holder.signed,
     )
+    if holder.access:
+        request = certificates.signing_request(key, name)
+        certificate = certificates.sign_peer(
+            node_ca(cluster), request, name=name, access_id=holder.access, now=NOW
+        )
     credentials = NodeCredentials(
         ca_certificate=cluster.ca_certificate, certificate=certificate, key=key
     )
