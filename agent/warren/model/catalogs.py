@@ -10,6 +10,10 @@ from warren.model.links import BorderNode
 from warren.model.secrets import FileKind
 from warren.model.services import Protocol
 
+EXPORT_PORTS_MAX = 1000
+EXPORT_RANGES_MAX = 64
+"""The limit on port ranges in one export. Each costs a chain on every node of the importer."""
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ExportedPort:

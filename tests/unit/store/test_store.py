@@ -39,6 +39,7 @@ from warren.testing.builders import (
     an_access,
 )
 from warren.testing.fake_log import FakeLog
+from warren.testing.federation_builders import a_peering, an_import
 
 EMPTY = a_state()
 """An empty cluster at index 100."""
@@ -158,6 +159,8 @@ async def test_a_snapshot_holds_the_whole_state() -> None:
         edge_problems={"shop on w1": "port 80 is taken"},
         audit=AuditLine(number=1, line="{}"),
         images={"sha256:1": PushedImage(digest="sha256:1", holders=("w1",), pushed_at=NOON)},
+        peerings={"west": a_peering()},
+        imports={"web": an_import()},
     )
     assert [field.name for field in fields(state) if not getattr(state, field.name)] == []
     store = Store(FakeLog(snapshot=b"".join(snapshot_chunks(state))))

@@ -10,7 +10,7 @@ from collections.abc import Hashable, Iterable, Sized
 from ipaddress import IPv4Address, IPv4Network
 from itertools import pairwise
 
-from warren.model.catalogs import Catalog, ExportedService
+from warren.model.catalogs import EXPORT_PORTS_MAX, EXPORT_RANGES_MAX, Catalog, ExportedService
 from warren.model.clusters import ClusterSpec
 from warren.model.constraints import (
     DNS_LABEL,
@@ -156,6 +156,8 @@ def _check_services(services: tuple[ExportedService, ...]) -> None:
     for service in services:
         path = f"services.{service.name}.ports"
         ports = sorted(service.ports, key=lambda port: (port.protocol.value, port.first))
+        _at_most(path, ports, EXPORT_PORTS_MAX)
+        _at_most(f"{path} (ranges)", [p for p in ports if p.first != p.last], EXPORT_RANGES_MAX)
         for port in ports:
             if not 1 <= port.first <= port.last <= 65535:
                 raise InvalidInput(f"{port.first}-{port.last} is not a range of ports", path=path)

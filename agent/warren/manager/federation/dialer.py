@@ -90,9 +90,8 @@ class Dialer:
             if end in _PROBLEMS:
                 session.report(_PROBLEMS[end](session.name))
             is_stable = time.monotonic() - started > STABLE_AFTER.total_seconds()
-            is_new = end is not last and end in _BACKOFFS
-            failures = 1 if is_new or (is_stable and end is _End.CLOSED) else failures + 1
-            last = end if end in _BACKOFFS or is_stable else last
+            is_fresh = end is not last or (is_stable and end is _End.CLOSED)
+            failures, last = 1 if is_fresh else failures + 1, end
             delay = replace(_BACKOFFS.get(end, _RECONNECT), failures=failures).length
             with suppress(TimeoutError):
                 async with asyncio.timeout(delay.total_seconds() * random.uniform(0.5, 1)):
@@ -131,7 +130,7 @@ class Dialer:
             if leader:
                 ends.add(_End.CLOSED)
                 end, _ = await self._attempt(leader)
-            if end in (_End.CLOSED, _End.PAUSED, _End.REFUSED) or self._session.peering.spec.paused:
+            if end in (_End.CLOSED, _End.PAUSED, _End.REFUSED):
                 return end
             ends.add(end)
         # One address may have passed to a host of another cluster, so all must agree.
@@ -139,6 +138,9 @@ class Dialer:
 
     async def _attempt(self, address: str) -> tuple[_End, str]:
         """Holds a stream to one manager. Returns how it ended, and the leader that it named."""
+        await self._session.connections.spend(0)
+        if self._session.peering.spec.paused:
+            return _End.CLOSED, ""
         pems = self._credential.ca_certificates, self._credential.key, self._credential.certificate
         tls = grpc.ssl_channel_credentials(*(pem.encode() for pem in pems))
         async with channels.for_peer(address, tls) as channel:

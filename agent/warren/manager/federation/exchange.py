@@ -73,16 +73,20 @@ class CatalogExchange:
     ) -> None:
         """Serves the stream of a dialer, in place of any that it already has."""
         await redirects.require_leadership(self._context, stream)
-        peering = authorization.peering_of(caller, self._context.store.state)
-        peer = self._peers.get(peering.spec.name)
-        if peer is None or peer.session.peering.access_id != peering.access_id:
-            raise Unavailable("the leader is not ready for this peering yet; try again")
-        accepted = self._new_stream(peer)
+        await self._peer_of(caller).session.connections.spend(0)
+        accepted = self._new_stream(self._peer_of(caller))
         try:
             await stream.send_initial_metadata(((status.SESSION_KEY, "open"),))
             await accepted.run(aiter(requests), stream.write)
         finally:
             accepted.end()
+
+    def _peer_of(self, caller: ApiCaller) -> _Peer:
+        peering = authorization.peering_of(caller, self._context.store.state)
+        peer = self._peers.get(peering.spec.name)
+        if peer is None or peer.session.peering.access_id != peering.access_id:
+            raise Unavailable("the leader is not ready for this peering yet; try again")
+        return peer
 
     async def _wait_current_peerings(self) -> None:
         """Waits for a peering, and for the entries of earlier terms. Catalogs must not go back."""

@@ -33,6 +33,7 @@ SILENCE_GRACE = timedelta(seconds=10)
 """The time without a stream before that is stored. A change of leader is over by then."""
 WRITES_BURST, WRITES_PER_SECOND = 30, 2
 MESSAGES_BURST, MESSAGES_PER_SECOND = 500, 50
+CONNECTIONS_BURST, CONNECTIONS_PER_SECOND = 50, 2
 
 
 class PeerSession:
@@ -48,6 +49,7 @@ class PeerSession:
         self.changes = Watch(None)
         """Fires when one of the attributes above changes."""
         self.messages = Throttle(burst=MESSAGES_BURST, per_second=MESSAGES_PER_SECOND)
+        self.connections = Throttle(burst=CONNECTIONS_BURST, per_second=CONNECTIONS_PER_SECOND)
         self._context = context
         self._writes = Throttle(burst=WRITES_BURST, per_second=WRITES_PER_SECOND)
         self._news = Watch(None)

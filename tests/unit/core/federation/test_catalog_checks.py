@@ -73,6 +73,8 @@ def test_a_valid_catalog_passes_also_when_it_is_already_stored() -> None:
         (ports((81, 80)), "81-80 is not a range"),
         (ports((80, 65536)), "is not a range"),
         (ports((85, 85), (80, 90)), "85 is listed twice"),
+        (ports(*((n, n) for n in range(1, 1002))), "the limit is 1000"),
+        (ports(*((n, n + 1) for n in range(1, 131, 2))), "the limit is 64"),
         ({"files": (FILE, FILE)}, "secret db is listed twice"),
         ({"files": (replace(FILE, revision=""),)}, "files.revision"),
         ({"links": (replace(LINK, block="10.94.0.0/16"),)}, "not a /24"),

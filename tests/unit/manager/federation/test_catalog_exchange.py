@@ -12,6 +12,7 @@ from warren.client.connection import Connection
 from warren.core.federation import credentials, stream_problems
 from warren.manager.context import cluster_of
 from warren.model.catalogs import ExportedPort, ExportedService
+from warren.model.rollouts import UpdatePolicy
 from warren.model.services import Port, Protocol, ServiceSpec
 from warren.state.cluster import ClusterState
 from warren.state.commands import PutPeeringSpec, RemovePeering, SetDialerCredential
@@ -75,13 +76,14 @@ def test_an_export_reaches_the_peer(peered: Pair) -> None:
 
 def test_a_rollout_writes_nothing_to_the_log_of_the_peer(peered: Pair) -> None:
     west, east = peered
-    west.put(replace(WEB, replicas=2))
+    web = replace(WEB, replicas=2, update=UpdatePolicy(monitor=timedelta()))
+    west.put(web)
     east.wait_until(is_ready)
     index = east.state.index
 
-    west.put(replace(WEB, replicas=2, image="web:2"))
+    west.put(replace(web, image="web:2"))
     west.wait_until(lambda state: all(t.revision == 2 for t in state.tasks.values() if t.wanted))
-    west.put(replace(WEB, replicas=2, image="web:2", export_to=()))
+    west.put(replace(web, image="web:2", export_to=()))
     east.wait_until(lambda state: not state.peerings["west"].catalog.services)
 
     assert east.state.index == index + 1
