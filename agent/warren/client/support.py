@@ -19,7 +19,7 @@ from typing import Any
 
 import warren
 from warren import config
-from warren.client import daemon_pages, peering_reports, redaction, reports
+from warren.client import daemon_pages, import_reports, peering_reports, redaction, reports
 from warren.client.client import Client
 from warren.model.errors import AlreadyExists, FailedPrecondition, WarrenError
 
@@ -148,6 +148,13 @@ PARTS = (
         make=lambda source: [
             peering_reports.peering(v) for v in source.client.list_peerings(stale=True)
         ],
+    ),
+    Part(
+        name="cluster/imports.json",
+        about="services that are imported from peered clusters",
+        make=lambda source: list(
+            map(import_reports.report, source.client.list_imports(stale=True))
+        ),
     ),
     Part(
         name="cluster/secrets.json",
