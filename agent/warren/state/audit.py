@@ -50,9 +50,9 @@ _ACTIONS: Mapping[type, tuple[str, str, str]] = {
     c.TakeLease: ("taken", "lease", "lease.name"),
     c.ReleaseLease: ("released", "lease", "claim.name"),
     c.PutCertificate: ("ordered", "certificate", "certificate.secret"),
-    c.PutInvitation: ("created an invitation for", "peering", "spec.name"),
-    c.RedeemInvitation: ("redeemed the invitation for", "peering", "name"),
-    c.AcceptInvitation: ("accepted an invitation for", "peering", "name"),
+    c.PutInvitation: ("invited", "peering", "spec.name"),
+    c.RedeemInvitation: ("redeemed", "peering", "name"),
+    c.AcceptInvitation: ("accepted", "peering", "name"),
     c.RemovePeering: ("removed", "peering", "name"),
     c.BeginStoreMove: ("requested a move to", "store", "engine.value"),
 }

@@ -31,7 +31,7 @@ def test_each_row_matches_the_schema(method: Method) -> None:
 
 def test_only_joining_needs_no_certificate() -> None:
     open_to_all = [m.name for m in methods.METHODS if m.callers == methods.ANYONE]
-    assert open_to_all == ["Join", "GetJoinKey"]
+    assert open_to_all == ["Join", "GetJoinKey", "RedeemInvitation"]
 
 
 def test_a_viewer_changes_nothing_and_a_backup_reads_no_more_than_it_needs() -> None:

@@ -163,6 +163,13 @@ def _route_names() -> list[str]:
         return [view.spec.name or view.id for view in client.list_routes()]
 
 
+def _peering_names() -> list[str]:
+    from warren.client import connect
+
+    with connect(timeout=1.0) as client:
+        return [view.spec.name for view in client.list_peerings()]
+
+
 def _standalone_route_names() -> list[str]:
     from warren.client import connect
 
@@ -216,6 +223,7 @@ _NAMES: dict[str, Callable[[], list[str]]] = {
     "route": _route_names,
     "route_name": _standalone_route_names,
     "import_name": _import_names,
+    "peering": _peering_names,
     "config_name": _config_names,
     "access": _user_names,
     "context": _context_names,

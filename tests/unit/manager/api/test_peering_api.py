@@ -108,13 +108,13 @@ def test_every_step_is_audited(both: Clusters) -> None:
 
     both.acceptor.wait_until(lambda _: True)
     assert audited(both.acceptor) == [
-        ("root", "created an invitation for peering east"),
-        ("peer east", "redeemed the invitation for peering east"),
+        ("root", "invited peering east"),
+        ("peer east", "redeemed peering east"),
         ("root", "paused peering east"),
         ("root", "resumed peering east"),
         ("root", "removed peering east"),
     ]
-    assert audited(both.dialer) == [("root", "accepted an invitation for peering west")]
+    assert audited(both.dialer) == [("root", "accepted peering west")]
 
 
 def test_dry_runs_change_nothing_and_their_token_is_worthless(both: Clusters) -> None:
