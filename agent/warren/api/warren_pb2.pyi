@@ -10878,6 +10878,7 @@ class ServiceView(_message.Message):
     NODE_NAMES_FIELD_NUMBER: _builtins.int
     ROLLOUT_FIELD_NUMBER: _builtins.int
     AUTOSCALE_FIELD_NUMBER: _builtins.int
+    FAILS_OVER_TO_FIELD_NUMBER: _builtins.int
     @_builtins.property
     def service(self) -> Global___Service: ...
     @_builtins.property
@@ -10890,6 +10891,8 @@ class ServiceView(_message.Message):
     def rollout(self) -> Global___RolloutView: ...
     @_builtins.property
     def autoscale(self) -> Global___AutoscaleStatus: ...
+    @_builtins.property
+    def fails_over_to(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -10899,10 +10902,11 @@ class ServiceView(_message.Message):
         node_names: _abc.Iterable[_builtins.str] | None = ...,
         rollout: Global___RolloutView | None = ...,
         autoscale: Global___AutoscaleStatus | None = ...,
+        fails_over_to: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_autoscale", b"_autoscale", "_rollout", b"_rollout", "autoscale", b"autoscale", "rollout", b"rollout", "service", b"service", "status", b"status"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_autoscale", b"_autoscale", "_rollout", b"_rollout", "autoscale", b"autoscale", "node_names", b"node_names", "rollout", b"rollout", "service", b"service", "status", b"status", "tasks", b"tasks"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_autoscale", b"_autoscale", "_rollout", b"_rollout", "autoscale", b"autoscale", "fails_over_to", b"fails_over_to", "node_names", b"node_names", "rollout", b"rollout", "service", b"service", "status", b"status", "tasks", b"tasks"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__autoscale: _TypeAlias = _typing.Literal["autoscale"]  # noqa: Y015
     _WhichOneofArgType__autoscale: _TypeAlias = _typing.Literal["_autoscale", b"_autoscale"]  # noqa: Y015

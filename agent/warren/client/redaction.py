@@ -58,7 +58,8 @@ identity_lifetime identity_warnings
 border border_port link_network
 autoscale cpu_percent from_replicas last_step max memory_percent metrics min problem recommended
 requests_per_second scale_down_window scale_up_window to_replicas tolerance
-export_to from has_local_service heard_at local_tasks peer_percent peering served_by share sources
+export_to fails_over_to from has_local_service heard_at local_tasks peer_percent peering served_by
+share sources
 """
 SHOWN = frozenset(_SHOWN.split())
 """The allowlist of keys whose values are shown. Nested keys are checked again."""

@@ -60,6 +60,7 @@ def service(view: ServiceView) -> dict[str, Any]:
         "removing": view.service.removing,
         "owner": stacks.owner_of(view),
         "vip": view.service.vip,
+        **({"fails_over_to": list(view.fails_over_to)} if view.fails_over_to else {}),
         "status": {
             "desired": status.desired,
             "running": status.running,

@@ -44,6 +44,7 @@ def service_view(
         tasks=tuple(_task_view(task) for task in tasks),
         node_names=tuple(names.node_name(state, task) for task in tasks),
         rollout=_rollout(state, service, tasks, now),
+        fails_over_to=_failover_peers(state, name),
     )
 
 
@@ -54,6 +55,7 @@ def service_summary(state: ClusterState, name: str, behind: Collection[Node] = (
     return ServiceView(
         service=redaction.redact_service(latest),
         status=service_status(state, service, state.tasks_of(name), behind),
+        fails_over_to=_failover_peers(state, name),
     )
 
 
@@ -67,6 +69,10 @@ def with_policy_warnings(view: ServiceView, nodes: Iterable[Node]) -> ServiceVie
         return view
     status = replace(view.status, warnings=(*view.status.warnings, *warnings))
     return replace(view, status=status)
+
+
+def _failover_peers(state: ClusterState, name: str) -> tuple[str, ...]:
+    return state.imports[name].spec.from_ if name in state.imports else ()
 
 
 def _rollout(

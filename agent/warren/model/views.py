@@ -200,6 +200,8 @@ class ServiceView:
     """The latest rollout, even if it has finished."""
     autoscale: AutoscaleStatus | None = None
     """The latest evaluation of an autoscaled service. Only the leader has one."""
+    fails_over_to: tuple[str, ...] = ()
+    """The peers of the import that has the service's name, in order of preference."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -79,7 +79,8 @@ class ClusterState(Cached):
         """Returns the service with this name, or raises NotFound."""
         service = self.services.get(name)
         if service is None:
-            raise NotFound(f"there is no service {name}")
+            hint = ", only an import (see warren import ls)" if name in self.imports else ""
+            raise NotFound(f"there is no service {name}{hint}")
         return service
 
     def tasks_of(self, service: str) -> tuple[Task, ...]:

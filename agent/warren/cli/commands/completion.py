@@ -224,6 +224,8 @@ _NAMES: dict[str, Callable[[], list[str]]] = {
     "route_name": _standalone_route_names,
     "import_name": _import_names,
     "peering": _peering_names,
+    "from_peering": _peering_names,
+    "export_to": _peering_names,
     "config_name": _config_names,
     "access": _user_names,
     "context": _context_names,

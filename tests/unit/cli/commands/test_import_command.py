@@ -75,6 +75,16 @@ def test_export_to_changes_in_place(warren: Run, manager: InMemoryManager) -> No
     assert manager.state.services["web"].spec.export_to == ()
 
 
+def test_service_inspect_mentions_the_import(warren: Run) -> None:
+    warren("import", "create", "web", "--from", "west")
+    only_imported = warren("service", "inspect", "web")
+    warren("service", "create", "web", "web:1", "-d", "-p", "80")
+    shared = warren("service", "inspect", "web", "-o", "json")
+
+    assert "no service web, only an import (see warren import ls)" in only_imported.err
+    assert json.loads(shared.out)["fails_over_to"] == ["west"]
+
+
 def test_apply_declares_resets_and_prunes_imports(
     warren: Run, manager: InMemoryManager, tmp_path: Path
 ) -> None:
