@@ -4,6 +4,7 @@ import queue
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from dataclasses import replace
+from datetime import timedelta
 
 import grpc
 import pytest
@@ -121,6 +122,17 @@ def test_unknown_messages_are_ignored_and_malformed_ones_end_the_stream(
     assert (response.id, response.value, bool(response.error)) == (1, b"", True)
     assert dialer.receive("paused") is None
     assert manager.state.peerings["east"].catalog == GOOD
+
+
+def test_a_peer_that_hangs_loses_its_stream(
+    manager: InMemoryManager, connect: Callable[[], ScriptedDialer], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    dialer = connect()
+    monkeypatch.setattr("warren.manager.federation.stream.SILENCE_TIMEOUT", timedelta())
+
+    dialer.send(heartbeat=warren_pb2.PeerHeartbeat())
+
+    assert (dialer.receive("paused"), manager.contact("east").connected) == (None, False)
 
 
 def test_a_second_stream_replaces_the_first(
