@@ -6,7 +6,7 @@ nobody in.
 
 from collections.abc import Sequence
 
-from warren.model.catalogs import EXPORT_PORTS_MAX, EXPORT_RANGES_MAX
+from warren.model.catalogs import EXPORT_PORTS_MAX
 from warren.model.errors import FailedPrecondition, InvalidInput
 from warren.model.services import ServiceSpec
 from warren.state import imports
@@ -21,13 +21,9 @@ def check(spec: ServiceSpec, state: ClusterState) -> None:
     check_peers(spec.export_to, path)
     if spec.export_to and spec.is_job:
         raise InvalidInput("is not valid for a job, which accepts no connections", path=path)
-    ranges = sum(port.count > 1 for port in spec.ports)
-    if spec.export_to and (len(spec.ports) > EXPORT_PORTS_MAX or ranges > EXPORT_RANGES_MAX):
-        raise InvalidInput(
-            f"an exported service may list at most {EXPORT_PORTS_MAX} ports, of which "
-            f"{EXPORT_RANGES_MAX} may be ranges; use fewer and wider ranges, or open_ports",
-            path=path,
-        )
+    if spec.export_to and len(spec.ports) > EXPORT_PORTS_MAX:
+        message = f"an exported service may list at most {EXPORT_PORTS_MAX} ports; use ranges"
+        raise InvalidInput(message, path=path)
     if spec.export_to and not spec.ports and not spec.open_ports:
         raise InvalidInput("requires ports or open_ports, which the peer connects to", path=path)
     if conflict := imports.service_conflict(state, spec):

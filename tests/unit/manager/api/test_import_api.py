@@ -89,9 +89,9 @@ async def test_a_dry_run_answers_from_the_stored_catalog_as_the_real_run_does() 
         ("services: {a: {image: a, export_to: w}}", "a.export_to: requires ports or open_ports"),
         pytest.param(
             "services: {a: {image: a, export_to: w, ports: "
-            f"{[{'target': n, 'target_end': n + 1} for n in range(1, 131, 2)]}}}}}",
-            "a.export_to: an exported service may list at most 1000 ports, of which 64",
-            id="65 ranges",
+            f"{[{'target': n} for n in range(1, 1002)]}}}}}",
+            "a.export_to: an exported service may list at most 1000 ports",
+            id="1001 ports",
         ),
         ("services: {a: {image: a, mode: job, export_to: w}}", "a.export_to: is not valid for"),
         (f"services: {{a: {{{WEB}, export_to: [w, w]}}}}", "a.export_to[1]: w is listed twice"),
