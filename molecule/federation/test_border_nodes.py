@@ -1,6 +1,7 @@
 """Tests removing, adding and resetting the border nodes of peered clusters."""
 
 from collections.abc import Iterator
+from typing import Any
 
 import pytest
 from support.border_traffic import (
@@ -65,6 +66,23 @@ def test_a_border_node_is_removed_and_added(peered: Sites, imports: Addresses) -
     assert [each["failed"] for each in addition.values()] == [0, 0], addition
 
 
+def test_links_follow_a_new_network_and_port(peered: Sites, imports: Addresses) -> None:
+    def change(site: Site, **settings: Any) -> None:
+        with site.client() as client:
+            client.apply_cluster(*manifest.parse_cluster(settings))
+
+    try:
+        change(peered.east, link_network="10.95.8.0/22")
+        change(peered.west, border_port=51831)
+        expected = [("10.95.8.0/24", True), ("10.95.9.0/24", True)]
+        wait(lambda: [each[:2] for each in link_states(peered.east)] == expected)
+        wait_served(imports)
+        assert peered.west.ssh("m2", "wg show warren1 listen-port") == "51831"
+    finally:
+        change(peered.east, link_network="")
+        change(peered.west, border_port=0)
+
+
 def test_reset_leaves_nothing_of_the_links(peered: Sites, imports: Addresses) -> None:
     east = peered.east
     assert east.ssh("w1", LEFTOVERS)
@@ -75,7 +93,7 @@ def test_reset_leaves_nothing_of_the_links(peered: Sites, imports: Addresses) ->
         assert "warren" not in east.ssh("w1", "nft list ruleset")
         assert east.ssh("w1", "ls /etc/systemd/system | grep warren; true") == ""
         wait(lambda: not link_states(peered.west))
-        wait(lambda: "10.94." not in east.ssh("m1", "ip route; wg show all allowed-ips"))
+        wait(lambda: not east.ssh("m1", r"(ip route; wg) | grep '10\.9[45]\.'; true"))
     finally:
         east.play("site.yml", "--limit", "w1")
 
