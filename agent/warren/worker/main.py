@@ -154,7 +154,9 @@ def _drivers(config: Config, member: NodeMembership) -> Drivers:
             find_programs=lambda: proxy_programs.find(config.runtime_dir),
         ),
         border=BorderDrivers(
-            create=lambda: _border(config), has_key=config.border_key_path.exists()
+            create=lambda: _border(config),
+            has_key=config.border_key_path.exists(),
+            mesh_interface=config.mesh_interface,
         ),
         files=HostTaskFiles(config.run_dir, config.state_dir),
         mounts=MountDrivers(

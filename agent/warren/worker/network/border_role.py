@@ -6,8 +6,10 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from warren.model.assignments import Assignment
-from warren.model.links import BorderReport
+from warren.model.errors import DriverError
+from warren.model.links import BORDER_INTERFACE, BorderReport
 from warren.worker.conditions import Check
+from warren.worker.sync_loop import SyncLoop
 
 if TYPE_CHECKING:
     from warren.drivers.border.protocol import Border
@@ -21,6 +23,7 @@ class BorderDrivers:
     create: "Callable[[], Border]"
     has_key: bool = False
     """True if the host was a border node when the last agent stopped, and may still have links."""
+    mesh_interface: str = ""
 
 
 class BorderRole:
@@ -34,11 +37,18 @@ class BorderRole:
         self._checked = checked
         self._controller: BorderController | None = None
         self._created = asyncio.Event()
+        is_taken = drivers is not None and drivers.mesh_interface == BORDER_INTERFACE
+        self._refusal = SyncLoop("links", _refuse, checked=checked) if is_taken else None
+        """The loop that reports an error in place of a driver that would take over the mesh."""
 
     def assign(self, assignment: Assignment, *, stale: bool = False) -> None:
         """Sets the desired links. A `stale` assignment is from disk, and removes nothing."""
         drivers = self._drivers
         if drivers is None or (stale and assignment.border is None):
+            return
+        if self._refusal is not None:
+            if assignment.border is not None:
+                self._refusal.set_desired(BORDER_INTERFACE)
             return
         if self._controller is None:
             if assignment.border is None and not drivers.has_key:
@@ -53,6 +63,15 @@ class BorderRole:
 
     async def run(self) -> None:
         """Runs the controller, once there is one, until canceled."""
+        if self._refusal is not None:
+            await self._refusal.run()
         await self._created.wait()
         assert self._controller is not None, "the event is set after the controller is created"
         await self._controller.run()
+
+
+async def _refuse(interface: str) -> None:
+    raise DriverError(
+        f"links need the interface name {interface}, which the mesh uses on this host; change "
+        "warren_wireguard_interface, or choose another border node"
+    )
