@@ -1,0 +1,71 @@
+"""Tests a failover to this cluster from a second one, for which m2 becomes a border node.
+
+The second cluster is one host behind NAT, with the portable runtime and an old nft.
+molecule/federation has the other tests of peered clusters.
+"""
+
+from collections.abc import Iterator
+from contextlib import suppress
+
+import pytest
+from conftest import FLEET, REGISTRY, get, run, wait_until
+from support import service_mesh
+from support.sites import Site
+from warren.client.client import Client
+from warren.model import manifest
+from warren.model.errors import NotFound
+
+BORDER = "m2"
+FAR = Site(
+    name="far",
+    subnet="10.50.0",
+    release="foreign",
+    managers=("m1",),
+    border_nodes=("m1",),
+    behind_nat=FLEET,
+)
+
+
+@pytest.fixture
+def far(client: Client, monkeypatch: pytest.MonkeyPatch) -> Iterator[Client]:
+    """Yields a client of the second cluster, which is peered with the first."""
+    monkeypatch.setenv("WARREN_CONTEXT", FAR.name)
+    try:
+        registries = [{"host": REGISTRY, "insecure": True}]
+        FAR.create_hosts(
+            FAR.variables | {"warren_containerd_registries": registries, "warren_ingress": False}
+        )
+        FAR.play("site.yml")
+        run("warren", "--context", FLEET, "node", "update", BORDER, "--border")
+        FAR.play("peering.yml", warren_peering_acceptor=FLEET, warren_peering_dialer=FAR.name)
+        with FAR.client() as connected:
+            yield connected
+    finally:
+        FAR.fleet("down")
+        with suppress(NotFound):
+            client.delete_peering(FAR.name)
+        run("warren", "--context", FLEET, "node", "update", BORDER, "--no-border")
+
+
+def test_a_published_port_fails_over_to_the_peer_and_back(client: Client, far: Client) -> None:
+    service = {"name": "shared", "ports": [{"target": 8080}], "update": {"monitor": "0s"}}
+    exported = service | {
+        "image": f"{REGISTRY}/hello:2",
+        "placement": service_mesh.on_node(BORDER),
+        "export_to": [FAR.name],
+    }
+    local = service | {
+        "image": f"{REGISTRY}/hello:1",
+        "ports": [{"target": 8080, "published": 8080}],
+        "health": {"http": {"path": "/healthz"}, "interval": "1s"},
+    }
+
+    with service_mesh.deployed(client, exported):
+        far.apply_import(*manifest.parse_import({"name": "shared", "from": FLEET}))
+        wait_until(lambda: far.get_import("shared").peering == FLEET, seconds=60)
+        answers = []
+        for replicas in 1, 0, 1:
+            service_mesh.deploy(far, local | {"replicas": replicas})
+            answers.append(get(FAR.address("m1")).split()[-1])
+
+    assert answers == ["1", "2", "1"]
