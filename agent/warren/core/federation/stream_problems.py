@@ -3,6 +3,9 @@
 Each change is a log entry, so a text never depends on the attempt or on the manager that answered.
 """
 
+from warren.model.peerings import Peering
+from warren.model.pem import certificates_in
+
 TEXT_CHARACTERS_MAX = 200
 _REFUSED = "refused by "
 _UNTRUSTED = "cannot authenticate with "
@@ -48,13 +51,18 @@ def dropped_by_peer(name: str, reason: str) -> str:
     return f"{name} has dropped this cluster's catalog: {printable(reason)}"
 
 
-def while_silent(name: str, last: str, managers: tuple[str, ...]) -> str:
-    """Returns the problem of a peer without a stream. `managers` are those that a dialer tries.
+def while_silent(peering: Peering, last: str) -> str:
+    """Returns the problem of a peer without a stream, whose problem has been `last`.
 
     A known reason why there is no stream stands until there is one again.
     """
+    name, credential = peering.spec.name, peering.credential
     if last == paused(name) or last.startswith((_REFUSED, _UNTRUSTED)):
         return last
-    if managers:
-        return f"cannot reach the managers of {name} at {', '.join(managers)}"
-    return f"{name} is not connected to this cluster's managers"
+    if credential is None:
+        return f"{name} is not connected to this cluster's managers"
+    problem = f"cannot reach the managers of {name} at {', '.join(credential.managers)}"
+    if len(certificates_in(credential.ca_certificates)) > 1:
+        # A manager that rejects a certificate only closes the connection.
+        return f"{problem}; if they have finished their CA rotation since, accept a new invitation"
+    return problem

@@ -53,6 +53,8 @@ class _End(Enum):
     CLOSED = auto()
 
 
+_ANSWERS = (_End.CLOSED, _End.PAUSED, _End.REFUSED)
+"""The ends after which no other manager is tried."""
 _RECONNECT = Backoff(first=timedelta(milliseconds=200), longest=timedelta(seconds=15), growth=1.5)
 _RARELY = Backoff(first=timedelta(seconds=1), longest=timedelta(minutes=5))
 _BACKOFFS = {
@@ -122,17 +124,21 @@ class Dialer:
         if certificates.valid_until(self._credential.certificate) <= self._context.now():
             self._session.report(stream_problems.expired(self._session.name))
             return _End.UNREACHABLE
-        managers, ends = self._credential.managers, set()
+        managers, ends, unlisted = self._credential.managers, set(), ""
         for _ in managers:
             # A stream usually breaks because its manager is gone, so the next one is tried first.
             address, self._first = managers[self._first % len(managers)], self._first + 1
             end, leader = await self._attempt(address)
-            if leader:
-                ends.add(_End.CLOSED)
-                end, _ = await self._attempt(leader)
-            if end in (_End.CLOSED, _End.PAUSED, _End.REFUSED):
-                return end
             ends.add(end)
+            if leader in managers:
+                end, _ = await self._attempt(leader)
+            elif leader:
+                unlisted = leader
+            if end in _ANSWERS:
+                return end
+        # This leader is new, or behind port forwarding, where its own address would time out.
+        if unlisted and (end := (await self._attempt(unlisted))[0]) in _ANSWERS:
+            return end
         # One address may have passed to a host of another cluster, so all must agree.
         return ends.pop() if len(ends) == 1 else _End.UNREACHABLE
 

@@ -145,8 +145,7 @@ class PeerSession:
         left = self._silent_since + SILENCE_GRACE.total_seconds() - time.monotonic()
         if left > 0:
             return left
-        managers = peering.credential.managers if peering.credential is not None else ()
-        self._problem = stream_problems.while_silent(self.name, self._problem, managers)
+        self._problem = stream_problems.while_silent(peering, self._problem)
         return None
 
     def _commands(self, peering: Peering) -> list[Command]:

@@ -4,11 +4,13 @@ from warren.core.federation import credentials, stream_problems
 from warren.model.catalogs import Catalog
 from warren.model.peerings import DialerCredential
 from warren.model.services import Secret
+from warren.testing.federation_builders import a_peering
 
 OLD, NEW = (f"-----BEGIN CERTIFICATE-----\n{x}\n-----END CERTIFICATE-----\n" for x in "AB")
 CREDENTIAL = DialerCredential(
     managers=("a:1", "given:1"), ca_certificates=OLD, certificate="", key=Secret("")
 )
+WEST = replace(a_peering(), credential=CREDENTIAL)
 BEFORE = Catalog(cluster_id="c2", managers=("a:1",), ca_certificates=OLD)
 
 
@@ -42,6 +44,12 @@ def test_silence_does_not_replace_a_known_reason() -> None:
     known = [each("west") for each in (stream_problems.refused, stream_problems.paused)]
     dropped = stream_problems.dropped("west", "it is malformed")
 
-    found = [stream_problems.while_silent("west", each, ("a:1",)) for each in (*known, dropped)]
+    found = [stream_problems.while_silent(WEST, each) for each in (*known, dropped)]
 
-    assert found == [*known, "cannot reach the managers of west at a:1"]
+    assert found == [*known, "cannot reach the managers of west at a:1, given:1"]
+
+
+def test_silence_during_a_ca_rotation_names_the_likely_remedy() -> None:
+    rotating = replace(WEST, credential=replace(CREDENTIAL, ca_certificates=OLD + NEW))
+
+    assert stream_problems.while_silent(rotating, "").endswith("accept a new invitation")
