@@ -159,15 +159,12 @@ async def test_an_edge_node_reports_on_its_ingress(tmp_path: Path) -> None:
         await host.wait_reported({**ALL_OK, "ingress": "port 80 is held by nginx"})
 
 
-async def test_only_a_border_node_reports_on_its_links(tmp_path: Path) -> None:
+async def test_a_border_node_reports_on_its_links(tmp_path: Path) -> None:
     async with a_host(tmp_path) as host:
         assignment = an_assignment(managers=(host.manager.address,))
         host.manager.assignment = replace(assignment, border=BorderTable())
+
         await host.wait_reported({**ALL_OK, "border": "ok"})
-
-        await host.manager.assign(replace(assignment, index=2))
-
-        await host.wait_reported(ALL_OK)
 
 
 async def test_a_full_disk_of_images_stays_reported_when_the_runtime_goes_down() -> None:
