@@ -3,6 +3,7 @@
 import re
 import time
 from collections.abc import Iterator
+from typing import Any
 
 import pytest
 import yaml
@@ -102,14 +103,12 @@ def test_a_plan_says_that_the_peer_imports_a_service(peered: Sites) -> None:
 def test_drift_is_reported_and_pruning_moves_a_service_to_the_peer(peered: Sites) -> None:
     east, address = peered.east, vip(peered.east, "web")
     source = east.directory / "imports.yml"
-    imports = {"web": {"from": "west"}}
-    source.write_text(yaml.safe_dump({"services": {"shop": {}}, "imports": imports}))
+    declared: dict[str, Any] = {"services": {"shop": {}}, "imports": {"web": {"from": "west"}}}
+    source.write_text(yaml.safe_dump(declared))
     east.run_module("warren_import", name="web", share=10, wait=True, **{"from": "west,south"})
 
     drift = east.refusal("drift.yml", drift_src=str(source), drift_owner=OWNER)
-    pruned = east.play(
-        "deploy-service.yml", deploy_src=str(source), deploy_owner=OWNER, deploy_prune=True
-    )
+    pruned = east.play("deploy-service.yml", deploy_owner=OWNER, deploy_prune=True, **declared)
     wait_answer(east, "web")
 
     assert "drift detected in import web, service web, import billing" in drift
