@@ -27,6 +27,11 @@ _BATCH_SIZE = 500
 exceeds one netlink message, and the kernel then fails with `File exists` or `No buffer space
 available`.
 """
+_EXPORT_CHAINS = (
+    ("exports", "nat hook prerouting priority -100", "virtual"),
+    ("export_refusals", "filter hook forward priority 0", "unserved"),
+)
+"""The name, hook and target of the chains that only a host with links has."""
 
 
 class Layout(Protocol):
@@ -59,12 +64,12 @@ class Rules:
 
 def rules(config: BalancerConfig, layout: Layout) -> Rules:
     """Renders the rules for the layout and the fixed part of the configuration."""
-    chains = _network_chains(fixed_part(config))
+    chains = _task_chains(config, (config.task_network,))
     text = _TABLE.format(
         declarations=layout.declarations(),
         vips=config.vip_network,
         **{name: "\n".join(f"    {rule}" for rule in each) for name, each in chains.items()},
-        others=_other_addresses(config),
+        others=", ".join(("127.0.0.0/8", "169.254.0.0/16", *filter(None, (config.gateway,)))),
     )
     contents = f"contents_{hashlib.sha256(text.encode()).hexdigest()[:16]}"
     return Rules(f"{text}add set {TABLE} {contents} {{ type ipv6_addr; }}\n", contents)
@@ -80,10 +85,10 @@ def network_rules(config: BalancerConfig) -> str:
 
     The chains stay attached to their hooks, so every packet sees either the old or the new rules.
     """
-    return "".join(
+    return _export_rules(config) + "".join(
         f"flush chain {TABLE} {name}\n"
         + "".join(f"add rule {TABLE} {name} {rule}\n" for rule in each)
-        for name, each in _network_chains(config).items()
+        for name, each in _task_chains(config, config.task_networks).items()
     )
 
 
@@ -148,8 +153,21 @@ def export_match(config: BalancerConfig) -> str:
     return f'iifname "{BORDER_INTERFACE}" ip daddr {network}' if network else ""
 
 
-def _network_chains(config: BalancerConfig) -> dict[str, tuple[str, ...]]:
-    """Returns the rules of the chains that depend on the task networks or the export network.
+def _export_rules(config: BalancerConfig) -> str:
+    """Renders commands that add the chains for exports, or delete them if there are no links."""
+    match, commands = export_match(config), []
+    for name, hook, target in _EXPORT_CHAINS:
+        chain = f"{TABLE} {name}"
+        commands += [
+            f"add chain {chain} {{ type {hook}; }}" if match else f"add chain {chain}",
+            f"flush chain {chain}",
+            f"add rule {chain} {match} goto {target}" if match else f"delete chain {chain}",
+        ]
+    return "".join(f"{command}\n" for command in commands)
+
+
+def _task_chains(config: BalancerConfig, networks: tuple[str, ...]) -> dict[str, tuple[str, ...]]:
+    """Returns the rules of the chains that depend on the task networks.
 
     The following traffic is masqueraded:
     - from a task to itself;
@@ -158,8 +176,6 @@ def _network_chains(config: BalancerConfig) -> dict[str, tuple[str, ...]]:
     - from tasks to external networks.
     """
     mesh, vips = f'"{config.mesh_interface}"', config.vip_network
-    networks = config.task_networks
-    virtual = (f"ip daddr {vips}", *filter(None, [export_match(config)]))
     not_from_task = " ".join(f"ip saddr != {network}" for network in networks)
     not_to_task = " ".join(f"ip daddr != {network}" for network in networks)
     masqueraded = (
@@ -170,22 +186,11 @@ def _network_chains(config: BalancerConfig) -> dict[str, tuple[str, ...]]:
     )
     clamped = (f"oifname {mesh}", *(f"ip daddr {network}" for network in networks))
     return {
-        "prerouting": (
-            *(f"{match} goto virtual" for match in virtual),
-            f"ip daddr {{ {_other_addresses(config)} }} return",
-            "fib daddr type local goto published",
-        ),
-        "forward_refusals": tuple(f"{match} goto unserved" for match in virtual),
         "postrouting": tuple(f"{match} masquerade fully-random" for match in masqueraded),
         "forward": tuple(
             f"{match} tcp flags syn tcp option maxseg size set rt mtu" for match in clamped
         ),
     }
-
-
-def _other_addresses(config: BalancerConfig) -> str:
-    """Returns the host's addresses on which no port is published."""
-    return ", ".join(("127.0.0.0/8", "169.254.0.0/16", *filter(None, (config.gateway,))))
 
 
 def _elements(statement: str, elements: Iterable[str]) -> str:
@@ -240,7 +245,9 @@ table ip warren {{
   }}
   chain prerouting {{
     type nat hook prerouting priority dstnat; policy accept;
-{prerouting}
+    ip daddr {vips} goto virtual
+    ip daddr {{ {others} }} return
+    fib daddr type local goto published
   }}
   chain output {{
     type nat hook output priority -100; policy accept;
@@ -264,7 +271,7 @@ table ip warren {{
   }}
   chain forward_refusals {{
     type filter hook forward priority filter; policy accept;
-{forward_refusals}
+    ip daddr {vips} goto unserved
   }}
   chain unserved {{
     ip daddr . ip protocol . th dport @served drop

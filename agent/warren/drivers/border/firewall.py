@@ -23,6 +23,10 @@ from warren.model.links import BORDER_INTERFACE, BORDER_NUMBER, BorderLink, addr
 from warren.model.port_spans import format_range
 
 TABLE = "ip warren_border"
+MSS = 1176
+"""The largest TCP segment on a link. With all headers and WireGuard's padding, it fits a path with
+an MTU of 1280. Larger packets are not always fragmented: wireguard-go drops a batch of them.
+"""
 _NETLINK_NETFILTER = 12
 _NFTABLES_GROUP = 1 << 6
 """The netlink multicast group NFNLGRP_NFTABLES."""
@@ -35,7 +39,9 @@ class BorderFirewall:
     def __init__(self, command: Sequence[str] = ("nft",)) -> None:
         self._command = tuple(command)
         self._table = SetTable(TABLE, command)
-        self._rules = _RULES.format(table=TABLE, link=f'"{BORDER_INTERFACE}"')
+        self._rules = _RULES.format(
+            table=TABLE, link=f'"{BORDER_INTERFACE}"', half="255.255.255.128", mss=MSS
+        )
         self._may_lack_rules = True
         """True if the table has changed since its rules were last counted."""
 
@@ -114,7 +120,10 @@ def _contents(config: BorderConfig) -> Contents:
         "cluster": frozenset(config.cluster_networks),
         "remote": frozenset(map(_remote_half, links)),
         "open": frozenset(_remote_half(each) for each in links if each.block in config.open_blocks),
-        "halves": frozenset(f"{_remote_half(e)} . {half_of(e.block, e.role)}" for e in links),
+        "halves": frozenset(_pair(link, 0, 0) for link in links),
+        "export_addresses": frozenset(
+            _pair(link, BORDER_NUMBER, number) for link in links for number in link.exports.values()
+        ),
         "exports": frozenset(export for link in links for export in _exports(link, config)),
     }
 
@@ -123,17 +132,23 @@ def _remote_half(link: BorderLink) -> str:
     return half_of(link.block, link.role.opposite)
 
 
+def _pair(link: BorderLink, remote: int, local: int) -> str:
+    """Returns the key for the addresses with these numbers in the remote and the local half."""
+    block, role = link.block, link.role
+    return f"{address_in(block, role.opposite, remote)} . {address_in(block, role, local)}"
+
+
 def _exports(link: BorderLink, config: BorderConfig) -> Iterator[str]:
-    caller = address_in(link.block, link.role.opposite, BORDER_NUMBER)
     for service, number in link.exports.items():
-        address = address_in(link.block, link.role, number)
+        pair = _pair(link, BORDER_NUMBER, number)
         for port in config.ports.get(service, ()):
             ports = format_range(port.first, port.last)
-            yield f"{caller} . {address} . {port.protocol.value} . {ports}"
+            yield f"{pair} . {port.protocol.value} . {ports}"
 
 
 # - `prerouting` runs after conntrack (-200) and before all NAT.
-# - `from_link` accepts related ICMP errors, which path MTU discovery needs.
+# - `from_link` looks up most packets in hash sets, which is faster than in the intervals of
+#   `exports`. It accepts related ICMP errors, which path MTU discovery needs.
 # - `arriving` drops what another program's NAT rules have sent to a place outside the cluster.
 # - `translation` runs before the other tables' source NAT, of which only the first match counts.
 # - `postrouting` runs after it. It stops packets that NAT has skipped, such as invalid ones, and
@@ -157,20 +172,28 @@ table {table} {{
   }}
   set halves {{
     type ipv4_addr . ipv4_addr
-    flags interval
+  }}
+  set export_addresses {{
+    type ipv4_addr . ipv4_addr
   }}
   set exports {{
     type ipv4_addr . ipv4_addr . inet_proto . inet_service
     flags interval
   }}
   chain from_link {{
-    ip saddr . ip daddr != @halves counter name denied drop
+    ip saddr & {half} . ip daddr & {half} != @halves counter name denied drop
     ct state invalid drop
+    tcp flags syn tcp option maxseg size set {mss}
     ct direction reply accept
+    ct state established ip saddr . ip daddr @export_addresses accept
     ip saddr . ip daddr . ip protocol . th dport @exports accept
     ip protocol icmp ct state related accept
     icmp type echo-request ip daddr & 0.0.0.127 == 0.0.0.1 accept
     counter name denied drop
+  }}
+  chain to_link {{
+    ip daddr & {half} . ip saddr & {half} != @halves drop
+    tcp flags syn tcp option maxseg size set {mss}
   }}
   chain arriving {{
     ct direction original ct status dnat ip daddr != @cluster counter name denied drop
@@ -196,8 +219,6 @@ table {table} {{
   }}
   chain forward {{
     type filter hook forward priority -10; policy accept;
-    iifname {link} tcp flags syn tcp option maxseg size set rt mtu
-    oifname {link} tcp flags syn tcp option maxseg size set rt mtu
     iifname {link} goto arriving
     ct state new ip daddr @remote goto forwarded_to_link
   }}
@@ -213,8 +234,8 @@ table {table} {{
   }}
   chain postrouting {{
     type filter hook postrouting priority 110; policy accept;
-    oifname {link} ip daddr . ip saddr != @halves drop
-    oifname != {link} ip daddr @remote drop
+    oifname {link} goto to_link
+    ip daddr @remote drop
   }}
 }}
 """

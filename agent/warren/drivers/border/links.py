@@ -30,7 +30,7 @@ from warren.model.links import BORDER_INTERFACE, BORDER_NUMBER, BorderLink, Peer
 
 MTU = 1280
 """The MTU of links. Both sides must agree, and neither knows the path between the sites. With
-WireGuard's headers, packets have at most 1340 bytes over IPv4, which also fits most tunnels.
+WireGuard's headers, packets have at most 1340 bytes. Those of TCP are smaller (`firewall.MSS`).
 """
 _PING_BYTES = 64
 

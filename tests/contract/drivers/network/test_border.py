@@ -164,13 +164,14 @@ async def test_an_export_is_served_like_a_virtual_ip(sites: Sites, layout: str) 
     assert {call(east.task, "10.94.0.6", udp=udp) for udp in (False, True)} == {"refused"}
 
 
-async def test_segments_fit_the_link(sites: Sites) -> None:
+async def test_segments_fit_a_path_of_1280_bytes(sites: Sites) -> None:
     _, east = sites
 
-    with dial(east.task, IMPORT_VIP) as client:
-        hear(client)
+    for caller in east.task, east.border:
+        with dial(caller, IMPORT_VIP) as client:
+            hear(client)
 
-        assert client.getsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG) <= 1240
+            assert client.getsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG) <= 1176
 
 
 async def test_a_peer_reaches_nothing_but_its_exports(sites: Sites) -> None:
