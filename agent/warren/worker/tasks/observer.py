@@ -9,7 +9,7 @@ action the runner waits for one with a higher number.
 import asyncio
 import logging
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from datetime import timedelta
 
@@ -29,6 +29,10 @@ IDLE_INTERVAL = timedelta(seconds=5)
 IDLE_POLLS = 5
 EXIT_POLL_DELAY = timedelta(milliseconds=50)
 """The delay from an exit event to the next poll, so that one poll covers simultaneous exits."""
+EXIT_RETRY_SECONDS = (0.1, 0.2, 0.4)
+"""The intervals between further polls after an exit event, until one finds a change. containerd
+lists an exit only once it has written it to disk, and the task gets connections until then.
+"""
 BACKOFF = Backoff(first=POLL_INTERVAL, longest=timedelta(seconds=5))
 """The backoff while the runtime is unresponsive. Requests for a poll do not shorten it."""
 
@@ -60,6 +64,8 @@ class Observer:
         """True while the runtime delivers exit events."""
         self._idle_polls = 0
         """The number of consecutive unrequested polls that found no change."""
+        self._exit_retries: Iterator[float] = iter(())
+        """The remaining intervals of `EXIT_RETRY_SECONDS`."""
         self.last = RuntimeSnapshot()
         """The snapshot from the last successful poll."""
         self.last_started = 0
@@ -102,6 +108,7 @@ class Observer:
                 log.exception("cannot watch the container runtime for container exits")
             else:
                 retrying.succeeded()
+                self._exit_retries = iter(EXIT_RETRY_SECONDS)
                 self._poll_soon()
                 continue
             self._on_exit_events_lost()
@@ -134,13 +141,13 @@ class Observer:
                 continue
             self._retrying.succeeded()
             is_idle = self._has_exit_events and self._idle_polls >= IDLE_POLLS
+            interval = IDLE_INTERVAL if is_idle else POLL_INTERVAL
+            retry = next(self._exit_retries, None)
             try:
-                async with asyncio.timeout(
-                    (IDLE_INTERVAL if is_idle else POLL_INTERVAL).total_seconds()
-                ):
+                async with asyncio.timeout(retry or interval.total_seconds()):
                     await self._poll_requested.wait()
             except TimeoutError:
-                self._idle_polls += 1
+                self._idle_polls += retry is None
 
     async def _poll(self) -> bool:
         """Polls the runtime once, and returns True if it responded."""
@@ -165,7 +172,7 @@ class Observer:
         self._removed = {key: last for key, last in self._removed.items() if last >= number}
         before, self.last = self.last, RuntimeSnapshot(number=number, instances=_by_task(seen))
         if self.last.instances != before.instances:
-            self._idle_polls = 0
+            self._idle_polls, self._exit_retries = 0, iter(())
         self._notifier.notify_all()
         self._on_poll()
         return True

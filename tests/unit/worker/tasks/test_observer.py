@@ -6,6 +6,7 @@ from contextlib import asynccontextmanager
 
 import pytest
 from warren.model.errors import RuntimeUnavailable, Unsupported
+from warren.model.instances import Instance, InstanceState
 from warren.testing.fake_runtime import FakeRuntime
 from warren.worker.tasks.observer import Observer
 
@@ -18,6 +19,10 @@ class ExitEventRuntime(FakeRuntime):
     def __init__(self):
         super().__init__(now=now)
         self.told = asyncio.Queue()
+        self.listed = ()
+
+    async def instances(self):
+        return self.listed
 
     async def wait_end(self):
         if error := await self.told.get():
@@ -54,7 +59,27 @@ async def test_the_runtime_is_polled_every_second_for_a_while_after_an_exit():
     async with idle_observer(runtime) as observer:
         runtime.told.put_nowait(None)
 
-        assert [await count_polls(observer, seconds) for seconds in (0.1, 3, 60)] == [1, 3, 13]
+        assert [await count_polls(observer, seconds) for seconds in (0.1, 0.8, 3, 60)] == [
+            1,
+            3,
+            3,
+            13,
+        ]
+
+
+@in_virtual_time
+async def test_an_exit_that_the_runtime_lists_late_is_found_without_waiting_for_a_second():
+    runtime = ExitEventRuntime()
+    async with idle_observer(runtime) as observer:
+        runtime.told.put_nowait(None)
+        await asyncio.sleep(0.1)
+
+        runtime.listed = (
+            Instance(task_id="t", sandbox_id="s", attempt=0, state=InstanceState.EXITED),
+        )
+
+        assert [await count_polls(observer, seconds) for seconds in (0.1, 0.8)] == [1, 0]
+        assert set(observer.last.instances) == {"t"}
 
 
 @pytest.mark.parametrize("error", [Unsupported("tells none"), RuntimeUnavailable("is away")])
