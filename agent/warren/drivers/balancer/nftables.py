@@ -227,8 +227,11 @@ class Nftables:
     def _marker(self) -> str:
         """The digest of the table's contents, encoded as an IPv6 address for storage in a set."""
         config = self._config
-        networks = (*config.extra_task_networks, config.export_network) if config else ()
-        digest = self._digest + zlib.crc32(" ".join(filter(None, networks)).encode())
+        digest = self._digest
+        if config is not None:
+            digest += zlib.crc32(" ".join(config.extra_task_networks).encode())
+            # nft would list an address with only 32 low bits in IPv4 notation.
+            digest += zlib.crc32(config.export_network.encode()) << 96
         return str(IPv6Address(digest % 2**128))
 
     async def _contents(self, rules: Rules) -> str | None:

@@ -264,6 +264,7 @@ async def test_a_new_agent_touches_neither_the_session_nor_the_rules(sites: Site
 
 async def test_the_first_link_leaves_the_balancer_table_in_place(sites: Sites) -> None:
     west, _ = sites
+    west.balancer = Nftables(layout="chains")  # Each reload of this layout replaces the table.
     headers = []
 
     with namespaces.entered(west.border):
