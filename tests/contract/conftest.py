@@ -46,6 +46,7 @@ MULTI_PROCESS_FILES = frozenset(
         "managers_quorum",
         "managers_startup_checks",
         "keepalive",
+        "peer_managers",
         "store_moves",
     )
 )
