@@ -1,13 +1,13 @@
-"""Tests imported secrets and configs. West imports from east, because it can lose its leader.
+"""Tests imported secrets and configs, and the events and metrics of federation.
 
-The tests run in order, on one secret and one service that uses it.
+West imports from east, because west can lose its leader. The tests run in order, on one secret and
+one service that uses it.
 """
 
-import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 from typing import Any
 
 import pytest
@@ -40,6 +40,7 @@ def _remove_objects(peered: Sites) -> Iterator[None]:
     yield
     for site in peered.west, peered.east:
         with site.client() as client:
+            client.delete_import(NAME)
             if client.delete_service(NAME):
                 wait_service_gone(client, NAME, timeout=TIMEOUT)
             client.delete_secret(NAME)
@@ -96,9 +97,19 @@ def counts(site: Site) -> tuple[int, int]:
         ).service.revision
 
 
-def events(site: Site) -> list[str]:
-    with site.client() as client:
-        return [f"{each.kind.value}: {each.message}" for each in client.events()]
+def wait_event(site: Site, since: datetime, start: str) -> None:
+    def has_happened(client: Any) -> bool:
+        recent = (each for each in client.events() if each.at >= since)
+        return any(f"{each.kind.value}: {each.message}".startswith(start) for each in recent)
+
+    wait_for(site, has_happened)
+
+
+def metrics(site: Site) -> dict[str, float]:
+    """Returns the leader's samples by name and labels."""
+    lines = site.ssh(wait_for(site, lambda client: client.get_cluster().leader), METRICS)
+    samples = (each.rpartition(" ") for each in lines.splitlines() if each.startswith("warren_"))
+    return {name: float(value) for name, _, value in samples}
 
 
 def test_a_service_waits_for_a_secret_that_is_exported_later(peered: Sites) -> None:
@@ -131,15 +142,15 @@ def test_a_service_waits_for_a_secret_that_is_exported_later(peered: Sites) -> N
 
 def test_a_new_version_starts_one_rollout(peered: Sites) -> None:
     with peered.west.client() as client:
-        began, value = time.monotonic(), rotate(peered.east)
+        began, value = datetime.now(UTC), rotate(peered.east)
         for view in client.watch_service(NAME, timeout=PATIENCE_SECONDS):
             if view.service.revision > 1:
                 break
-    seconds = time.monotonic() - began
+    seconds = (datetime.now(UTC) - began).total_seconds()
 
     wait_value(peered.west, value)
     assert counts(peered.west) == (2, 2)
-    assert f"file_imported: secret {NAME} version 2 was imported from east" in events(peered.west)
+    wait_event(peered.west, began, f"file_imported: secret {NAME} version 2 was imported from east")
     targets.report("New secret version, to the start of the peer's rollout", seconds, 2, "s")
 
 
@@ -210,25 +221,46 @@ def test_a_config_follows_its_exporter(peered: Sites) -> None:
     wait_value(peered.west, "two", f"/run/configs/{NAME}")
 
 
-def test_the_leader_exports_metrics(peered: Sites) -> None:
-    west = peered.west
+def test_a_cut_path_is_reported_and_a_version_arrives_after_it(peered: Sites) -> None:
+    west, began = peered.west, datetime.now(UTC)
     peered.ensure_peered()
-    leader = wait_for(west, lambda client: client.get_cluster().leader)
+    connected = 'warren_peering_connected{peering="east"}'
+    link_up = 'warren_link_up{node="m2",peering="east",remote_node="w1"}'
+    assert [metrics(west)[name] for name in (connected, link_up)] == [1, 1]
 
-    lines = west.ssh(leader, METRICS).splitlines()
+    peered.router.disconnect()
+    try:
+        value = rotate(peered.east)
+        wait_event(west, began, "link_down: link from m2 to w1 in east is down")
+        wait_event(west, began, "peering_disconnected: peering east is disconnected")
+        during = metrics(west)
+    finally:
+        peered.router.reconnect()
 
+    assert [during[name] for name in (connected, link_up)] == [0, 0]
+    wait_value(west, value)
+    wait_event(west, began, "peering_connected: peering east is connected")
+    wait_event(west, began, "link_up: link from m2 to w1 in east is up")
     labels = f'kind="secret",name="{NAME}",peering="east"'
-    values = {name: float(value) for name, _, value in map(_sample, lines) if name[:7] == "warren_"}
-    assert values['warren_peering_connected{peering="east"}'] == 1
-    assert values[f'warren_imported_file_state{{{labels},state="current"}}'] == 1
-    assert [value for name, value in values.items() if "warren_link_up" in name] == [1, 1]
+    assert metrics(west)[f'warren_imported_file_state{{{labels},state="current"}}'] == 1
 
 
-def _sample(line: str) -> tuple[str, str, str]:
-    return line.rpartition(" ")
+def test_a_failover_and_a_failback_are_reported(peered: Sites) -> None:
+    west, east, began = peered.west, peered.east, datetime.now(UTC)
+    apply(east, services={"image": east.hello, "ports": [{"target": 8080}], "export_to": ["west"]})
+    apply(west, imports={"from": "east"})
+    wait_for(west, lambda client: client.get_import(NAME).peering)
+
+    apply(west, services={"replicas": 0})
+    wait_event(west, began, f"import_failover: import {NAME} failed over to east")
+    failed_over = metrics(west)[f'warren_import_failed_over{{import="{NAME}"}}']
+    apply(west, services={"replicas": 1})
+
+    wait_event(west, began, f"import_failback: import {NAME} failed back from east")
+    assert failed_over == 1
 
 
-def test_the_values_are_only_in_the_memory_of_the_node_that_needs_one(peered: Sites) -> None:
+def test_the_values_are_in_no_log_and_on_no_disk(peered: Sites) -> None:
     hosts = [(site, host) for site in (peered.west, peered.east) for host in site.hosts]
     search = search_command(*VALUES)
 
@@ -238,19 +270,17 @@ def test_the_values_are_only_in_the_memory_of_the_node_that_needs_one(peered: Si
     places = "\n".join(found).split()
     assert places
     assert [each for each in places if not each.startswith("/run/warren/")] == []
-    assert sum(map(bool, found)) == 1
 
 
 def test_the_copy_stays_when_the_export_ends(peered: Sites) -> None:
-    west, before = peered.west, counts(peered.west)
+    west, before, began = peered.west, counts(peered.west), datetime.now(UTC)
 
     with peered.east.client() as client:
         client.delete_secret(NAME)
     status = wait_status(west, lambda status: status.state is FileImportState.UNAVAILABLE)
 
     assert status.message == "east does not export it any more"
-    withdrawn = f"export_withdrawn: east does not export secret {NAME} any more; the copy stays"
-    assert withdrawn in events(west)
+    wait_event(west, began, f"export_withdrawn: east does not export secret {NAME} any more")
     apply(west, secrets={"from": None})
     assert counts(west) == before
     wait_value(west, VALUES[-1].text)

@@ -76,17 +76,21 @@ def exported_version(state: ClusterState, peering: str, file: ExportedFile) -> F
 
 def offered(state: ClusterState, found: Versioned) -> ExportedFile | None:
     """Returns the entry for an imported file in its peer's catalog, if there is one."""
-    peering = state.peerings.get(found.spec.from_)
-    files = peering.catalog.files if peering is not None and peering.catalog is not None else ()
-    return _entry(files, kind_of(found), found.spec.name)
+    return _entry(_catalog_files(state, found.spec.from_), kind_of(found), found.spec.name)
 
 
 def decide(state: ClusterState, now: datetime) -> ImportPlan:
     """Returns the progress to record, and the revisions that are due."""
     commands, times = [], []
     due: defaultdict[str, tuple[ExportedFile, ...]] = defaultdict(tuple)
+    entries = {
+        (peer, each.kind, each.name): each
+        for peer in {found.spec.from_ for found in imported_files(state)}
+        for each in _catalog_files(state, peer)
+    }
     for found in imported_files(state):
-        file, before = offered(state, found), found.imported or FileImport()
+        file = entries.get((found.spec.from_, kind_of(found), found.spec.name))
+        before = found.imported or FileImport()
         after = _observed(before, file, now)
         is_pending = file is not None and bool(after.pending)
         if is_pending and state.peerings[found.spec.from_].spec.paused:
@@ -135,7 +139,11 @@ def view(state: ClusterState, found: Versioned) -> FileImportView | None:
     if (reason := _unavailable_reason(state, found, file)) or file is None:
         return FileImportView(state=FileImportState.UNAVAILABLE, message=reason)
     if file.revision == progress.revision:
-        return FileImportView(state=FileImportState.CURRENT, message=f"up to date with {peer}")
+        problem = state.peerings[peer].problem
+        message = (
+            f"up to date at the last contact: {problem}" if problem else f"up to date with {peer}"
+        )
+        return FileImportView(state=FileImportState.CURRENT, message=message)
     is_known = file.revision == progress.pending
     if is_known and progress.problem:
         return FileImportView(state=FileImportState.FAILING, message=progress.problem)
@@ -182,6 +190,11 @@ def first_version(state: ClusterState, key: FileKey) -> str:
     if status is None or status.state is FileImportState.PENDING:
         return text
     return f"{text}: {status.message}"
+
+
+def _catalog_files(state: ClusterState, peer: str) -> tuple[ExportedFile, ...]:
+    peering = state.peerings.get(peer)
+    return peering.catalog.files if peering is not None and peering.catalog is not None else ()
 
 
 def _entry(files: tuple[ExportedFile, ...], kind: FileKind, name: str) -> ExportedFile | None:

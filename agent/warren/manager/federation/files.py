@@ -93,11 +93,8 @@ class FileImporter:
         """Starts the transfers that are due, and returns the time at which more will be."""
         now = self._context.now()
         plan = files.decide(state, now)
-        self._retries = {
-            (peering, file): retry
-            for (peering, file), retry in self._retries.items()
-            if file in plan.due.get(peering, ())
-        }
+        due = {(peering, file) for peering, found in plan.due.items() for file in found}
+        self._retries = {key: retry for key, retry in self._retries.items() if key in due}
         waiting = {key: each.at for key, each in self._retries.items() if each.at > now}
         for peering in plan.due.keys() - self._busy:
             if ready := [file for file in plan.due[peering] if (peering, file) not in waiting]:

@@ -131,6 +131,14 @@ def test_a_withdrawn_export_cancels_the_pending_revision_and_keeps_the_copy() ->
     assert message(state) == "unavailable: west does not export it any more"
 
 
+def test_a_file_is_not_called_up_to_date_with_a_peer_that_is_unreachable() -> None:
+    state = offering(importing(), "r1")
+    silent = federated(state, peerings=[replace(state.peerings["west"], problem="no answer")])
+
+    assert message(state) == "current: up to date with west"
+    assert message(silent) == "current: up to date at the last contact: no answer"
+
+
 def test_a_paused_peering_stores_nothing() -> None:
     state = offering(importing(), "r2", paused=True)
 
