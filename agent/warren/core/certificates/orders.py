@@ -62,6 +62,11 @@ def plan(state: ClusterState, routes: RoutesById, now: datetime) -> CertificateP
         changed = _refresh(certificate, now, needed=name in needed)
         peers = shared.get(certificate.host, NOT_SHARED)
         is_managed = certificate.host and not sharing.name_conflict(state, name, certificate.host)
+        if changed is None and certificate.host and not is_managed:
+            # ForgetCertificate deletes the secret of a record with a host, but this is a user's.
+            own = replace(certificate, host="", state=CertificateState.OWN)
+            commands.append(PutCertificate(certificate=own))
+            continue
         if changed is None or (is_managed and sharing.is_abandoned(state, certificate, peers)):
             expected = certificate.version
             commands.append(ForgetCertificate(secret=name, expected_version=expected))

@@ -15,8 +15,9 @@ from warren.model.certificates import (
     RenewalWindow,
 )
 from warren.model.routes import Route
+from warren.state.apply import apply
 from warren.state.cluster import ClusterState
-from warren.state.commands import ForgetCertificate, PutCertificate
+from warren.state.commands import Batch, ForgetCertificate, PutCertificate
 from warren.testing.builders import (
     NOON,
     a_certificate,
@@ -35,7 +36,7 @@ ISSUED = a_certificate(
 
 
 def a_cluster(*certificates: Certificate, acme: AcmeSettings = ACME) -> ClusterState:
-    held = [a_secret(each.secret) for each in certificates if each.number]
+    held = [a_secret(e.secret, labels={"certificate": e.host}) for e in certificates if e.number]
     nodes = [a_node(edge=True)]
     return a_state(nodes=nodes, certificates=certificates, secrets=held, acme=acme)
 
@@ -207,6 +208,16 @@ def test_a_certificate_that_no_route_needs_is_kept_for_a_week() -> None:
         commands=(ForgetCertificate(secret=NAME, expected_version=50),)
     )
     assert plan(a_cluster(unneeded), ROUTES, NOON).commands == (PutCertificate(certificate=ISSUED),)
+
+
+def test_a_users_secret_with_the_name_of_an_unneeded_certificate_is_kept() -> None:
+    unneeded = replace(ISSUED, unneeded_since=NOON)
+    state = replace(a_cluster(unneeded), secrets={NAME: a_secret(NAME)})
+
+    while commands := plan(state, {}, days(7)).commands:
+        state, _ = apply(state, Batch(commands=commands))
+
+    assert (list(state.certificates), list(state.secrets)) == ([], [NAME])
 
 
 def test_a_user_provided_certificate_is_inspected_whenever_it_changes() -> None:
