@@ -162,6 +162,13 @@ def parse_pairs(texts: Sequence[str], option: str, *, form: str = "KEY=VALUE") -
     return found
 
 
+def split_names(texts: Sequence[str] | None) -> list[str] | None:
+    """Returns the names in a repeatable option, whose values may be comma-separated lists."""
+    if texts is None:
+        return None
+    return [name for text in texts for name in text.replace(",", " ").split()]
+
+
 def split_command(command: str | None, option: str) -> list[str]:
     """Splits a command as a shell does. Pipes and other shell features need `sh -c '…'`."""
     try:

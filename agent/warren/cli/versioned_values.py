@@ -138,9 +138,7 @@ def share_manifest(options: Options, name: str) -> dict[str, Any]:
 
 
 def _sharing(options: Options, name: str) -> dict[str, Any]:
-    peers = options.export_to and [
-        peer.strip() for each in options.export_to for peer in each.split(",") if peer.strip()
-    ]
+    peers = common.split_names(options.export_to)
     given = {"name": name, "export_to": peers, "from": options.from_peer, "delay": options.delay}
     return {key: value for key, value in given.items() if value is not None}
 

@@ -140,11 +140,10 @@ def rm(options: Options) -> int:
 
 
 def _manifest(options: Options, name: str) -> dict[str, Any]:
-    allow_from = options.allow_from and list(filter(None, options.allow_from))
     given = {
-        "from": options.from_peering,
+        "from": common.split_names(options.from_peering),
         "service": options.remote_name,
-        "allow_from": allow_from,
+        "allow_from": common.split_names(options.allow_from),
         "share": options.share,
     }
     return {"name": name, **{key: value for key, value in given.items() if value is not None}}

@@ -383,6 +383,7 @@ def _manifest(options: Options, name: str) -> dict[str, Any]:
         "mounts": [_settings(text.split(","), "--mount") for text in options.mount],
         "update": update_options.manifest(options),
         **field_options.manifest(options),
+        "export_to": common.split_names(options.export_to),
     }
 
 

@@ -62,6 +62,14 @@ def test_an_empty_allow_from_clears_the_list(warren: Run, manager: InMemoryManag
     assert manager.state.imports["billing"].spec.allow_from == ()
 
 
+def test_peerings_may_be_separated_by_commas(warren: Run, manager: InMemoryManager) -> None:
+    warren("import", "create", "billing", "--from", "west, south", "--from", "north")
+    warren("service", "create", "web", "web:1", "-d", "-p", "80", "--export-to", "east,south")
+
+    assert manager.state.imports["billing"].spec.from_ == ("west", "south", "north")
+    assert manager.state.services["web"].spec.export_to == ("east", "south")
+
+
 def test_export_to_changes_in_place(warren: Run, manager: InMemoryManager) -> None:
     created = warren("service", "create", "web", "web:1", "-d", "-p", "80", "--export-to", "east")
     warren("service", "update", "web", "-d", "--export-to", "south")
