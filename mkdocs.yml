@@ -38,6 +38,7 @@ nav:
       - Sidecars and init containers: sidecars.md
       - Service mesh: service-mesh.md
       - Federation: federation.md
+      - Cluster peering: peering.md
       - Traffic between services: service-traffic.md
       - Container security: container-security.md
       - Placement: placement.md
