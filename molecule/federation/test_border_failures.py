@@ -42,6 +42,12 @@ def leader(site: Site) -> str:
         return next((view.node.spec.name for view in client.list_nodes() if view.leader), "")
 
 
+def are_reported_up(site: Site) -> bool:
+    """Returns whether the current leader has a report on each link, and not only a stored state."""
+    with site.client() as client:
+        return all(k.up and k.round_trip for each in client.list_peerings() for k in each.links)
+
+
 def test_traffic_needs_no_manager(peered: Sites, imports: Addresses) -> None:
     west, east = peered.west, peered.east
     try:
@@ -64,13 +70,14 @@ def test_traffic_needs_no_manager(peered: Sites, imports: Addresses) -> None:
 
 def test_restarted_agents_and_leaders_change_no_link(peered: Sites, imports: Addresses) -> None:
     west, east = peered.west, peered.east
+    wait(lambda: are_reported_up(west) and are_reported_up(east))
     before = link_states(west), link_states(east)
 
     with probing(imports) as reports:
         for site in west, east:
             site.ssh(site.border_nodes[0], "systemctl restart warren-worker")
             site.ssh(leader(site), "systemctl restart warren-manager")
-        wait(peered.are_linked)
+        wait(lambda: are_reported_up(west) and are_reported_up(east))
         wait_served(imports)
 
     assert (link_states(west), link_states(east)) == before
