@@ -96,8 +96,8 @@ def bare(peered):
 
 @contextmanager
 def _tunnel(site, host, address):
-    """Creates the interface with the WireGuard and the priority of links. Provides its key."""
-    userspace = "systemd-run -q --collect --nice -10 -p CPUWeight=1000 wireguard-go -f bare0"
+    """Creates the interface with the same WireGuard as links have. Provides its key."""
+    userspace = "systemd-run -q --collect wireguard-go -f bare0"
     site.ssh(
         host,
         f"if systemctl -q is-active warren-border; then {userspace}; "
