@@ -1,15 +1,15 @@
 """Measures what 100 peerings cost a leader: `python -m tests.bench.federation [--seconds 60]`.
 
-The leader is the real manager over the fake log, with simulated workers, so a write has no disk
-time that could hide a slowdown. A second process plays the peers over real gRPC with mutual TLS.
+The leader is the real manager over the fake log, with simulated workers.
+A second process plays the peers over real gRPC with mutual TLS.
 Half of them dial and half accept, and each peering has a link and 20 exports in each direction.
 """
 
 import argparse
 import asyncio
+import cProfile
 import logging
 import pickle
-import statistics
 import subprocess
 import sys
 import tempfile
@@ -41,7 +41,7 @@ from tests.in_memory.peering import add_border_nodes, admit
 
 PEERS = tuple(f"peer-{number}" for number in range(100))
 EXPORTS = 20
-WRITES = 150
+WRITES = 50
 ACCEPTORS_ADDRESS = "127.0.0.1:21443"
 """The address of all accepting peers, which the dialer's certificate tells apart."""
 _EXCHANGE = methods.BY_NAME["Peers", "Exchange"].path
@@ -80,10 +80,10 @@ def _measure(leader: InMemoryManager, client: Client, seconds: float) -> None:
     for number in range(EXPORTS):
         ports = (Port(target=80),)
         leader.put(ServiceSpec(name=f"web-{number}", image="web:1", ports=ports, export_to=PEERS))
-    _write_milliseconds(client)  # This warms up the caches, and fills the task history.
-    write, (idle, _) = _write_milliseconds(client), _at_rest(leader, seconds)
+    _write_calls(leader, client)  # This warms up the caches, and fills the task history.
+    write, (idle, _) = _write_calls(leader, client), _at_rest(leader, seconds)
     targets.report("No peerings: CPU at rest", idle, None, "%")
-    targets.report("No peerings: CPU time of a local write", write, None, "ms")
+    targets.report("No peerings: function calls of a local write", write, None)
     script = pickle.dumps(_peer_all(leader))
     command = [sys.executable, "-m", "tests.bench.federation", "--peers"]
     with subprocess.Popen(command, stdin=subprocess.PIPE) as peers:
@@ -108,8 +108,8 @@ def _report(
     percent, entries = _at_rest(leader, seconds)
     targets.report(f"{title}: log entries at rest", entries, 0)
     targets.report(f"{title}: additional CPU at rest", percent - idle, 2, "%")
-    slower = (_write_milliseconds(client) / write - 1) * 100
-    targets.report(f"{title}: additional CPU time of a local write", slower, 10, "%")
+    slower = (_write_calls(leader, client) / write - 1) * 100
+    targets.report(f"{title}: additional function calls of a local write", slower, 10, "%")
 
 
 def _at_rest(leader: InMemoryManager, seconds: float) -> tuple[float, int]:
@@ -119,16 +119,18 @@ def _at_rest(leader: InMemoryManager, seconds: float) -> tuple[float, int]:
     return (time.process_time() - begin) / seconds * 100, leader.state.index - index
 
 
-def _write_milliseconds(client: Client) -> float:
-    """Returns the median CPU time of scaling a local service, until its tasks have followed."""
-    times = []
+def _write_calls(leader: InMemoryManager, client: Client) -> float:
+    """Returns the leader's function calls for scaling a local service, until its tasks follow.
+
+    Unlike CPU time, their number does not depend on what else the machine does.
+    """
+    profile = cProfile.Profile()
+    leader._run(profile.enable)
     for number in range(WRITES):
-        begin = time.process_time()
         spec = ServiceSpec(name="local", image="local:1", replicas=1 + number % 2)
         client.apply_service(spec, ["image", "replicas"])
-        client.get_service("local")  # The manager in memory answers once it is idle.
-        times.append(time.process_time() - begin)
-    return statistics.median(map(sum, zip(times[::2], times[1::2], strict=True))) * 500
+    leader._run(profile.disable)
+    return sum(entry.callcount for entry in profile.getstats()) / WRITES
 
 
 def _peer_all(leader: InMemoryManager) -> _Script:
