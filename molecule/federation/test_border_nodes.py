@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
+from conftest import changed_hosts
 from support.border_traffic import (
     Addresses,
     calling_each_other,
@@ -64,6 +65,16 @@ def test_a_border_node_is_removed_and_added(peered: Sites, imports: Addresses) -
     targets.report("border node is turned off: failures last", longest, None, "s")
     targets.report("border node is turned on: all links are up", seconds, None, "s")
     assert [each["failed"] for each in addition.values()] == [0, 0], addition
+
+
+def test_check_mode_predicts_the_replacement_of_a_border_node(peered: Sites) -> None:
+    options = ("site.yml", "--check", "--tags", "cluster")
+
+    replaced = peered.west.play(*options, warren_node_border="{{ inventory_hostname != 'm3' }}")
+    refused = peered.west.refusal(*options, warren_node_border=True)
+
+    assert changed_hosts(replaced) == {"m1": 1, "m2": 0, "m3": 1}
+    assert "at most 2 border nodes" in refused
 
 
 def test_links_follow_a_new_network_and_port(peered: Sites, imports: Addresses) -> None:

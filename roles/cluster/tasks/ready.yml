@@ -9,7 +9,6 @@
         labels: "{{ __cluster_node_labels }}"
         availability: "{{ warren_node_availability | default(omit) }}"
         mesh_keepalive: "{{ warren_node_mesh_keepalive | default(omit) }}"
-        border: "{{ false if __cluster_node_border == 'off' else omit }}"
         border_address: "{{ warren_node_border_address | default(omit) }}"
         wait: true
         wait_timeout: "{{ warren_cluster_wait_timeout }}"
@@ -25,19 +24,8 @@
              | format(__cluster_node_name, warren_cluster_name, inventory_hostname)
              if ansible_failed_result.error | default('') == 'NotFound' else ansible_failed_result.msg }}
 
-# This follows the task that turns border nodes off, because a cluster has at most two.
-- name: Make the node a border node
-  warren.core.warren_node:
-    context: "{{ warren_cluster_name }}"
-    name: "{{ __cluster_node_name }}"
-    border: true
-  delegate_to: localhost
-  vars:
-    ansible_connection: warren.core.control_node
-    ansible_python_interpreter: "{{ ansible_playbook_python }}"
-  when:
-    - __cluster_node_border == 'on'
-    - not (ansible_check_mode and (__cluster_joins or __cluster_unreachable))
+- name: Configure the border nodes
+  ansible.builtin.import_tasks: border.yml
 
 - name: Wait for a leader and update the control node's context
   when: not (ansible_check_mode and __cluster_unreachable)

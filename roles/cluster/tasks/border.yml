@@ -1,0 +1,40 @@
+---
+# A cluster has at most two border nodes, so nodes are turned off before others are turned on.
+- name: Apply warren_node_border
+  when:
+    - __cluster_node_border != 'unchanged'
+    - not (ansible_check_mode and (__cluster_joins or __cluster_unreachable))
+  delegate_to: localhost
+  vars:
+    ansible_connection: warren.core.control_node
+    ansible_python_interpreter: "{{ ansible_playbook_python }}"
+  block:
+    - name: Turn off a former border node
+      warren.core.warren_node:
+        context: "{{ warren_cluster_name }}"
+        name: "{{ __cluster_node_name }}"
+        border: false
+      register: __cluster_border_off
+      when: __cluster_node_border == 'off'
+
+    - name: Make the node a border node
+      warren.core.warren_node:
+        context: "{{ warren_cluster_name }}"
+        name: "{{ __cluster_node_name }}"
+        border: true
+      register: __cluster_border_on
+      vars:
+        # In check mode, the cluster still counts the nodes that the previous task would turn off.
+        __cluster_replaces_border: >-
+          {{ ansible_check_mode and 'border nodes' in __cluster_border_on.msg | default('')
+             and ansible_play_hosts | map('extract', hostvars, '__cluster_border_off') | select('changed') | length > 0 }}
+      changed_when: __cluster_border_on is changed or __cluster_replaces_border
+      failed_when: __cluster_border_on is failed and not __cluster_replaces_border
+      when: __cluster_node_border == 'on'
+
+    - name: Check the number of border nodes
+      ansible.builtin.assert:
+        that: ansible_play_hosts | map('extract', hostvars, '__cluster_border_on') | reject('skipped') | length <= 2
+        fail_msg: a cluster has at most 2 border nodes, but warren_node_border is true for more hosts
+        quiet: true
+      when: ansible_check_mode and __cluster_node_border == 'on'
