@@ -221,7 +221,7 @@ def remove(module: WarrenModule, client: "Client") -> dict[str, Any]:
     return result(client.delete_peering(module.params["name"], dry_run=module.check_mode))
 
 
-def find(client: "Client", name: str) -> "PeeringView | None":
+def find(client: "Client", name: str) -> PeeringView | None:
     """Returns the peering, or None if it does not exist."""
     try:
         return client.get_peering(name)

@@ -150,7 +150,7 @@ class Dialer:
         pems = self._credential.ca_certificates, self._credential.key, self._credential.certificate
         tls = grpc.ssl_channel_credentials(*(pem.encode() for pem in pems))
         async with channels.for_peer(address, tls) as channel:
-            call: Any = channel.stream_stream(_EXCHANGE, None, None)(None)  # type: ignore[arg-type]
+            call: Any = channel.stream_stream(_EXCHANGE, None, None)(None)
             duplex.keep_status(call)
             try:
                 async with asyncio.timeout(CONNECT_TIMEOUT.total_seconds()):
