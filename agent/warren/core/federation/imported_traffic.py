@@ -1,8 +1,8 @@
 """Adds imports to the service traffic in assignments, for `core/assignment.py`.
 
 The leader chooses the peer, and each node chooses between that peer and the local tasks
-(`failover.py`). An import without a local service looks like a service without tasks, so it has the
-usual DNS name, and an older agent refuses its connections.
+(`model/failover.py`). An import without a local service looks like a service without tasks, so it
+has the usual DNS name, and an older agent refuses its connections.
 """
 
 from collections.abc import Iterator
