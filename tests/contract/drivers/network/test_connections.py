@@ -149,7 +149,7 @@ async def test_a_new_process_resets_connections_left_by_an_earlier_one(
     client = connected(network)
 
     age_connections()
-    await apply(Nftables(layout="ranges"), a_service(SECOND))
+    await apply(Nftables(layout="ranges", scan_wait_s=30), a_service(SECOND))
 
     assert client.communicate("go\n", timeout=10)[0] == "reset\n"
 
