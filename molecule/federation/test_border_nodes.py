@@ -14,6 +14,7 @@ from support.border_traffic import (
     wait_served,
 )
 from support.sites import Site, Sites
+from warren.client import contexts
 from warren.model import manifest
 from warren.model.errors import FailedPrecondition
 
@@ -69,6 +70,7 @@ def test_a_border_node_is_removed_and_added(peered: Sites, imports: Addresses) -
 
 def test_check_mode_predicts_the_replacement_of_a_border_node(peered: Sites) -> None:
     options = ("site.yml", "--check", "--tags", "cluster")
+    contexts.use("west")  # Otherwise site.yml would report that as a change too.
 
     replaced = peered.west.play(*options, warren_node_border="{{ inventory_hostname != 'm3' }}")
     refused = peered.west.refusal(*options, warren_node_border=True)

@@ -31,10 +31,3 @@
       changed_when: __cluster_border_on is changed or __cluster_replaces_border
       failed_when: __cluster_border_on is failed and not __cluster_replaces_border
       when: __cluster_node_border == 'on'
-
-    - name: Check the number of border nodes
-      ansible.builtin.assert:
-        that: ansible_play_hosts | map('extract', hostvars, '__cluster_border_on') | reject('skipped') | length <= 2
-        fail_msg: a cluster has at most 2 border nodes, but warren_node_border is true for more hosts
-        quiet: true
-      when: ansible_check_mode and __cluster_node_border == 'on'

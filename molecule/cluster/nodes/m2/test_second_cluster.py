@@ -6,11 +6,13 @@ molecule/federation has the other tests of peered clusters.
 
 from collections.abc import Iterator
 from contextlib import suppress
+from pathlib import Path
 
 import pytest
 from conftest import FLEET, REGISTRY, get, run, wait_until
 from support import service_mesh
 from support.sites import Site
+from warren.client import contexts
 from warren.client.client import Client
 from warren.model import manifest
 from warren.model.errors import NotFound
@@ -27,8 +29,12 @@ FAR = Site(
 
 
 @pytest.fixture
-def far(client: Client, monkeypatch: pytest.MonkeyPatch) -> Iterator[Client]:
+def far(client: Client, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Iterator[Client]:
     """Yields a client of the second cluster, which is peered with the first."""
+    # site.yml changes the current context, which the concurrent tests would notice.
+    context = contexts.load(FLEET)
+    monkeypatch.setenv("WARREN_CONFIG_DIR", str(tmp_path))
+    contexts.save(FLEET, context)
     monkeypatch.setenv("WARREN_CONTEXT", FAR.name)
     try:
         registries = [{"host": REGISTRY, "insecure": True}]
