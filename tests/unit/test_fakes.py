@@ -10,6 +10,7 @@ TESTS = Path(__file__).parents[1]
 CONTRACTS = {
     "FakeAcmeClient": ("contract/drivers/acme/test_acme.py", "authority"),
     "FakeBalancer": ("contract/drivers/network/test_balancer.py", "balanced"),
+    "FakeBorder": ("contract/drivers/network/test_border.py", "border"),
     "FakeCommands": ("contract/drivers/runtime/test_commands.py", "commands"),
     "FakeContent": ("contract/drivers/runtime/test_content.py", "host"),
     "FakeGuard": ("contract/drivers/network/test_guard.py", "host"),

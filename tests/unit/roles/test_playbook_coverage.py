@@ -14,7 +14,7 @@ from warren.model import manifest
 from warren.model.clusters import ClusterSpec
 
 ROOT = Path(__file__).resolve().parents[3]
-SUITES = ("molecule/playbooks", "molecule/upgrade", "molecule/etcd")
+SUITES = ("molecule/playbooks", "molecule/upgrade", "molecule/etcd", "molecule/cluster/nodes/m2")
 PARTIAL_RUNS = {"--check", "--syntax-check", "--tags", "--skip-tags", "--start-at-task"}
 
 
@@ -31,7 +31,7 @@ def played(source: str) -> set[str]:
         [argument.value for argument in node.args if isinstance(argument, ast.Constant)]
         for test in tests
         for node in ast.walk(test)
-        if isinstance(node, ast.Call) and ast.unparse(node.func) == "cluster.play"
+        if isinstance(node, ast.Call) and ast.unparse(node.func).endswith(".play")
     ]
     return {words[0] for words in calls if words and PARTIAL_RUNS.isdisjoint(words)}
 

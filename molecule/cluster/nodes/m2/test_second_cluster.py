@@ -30,7 +30,7 @@ FAR = Site(
 
 @pytest.fixture
 def far(client: Client, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Iterator[Client]:
-    """Yields a client of the second cluster, which is peered with the first."""
+    """Yields a client of the second cluster. Both clusters have a border node."""
     # site.yml changes the current context, which the concurrent tests would notice.
     context = contexts.load(FLEET)
     monkeypatch.setenv("WARREN_CONFIG_DIR", str(tmp_path))
@@ -43,7 +43,6 @@ def far(client: Client, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Iter
         )
         FAR.play("site.yml")
         run("warren", "--context", FLEET, "node", "update", BORDER, "--border")
-        FAR.play("peering.yml", warren_peering_acceptor=FLEET, warren_peering_dialer=FAR.name)
         with FAR.client() as connected:
             yield connected
     finally:
@@ -66,6 +65,7 @@ def test_a_published_port_fails_over_to_the_peer_and_back(client: Client, far: C
         "health": {"http": {"path": "/healthz"}, "interval": "1s"},
     }
 
+    FAR.play("peering.yml", warren_peering_acceptor=FLEET, warren_peering_dialer=FAR.name)
     with service_mesh.deployed(client, exported):
         far.apply_import(*manifest.parse_import({"name": "shared", "from": FLEET}))
         wait_until(lambda: far.get_import("shared").peering == FLEET, seconds=60)

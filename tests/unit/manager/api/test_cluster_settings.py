@@ -29,6 +29,8 @@ CHANGED: dict[str, Any] = {
     "dns_forwarders": ["192.0.2.53"],
     "drain_timeout": "9s",
     "identity_lifetime": "2m",
+    "link_network": "10.104.0.0/16",
+    "border_port": 51900,
     "mesh_mtu": 1300,
     "task_history": 7,
     "default_access": "closed",

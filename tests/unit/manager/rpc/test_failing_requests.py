@@ -11,9 +11,9 @@ import pytest
 from warren.api import duplex, warren_pb2, warren_pb2_grpc
 from warren.api.methods import METHODS, Method
 from warren.manager.gateway import identity
+from warren.manager.rpc import redirects
 from warren.manager.rpc.authorizer import Authorizer
 from warren.manager.rpc.router import Router
-from warren.manager.workers.dispatcher import Dispatcher
 
 from tests.unit.manager.gateway.gateway_kit import a_site
 from tests.unit.manager.manager_kit import running_manager
@@ -43,10 +43,10 @@ async def test_every_method_reports_an_unexpected_error(monkeypatch: pytest.Monk
 
 
 async def test_redirecting_a_session_is_not_logged_as_an_error(monkeypatch, caplog) -> None:
-    async def redirect(_dispatcher, stream) -> None:
+    async def redirect(_context, stream) -> None:
         await stream.abort(grpc.StatusCode.FAILED_PRECONDITION, "the leader is m2")
 
-    monkeypatch.setattr(Dispatcher, "_require_leadership", redirect)
+    monkeypatch.setattr(redirects, "require_leadership", redirect)
     monkeypatch.setattr(Authorizer, "precheck", Mock())
     monkeypatch.setattr(Authorizer, "authorize", AsyncMock())
     (session,) = (method for method in METHODS if method.path.endswith("Dispatcher/Session"))
