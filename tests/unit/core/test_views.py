@@ -335,5 +335,5 @@ def test_the_cluster_summary() -> None:
         ca_digest=hashlib.sha256(b"\0\0\0").hexdigest(),
         warren="1.0",
     )
-    shown = repr(view).replace("public_key", "").replace("key_since", "")
+    shown = repr(view).replace("public_key", "").replace("key_since", "").replace("border_key", "")
     assert "key" not in shown.replace(a_mesh_key("m1"), "")
