@@ -50,8 +50,10 @@ def test_an_upgrade_loses_no_request_and_restarts_no_task(
 
     with load(streams(cluster, release), fleets.existing(cluster.name).ssh_config) as report:
         assert_the_service_mesh_is_refused(cluster)
+        assert_federation_is_refused(cluster)
         cluster.play("upgrade.yml", "--limit", ",".join(MANAGERS[:-1]))
         assert_the_service_mesh_is_refused(cluster)
+        assert_federation_is_refused(cluster)
         cluster.play("upgrade.yml", "--limit", MANAGERS[-1])
         with tasks_that_wait_for_the_upgrade_of_w1(cluster):
             cluster.play("upgrade.yml")
@@ -76,6 +78,19 @@ def assert_the_service_mesh_is_refused(cluster: FleetCluster) -> None:
             with pytest.raises(WarrenError, match="not all managers have been upgraded yet"):
                 client.apply_service(*manifest.parse_service(service))
         assert "early" not in [view.service.spec.name for view in client.list_services()]
+
+
+def assert_federation_is_refused(cluster: FleetCluster) -> None:
+    """Checks that a cluster with an old manager can neither peer nor import, and says why."""
+    with cluster.client() as client:
+        for request in (
+            partial(client.invite_peer, "east"),
+            partial(client.apply_import, *manifest.parse_import({"name": "db", "from": "east"})),
+            partial(client.apply_node, "m1", *manifest.parse_node({"name": "m1", "border": True})),
+        ):
+            with pytest.raises(WarrenError, match=r"(?i)upgrade") as refused:
+                request()
+            print(refused.value)
 
 
 @contextmanager
