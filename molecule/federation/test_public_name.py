@@ -9,7 +9,7 @@ from conftest import ROOT, run, wait_until
 from support import pebble
 from support.ingress import request_via
 from support.service_mesh import TIMEOUT, deploy
-from support.sites import PATIENCE_SECONDS
+from support.sites import PATIENCE_SECONDS, USES_VM
 from warren.client.waits import wait_service_gone
 from warren.model import manifest
 from warren.model.certificates import AcmeSettings
@@ -22,6 +22,8 @@ from tests.load.running import Stream, load
 
 SHOP, HOST, SECRET = "shop", "shop.example", "certificate-shop-example"
 PLAIN, REMOTE = "plain.example", "remote.example"
+RATE = 3 if USES_VM else 50
+"""The requests a second of each stream. An emulated ingress node cannot serve 50."""
 
 
 def apply_example(site, directory, *options, without=""):
@@ -118,7 +120,7 @@ def test_a_route_fails_over_and_back_without_a_reload_or_a_lost_request(peered, 
     wait(lambda: readiness(site, PLAIN) == {"200"} and client.get_import(SHOP).peering)
     wait(lambda: not any(each.pending for each in client.list_routes()))
     before = reloads(site)
-    streams = [Stream(urls=urls, rate=50, host=PLAIN, mode=mode) for mode in ("new", "keep")]
+    streams = [Stream(urls=urls, rate=RATE, host=PLAIN, mode=mode) for mode in ("new", "keep")]
 
     with load(streams) as report:
         deploy(client, {"name": SHOP, "image": site.hello, "replicas": 0})
