@@ -8,7 +8,6 @@ import urllib.request
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from datetime import timedelta
-from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -27,7 +26,6 @@ GRPC = {"name": "grpc", "target": 9090, "protocol": "grpc"}
 """The gRPC port, which is served only with `env: {GRPC: "1"}`."""
 
 
-@cache
 def image(registry: str = REGISTRY) -> str:
     """Returns the application's image, which it builds and pushes if the registry lacks it."""
     sources = b"".join(each.read_bytes() for each in sorted(APPLICATION.glob("*.py")))
