@@ -6,11 +6,12 @@ molecule/federation has the other tests of peered clusters.
 
 from collections.abc import Iterator
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 
 import pytest
 from conftest import FLEET, REGISTRY, get, run, wait_until
-from support import service_mesh
+from support import portable, service_mesh
 from support.sites import Site
 from warren.client import contexts
 from warren.client.client import Client
@@ -38,9 +39,7 @@ def far(client: Client, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Iter
     monkeypatch.setenv("WARREN_CONTEXT", FAR.name)
     try:
         registries = [{"host": REGISTRY, "insecure": True}]
-        FAR.create_hosts(
-            FAR.variables | {"warren_containerd_registries": registries, "warren_ingress": False}
-        )
+        FAR.create_hosts(FAR.variables | {"warren_containerd_registries": registries})
         FAR.play("site.yml")
         run("warren", "--context", FLEET, "node", "update", BORDER, "--border")
         with FAR.client() as connected:
@@ -75,3 +74,4 @@ def test_a_published_port_fails_over_to_the_peer_and_back(client: Client, far: C
             answers.append(get(FAR.address("m1")).split()[-1])
 
     assert answers == ["1", "2", "1"]
+    portable.assert_self_contained(partial(FAR.ssh, "m1"))
