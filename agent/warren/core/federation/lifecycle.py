@@ -18,7 +18,7 @@ def manager_addresses(state: ClusterState, peering: Peering, port: int) -> tuple
 
 def join_addresses(state: ClusterState, spec: PeeringSpec) -> tuple[str, ...]:
     """Returns the `address:port` of each join port at which an invitation can be redeemed."""
-    return _addresses(state, spec, _cluster_spec(state).join_port)
+    return _addresses(state, spec, cluster_spec(state).join_port)
 
 
 def blocks_of_others(state: ClusterState, name: str) -> tuple[str, ...]:
@@ -34,7 +34,7 @@ def require_common_block(
 
     `network` is the peer's link network, and `taken` are the blocks that it uses.
     """
-    own, other = IPv4Network(_cluster_spec(state).effective_link_network), IPv4Network(network)
+    own, other = IPv4Network(cluster_spec(state).effective_link_network), IPv4Network(network)
     common = max(own, other, key=lambda each: each.prefixlen)
     if own.overlaps(other) and common.prefixlen <= BLOCK_PREFIX:
         used = {*taken, *blocks_of_others(state, name)}
@@ -82,6 +82,7 @@ def _addresses(state: ClusterState, spec: PeeringSpec, port: int) -> tuple[str, 
     return tuple(sorted({f"{host}:{port}" for host in hosts if host}))
 
 
-def _cluster_spec(state: ClusterState) -> ClusterSpec:
+def cluster_spec(state: ClusterState) -> ClusterSpec:
+    """Returns the settings of a cluster that has or is getting a peering."""
     assert state.cluster is not None, "a peering exists only in an initialized cluster"
     return state.cluster.spec

@@ -15,6 +15,7 @@ from functools import lru_cache
 from ipaddress import IPv4Address, IPv4Network
 
 from warren.core.federation import link_settings
+from warren.core.federation.lifecycle import blocks_of_others, cluster_spec
 from warren.model.catalogs import Catalog, CatalogLink
 from warren.model.clusters import ClusterSpec
 from warren.model.links import (
@@ -54,7 +55,7 @@ def decide(
     """Returns a command for each peering whose links have to change."""
     if not state.peerings:
         return ()
-    spec, local, owners = _spec(state), border_nodes(state), _owners(state)
+    spec, local, owners = cluster_spec(state), border_nodes(state), _owners(state)
     if link_settings.network_problem(spec):
         local = ()
     commands = []
@@ -78,7 +79,7 @@ def may_change(before: ClusterState, state: ClusterState) -> bool:
 
 def border_nodes(state: ClusterState) -> tuple[BorderNode, ...]:
     """Returns the border nodes for a catalog, sorted by name. A node that is down stays listed."""
-    port = _spec(state).effective_border_port
+    port = cluster_spec(state).effective_border_port
     return tuple(
         BorderNode(
             node_id=node.id,
@@ -105,13 +106,15 @@ def taken_blocks(state: ClusterState, peering: Peering) -> tuple[str, ...]:
     """Returns the blocks for the catalog of a dialer: those of other peerings, if it needs one."""
     if peering.role is not PeeringRole.DIALER or _has_all_links(state, peering):
         return ()
-    name = peering.spec.name
-    return tuple(sorted(block for block, owner in _owners(state).blocks.items() if owner != name))
+    return blocks_of_others(state, peering.spec.name)
 
 
 def problems(state: ClusterState, peering: Peering) -> tuple[str, ...]:
     """Returns the reasons why the peering lacks links, each with what to change."""
-    found = [*link_settings.border_problems(state), link_settings.network_problem(_spec(state))]
+    found = [
+        *link_settings.border_problems(state),
+        link_settings.network_problem(cluster_spec(state)),
+    ]
     if peering.catalog is not None and not peering.catalog.border_nodes:
         found.append(
             f"{peering.spec.name} has no working border node; its operator must set "
@@ -123,7 +126,7 @@ def problems(state: ClusterState, peering: Peering) -> tuple[str, ...]:
 
 
 def _allocation_problems(state: ClusterState, peering: Peering, catalog: Catalog) -> Iterator[str]:
-    name, spec, owners = peering.spec.name, _spec(state), _owners(state)
+    name, spec, owners = peering.spec.name, cluster_spec(state), _owners(state)
     local = border_nodes(state)
     for remote in catalog.border_nodes:
         if not _is_own_key(remote, name, local, owners):
@@ -261,8 +264,3 @@ def _span(text: str) -> range:
     if network.prefixlen > BLOCK_PREFIX:
         return range(0)
     return range(int(network.network_address), int(network.broadcast_address), _BLOCK_SIZE)
-
-
-def _spec(state: ClusterState) -> ClusterSpec:
-    assert state.cluster is not None, "a peering exists only in an initialized cluster"
-    return state.cluster.spec
