@@ -71,6 +71,8 @@ nav:
       - Copying files: copy.md
       - AWX: awx.md
       - Event-Driven Ansible: event-driven.md
+  - Extending:
+      - Extending Warren: extending.md
   - Operations:
       - Production checklist: production.md
       - Nodes: nodes.md
