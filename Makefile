@@ -145,7 +145,7 @@ modules: setup ## Test the Ansible modules against an in-memory manager
 	@tools/run-tests modules
 
 sanity: setup ## Run ansible-test sanity and units on the plugins
-	@tools/run-tests sanity
+	@tools/run-tests sanity collection_units
 
 molecule: setup ## Run the end-to-end tests on real hosts
 	@tools/run-tests molecule
