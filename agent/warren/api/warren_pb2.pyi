@@ -901,12 +901,14 @@ class _AccessRoleEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_AccessRole
     ACCESS_ROLE_OPERATOR: _AccessRole.ValueType  # 0
     ACCESS_ROLE_VIEWER: _AccessRole.ValueType  # 1
     ACCESS_ROLE_BACKUP: _AccessRole.ValueType  # 2
+    ACCESS_ROLE_DEPLOYER: _AccessRole.ValueType  # 3
 
 class AccessRole(_AccessRole, metaclass=_AccessRoleEnumTypeWrapper): ...
 
 ACCESS_ROLE_OPERATOR: AccessRole.ValueType  # 0
 ACCESS_ROLE_VIEWER: AccessRole.ValueType  # 1
 ACCESS_ROLE_BACKUP: AccessRole.ValueType  # 2
+ACCESS_ROLE_DEPLOYER: AccessRole.ValueType  # 3
 Global___AccessRole: _TypeAlias = AccessRole  # noqa: Y015
 
 class _ObjectKind:

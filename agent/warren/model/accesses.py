@@ -23,6 +23,8 @@ class AccessRole(Enum):
     """The user has read-only access."""
     BACKUP = "backup"
     """The user can back up the cluster."""
+    DEPLOYER = "deployer"
+    """The user can change workloads, but not the cluster, its credentials or its policies."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -19,7 +19,7 @@ from enum import Enum
 from functools import cache
 from typing import Any
 
-from warren.model.accesses import Access
+from warren.model.accesses import Access, AccessRole
 from warren.model.audit import AuditLine
 from warren.model.certificates import Certificate, CertificateOrder
 from warren.model.clusters import CaRotation, Cluster, ClusterSpec
@@ -226,7 +226,11 @@ FIELDS_SINCE: Mapping[tuple[type, str], int] = {
     **{(kind, "imported"): 6 for kind in (VersionedSecret, VersionedConfig)},
 }
 """The version of each field added after its type. It applies only to non-default values."""
-VALUES_SINCE: Mapping[Enum, int] = {RouteTls.PASSTHROUGH: 6, RouteProtocol.HTTPS: 6}
+VALUES_SINCE: Mapping[Enum, int] = {
+    RouteTls.PASSTHROUGH: 6,
+    RouteProtocol.HTTPS: 6,
+    AccessRole.DEPLOYER: 6,
+}
 """The version of each enum member that was added after its type."""
 
 
