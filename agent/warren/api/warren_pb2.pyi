@@ -5985,6 +5985,7 @@ class Access(_message.Message):
     EXPIRES_AT_FIELD_NUMBER: _builtins.int
     REVOKED_FIELD_NUMBER: _builtins.int
     TOKEN_HASH_FIELD_NUMBER: _builtins.int
+    CONTROLS_FIELD_NUMBER: _builtins.int
     id: _builtins.str
     name: _builtins.str
     role: Global___AccessRole.ValueType
@@ -5997,6 +5998,8 @@ class Access(_message.Message):
     def valid(self) -> _duration_pb2.Duration: ...
     @_builtins.property
     def expires_at(self) -> _timestamp_pb2.Timestamp: ...
+    @_builtins.property
+    def controls(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -6009,10 +6012,11 @@ class Access(_message.Message):
         expires_at: _timestamp_pb2.Timestamp | None = ...,
         revoked: _builtins.bool = ...,
         token_hash: _builtins.str = ...,
+        controls: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["expires_at", b"expires_at", "issued_at", b"issued_at", "valid", b"valid"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["expires_at", b"expires_at", "id", b"id", "issued_at", b"issued_at", "issued_by", b"issued_by", "name", b"name", "revoked", b"revoked", "role", b"role", "token_hash", b"token_hash", "valid", b"valid"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["controls", b"controls", "expires_at", b"expires_at", "id", b"id", "issued_at", b"issued_at", "issued_by", b"issued_by", "name", b"name", "revoked", b"revoked", "role", b"role", "token_hash", b"token_hash", "valid", b"valid"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -8945,6 +8949,7 @@ class Transaction(_message.Message):
     OWNED_FIELD_NUMBER: _builtins.int
     NOW_FIELD_NUMBER: _builtins.int
     DECLARED_FIELD_NUMBER: _builtins.int
+    LEASE_FIELD_NUMBER: _builtins.int
     based_on: _builtins.int
     by: _builtins.str
     origin: _builtins.str
@@ -8957,6 +8962,8 @@ class Transaction(_message.Message):
     def now(self) -> _timestamp_pb2.Timestamp: ...
     @_builtins.property
     def declared(self) -> _containers.RepeatedCompositeFieldContainer[Global___ManifestKeys]: ...
+    @_builtins.property
+    def lease(self) -> Global___LeaseClaim: ...
     def __init__(
         self,
         *,
@@ -8968,12 +8975,15 @@ class Transaction(_message.Message):
         owned: _abc.Iterable[Global___ObjectKey] | None = ...,
         now: _timestamp_pb2.Timestamp | None = ...,
         declared: _abc.Iterable[Global___ManifestKeys] | None = ...,
+        lease: Global___LeaseClaim | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["now", b"now"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_lease", b"_lease", "lease", b"lease", "now", b"now"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["based_on", b"based_on", "by", b"by", "commands", b"commands", "declared", b"declared", "now", b"now", "origin", b"origin", "owned", b"owned", "owner", b"owner"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_lease", b"_lease", "based_on", b"based_on", "by", b"by", "commands", b"commands", "declared", b"declared", "lease", b"lease", "now", b"now", "origin", b"origin", "owned", b"owned", "owner", b"owner"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    def WhichOneof(self, oneof_group: _Never) -> None: ...
+    _WhichOneofReturnType__lease: _TypeAlias = _typing.Literal["lease"]  # noqa: Y015
+    _WhichOneofArgType__lease: _TypeAlias = _typing.Literal["_lease", b"_lease"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__lease) -> _WhichOneofReturnType__lease | None: ...
 
 Global___Transaction: _TypeAlias = Transaction  # noqa: Y015
 
@@ -15713,6 +15723,7 @@ class ApplyDeclarationRequest(_message.Message):
     PRUNE_KEYS_FIELD_NUMBER: _builtins.int
     FORGET_KEYS_FIELD_NUMBER: _builtins.int
     IMPORTS_FIELD_NUMBER: _builtins.int
+    LEASE_FIELD_NUMBER: _builtins.int
     owner: _builtins.str
     prune: _builtins.bool
     prune_volumes: _builtins.bool
@@ -15737,6 +15748,10 @@ class ApplyDeclarationRequest(_message.Message):
     def routes(self) -> _containers.RepeatedCompositeFieldContainer[Global___ApplyRouteRequest]: ...
     @_builtins.property
     def imports(self) -> _containers.RepeatedCompositeFieldContainer[Global___ApplyImportRequest]: ...
+    @_builtins.property
+    def lease(self) -> Global___LeaseClaim:
+        """The change is rejected unless this lease is still held."""
+
     def __init__(
         self,
         *,
@@ -15756,14 +15771,20 @@ class ApplyDeclarationRequest(_message.Message):
         prune_keys: _builtins.bool = ...,
         forget_keys: _builtins.bool = ...,
         imports: _abc.Iterable[Global___ApplyImportRequest] | None = ...,
+        lease: Global___LeaseClaim | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_cluster", b"_cluster", "cluster", b"cluster"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_cluster", b"_cluster", "_lease", b"_lease", "cluster", b"cluster", "lease", b"lease"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_cluster", b"_cluster", "allow_empty", b"allow_empty", "cluster", b"cluster", "configs", b"configs", "dry_run", b"dry_run", "forget_keys", b"forget_keys", "imports", b"imports", "nodes", b"nodes", "owner", b"owner", "prune", b"prune", "prune_keys", b"prune_keys", "prune_volumes", b"prune_volumes", "routes", b"routes", "secrets", b"secrets", "services", b"services", "take_over", b"take_over", "volumes", b"volumes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_cluster", b"_cluster", "_lease", b"_lease", "allow_empty", b"allow_empty", "cluster", b"cluster", "configs", b"configs", "dry_run", b"dry_run", "forget_keys", b"forget_keys", "imports", b"imports", "lease", b"lease", "nodes", b"nodes", "owner", b"owner", "prune", b"prune", "prune_keys", b"prune_keys", "prune_volumes", b"prune_volumes", "routes", b"routes", "secrets", b"secrets", "services", b"services", "take_over", b"take_over", "volumes", b"volumes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__cluster: _TypeAlias = _typing.Literal["cluster"]  # noqa: Y015
     _WhichOneofArgType__cluster: _TypeAlias = _typing.Literal["_cluster", b"_cluster"]  # noqa: Y015
+    _WhichOneofReturnType__lease: _TypeAlias = _typing.Literal["lease"]  # noqa: Y015
+    _WhichOneofArgType__lease: _TypeAlias = _typing.Literal["_lease", b"_lease"]  # noqa: Y015
+    @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__cluster) -> _WhichOneofReturnType__cluster | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__lease) -> _WhichOneofReturnType__lease | None: ...
 
 Global___ApplyDeclarationRequest: _TypeAlias = ApplyDeclarationRequest  # noqa: Y015
 
@@ -16152,11 +16173,14 @@ class IssueOperatorCertificateRequest(_message.Message):
     NAME_FIELD_NUMBER: _builtins.int
     ROLE_FIELD_NUMBER: _builtins.int
     VALID_FIELD_NUMBER: _builtins.int
+    CONTROLS_FIELD_NUMBER: _builtins.int
     csr: _builtins.str
     name: _builtins.str
     role: Global___AccessRole.ValueType
     @_builtins.property
     def valid(self) -> _duration_pb2.Duration: ...
+    @_builtins.property
+    def controls(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -16164,10 +16188,11 @@ class IssueOperatorCertificateRequest(_message.Message):
         name: _builtins.str = ...,
         role: Global___AccessRole.ValueType = ...,
         valid: _duration_pb2.Duration | None = ...,
+        controls: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["valid", b"valid"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["csr", b"csr", "name", b"name", "role", b"role", "valid", b"valid"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["controls", b"controls", "csr", b"csr", "name", b"name", "role", b"role", "valid", b"valid"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -16215,20 +16240,24 @@ class CreateTokenRequest(_message.Message):
     NAME_FIELD_NUMBER: _builtins.int
     ROLE_FIELD_NUMBER: _builtins.int
     VALID_FIELD_NUMBER: _builtins.int
+    CONTROLS_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     role: Global___AccessRole.ValueType
     @_builtins.property
     def valid(self) -> _duration_pb2.Duration: ...
+    @_builtins.property
+    def controls(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
         name: _builtins.str = ...,
         role: Global___AccessRole.ValueType = ...,
         valid: _duration_pb2.Duration | None = ...,
+        controls: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["valid", b"valid"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["name", b"name", "role", b"role", "valid", b"valid"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["controls", b"controls", "name", b"name", "role", b"role", "valid", b"valid"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -50,6 +50,8 @@ class Access:
 
     Other credentials are revoked by deleting them.
     """
+    controls: tuple[str, ...] = ()
+    """The custom resource kinds whose status it may write, and whose removals it may finish."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -103,6 +103,7 @@ _ROUTE_FIELDS_V6 = (
 )
 FIELDS_SINCE: Mapping[tuple[type, str], int] = {
     **COMMAND_FIELDS_SINCE,
+    (Access, "controls"): 6,
     (ServiceSpec, "update"): 2,
     (UpdatePolicy, "pin"): 3,
     (Pin, "headers"): 5,

@@ -263,6 +263,8 @@ def _batch(state: ClusterState, batch: c.Batch) -> ClusterState:
 
 def _transaction(state: ClusterState, transaction: c.Transaction) -> ClusterState:
     """Applies the commands atomically: if one is rejected, none takes effect."""
+    if transaction.lease is not None:
+        leases.require_claim(state, transaction.lease)
     after = state
     for member in _rebased_commands(transaction, state.index):
         images.require_present(after, member)

@@ -41,14 +41,14 @@ def take(state: ClusterState, command: c.TakeLease) -> ClusterState:
 
 def renew(state: ClusterState, command: c.RenewLease) -> ClusterState:
     """Extends the lease. It is never shortened, because the clocks of two leaders may differ."""
-    lease = _require_claim(state, command.claim)
+    lease = require_claim(state, command.claim)
     until = max(lease.expires_at, command.now + lease.valid)
     return _with_lease(state, replace(lease, expires_at=until))
 
 
 def release(state: ClusterState, command: c.ReleaseLease) -> ClusterState:
     """Releases the lease. If one of its nodes is still drained or down, it is kept as expired."""
-    lease = _require_claim(state, command.claim)
+    lease = require_claim(state, command.claim)
     if leases.unrestored_nodes(state, lease):
         return _with_lease(state, replace(lease, expires_at=min(lease.expires_at, command.now)))
     return replace(state, leases=maps.without(state.leases, lease.name))
@@ -58,13 +58,14 @@ def record_node(state: ClusterState, claim: LeaseClaim | None, node: Node) -> Cl
     """Checks the claim under which a node was changed, and records a drained node in the lease."""
     if claim is None:
         return state
-    lease = _require_claim(state, claim)
+    lease = require_claim(state, claim)
     if node.spec.availability is not Availability.DRAIN or node.id in lease.nodes:
         return state
     return _with_lease(state, replace(lease, nodes=(*lease.nodes, node.id)))
 
 
-def _require_claim(state: ClusterState, claim: LeaseClaim) -> Lease:
+def require_claim(state: ClusterState, claim: LeaseClaim) -> Lease:
+    """Returns the claimed lease, or rejects the command if the claim is no longer valid."""
     if error := leases.claim_error(state, claim):
         raise Rejection("FailedPrecondition", error)
     return state.leases[claim.name]

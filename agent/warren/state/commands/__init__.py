@@ -8,6 +8,7 @@ defined here because they refer to the `Command` union.
 from dataclasses import dataclass
 from datetime import datetime
 
+from warren.model.leases import LeaseClaim
 from warren.model.provenance import ManifestKeys, ObjectKey
 from warren.state.commands.autoscaling import ScaleService as ScaleService
 from warren.state.commands.autoscaling import SetAutoscaleProblem as SetAutoscaleProblem
@@ -108,7 +109,7 @@ class Batch:
     commands: "tuple[Command, ...]"
 
 
-@since(5, declared=6)
+@since(5, declared=6, lease=6)
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Transaction:
     """Applies all changes of one user request atomically. Proposed by the API.
@@ -132,6 +133,8 @@ class Transaction:
     """The objects that belong to `owner` from now on."""
     declared: tuple[ManifestKeys, ...] = ()
     """The new values of `Provenance.declared_keys`."""
+    lease: LeaseClaim | None = None
+    """The lease that the user must still hold, or else the transaction is rejected."""
     now: datetime
 
 
