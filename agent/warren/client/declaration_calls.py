@@ -13,6 +13,7 @@ from warren.client.rpc import RpcCalls
 from warren.model import update_overrides
 from warren.model.declarations import Declaration, Declared, Ownership
 from warren.model.errors import FailedPrecondition, NotFound, Unsupported
+from warren.model.leases import LeaseClaim
 from warren.model.services import ServiceSpec
 from warren.model.views import ClusterView, ServiceApplied, ServiceView
 
@@ -56,9 +57,17 @@ class DeclarationCalls(RpcCalls):
         *,
         dry_run: bool = False,
         foresee: bool = False,
+        lease: LeaseClaim | None = None,
     ) -> DeclarationApplied:
-        """Applies a declaration atomically. See `apply_service` for `foresee`."""
+        """Applies a declaration atomically. See `apply_service` for `foresee`.
+
+        With `lease`, a change raises FailedPrecondition if the caller no longer holds that lease.
+        """
         declaration.require_built()
+        if lease is not None and self.get_cluster().commands_version < OPTIONS_VERSION:
+            raise FailedPrecondition(
+                "an apply under a lease requires that all managers are upgraded"
+            )
         # An older leader would ignore the section, and apply the rest.
         if declaration.imports and self.get_cluster().commands_version < OPTIONS_VERSION:
             raise FailedPrecondition("imports require that all managers are upgraded")
@@ -70,6 +79,8 @@ class DeclarationCalls(RpcCalls):
                 declaration, ownership, dry_run=dry_run, foresee=foresee
             )
         request = request_of(declaration, ownership, dry_run=dry_run, foresee=foresee)
+        if lease is not None:
+            request.lease.CopyFrom(convert.to_message(lease))
         try:
             timeout = max(self._timeout, min(APPLY_TIMEOUT, self._timeout * declaration.size))
             response = self._call("ApplyDeclaration", request, timeout=timeout)

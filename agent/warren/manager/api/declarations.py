@@ -83,7 +83,9 @@ class DeclarationsApi:
                 "cannot record an owner while some managers run an older release; upgrade them"
             )
             raise FailedPrecondition(message)
-        options = WriteOptions(caller=caller, dry_run=request.dry_run)
+        options = WriteOptions(
+            caller=caller, dry_run=request.dry_run, lease=writes.lease_of(request)
+        )
         declared = [
             ManifestKeys(object=key, keys=tuple(each.fields)) for key, each in _owned(request)
         ]

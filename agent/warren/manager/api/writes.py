@@ -26,6 +26,7 @@ from warren.manager import log_entries
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
 from warren.model.errors import Conflict, NotFound, WarrenError
+from warren.model.leases import LeaseClaim
 from warren.state import versions
 from warren.state.cluster import ClusterState
 from warren.state.commands import Applied, Batch, Command, Transaction
@@ -74,6 +75,8 @@ class WriteOptions:
     caller: ApiCaller
     expected_version: int = 0
     dry_run: bool = False
+    lease: LeaseClaim | None = None
+    """The lease that the caller must still hold when the log applies the change."""
 
     @staticmethod
     def of(request: Any, caller: ApiCaller) -> "WriteOptions":
@@ -106,6 +109,11 @@ class WriteOptions:
     def as_first_attempt(self) -> "WriteOptions":
         """Returns these options as a first attempt, for a call that has had no effect so far."""
         return replace(self, caller=replace(self.caller, attempt=1))
+
+
+def lease_of(request: Any) -> LeaseClaim | None:
+    """Returns the claim in a request's optional `lease` field."""
+    return convert.from_message(request.lease, LeaseClaim) if request.HasField("lease") else None
 
 
 Decide = Callable[[ClusterState, WriteOptions], WriteIntent[A]]
@@ -219,6 +227,10 @@ async def _execute(
     attempt: int,
 ) -> A:
     await intent.prepare()
+    if options.lease is not None:
+        if not isinstance(command, Transaction):
+            command = transaction(context, options.caller, (command,))
+        command = replace(command, lease=options.lease)
     applied, _ = await asyncio.gather(
         _commit(context, options.caller, command, attempt), intent.during_commit()
     )
