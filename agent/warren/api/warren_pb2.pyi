@@ -4416,6 +4416,7 @@ class Volume(_message.Message):
     REMOVING_FIELD_NUMBER: _builtins.int
     MOVE_FIELD_NUMBER: _builtins.int
     LEFTOVERS_FIELD_NUMBER: _builtins.int
+    TRAITS_FIELD_NUMBER: _builtins.int
     PROVENANCE_FIELD_NUMBER: _builtins.int
     id: _builtins.str
     version: _builtins.int
@@ -4433,6 +4434,8 @@ class Volume(_message.Message):
     @_builtins.property
     def leftovers(self) -> _containers.RepeatedCompositeFieldContainer[Global___VolumeLeftover]: ...
     @_builtins.property
+    def traits(self) -> Global___DriverTraits: ...
+    @_builtins.property
     def provenance(self) -> Global___Provenance: ...
     def __init__(
         self,
@@ -4447,20 +4450,25 @@ class Volume(_message.Message):
         removing: _builtins.bool = ...,
         move: Global___VolumeMove | None = ...,
         leftovers: _abc.Iterable[Global___VolumeLeftover] | None = ...,
+        traits: Global___DriverTraits | None = ...,
         provenance: Global___Provenance | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_move", b"_move", "_provenance", b"_provenance", "created_at", b"created_at", "move", b"move", "provenance", b"provenance", "spec", b"spec", "updated_at", b"updated_at"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_move", b"_move", "_provenance", b"_provenance", "_traits", b"_traits", "created_at", b"created_at", "move", b"move", "provenance", b"provenance", "spec", b"spec", "traits", b"traits", "updated_at", b"updated_at"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_move", b"_move", "_provenance", b"_provenance", "created_at", b"created_at", "id", b"id", "leftovers", b"leftovers", "move", b"move", "node_id", b"node_id", "node_name", b"node_name", "provenance", b"provenance", "removing", b"removing", "spec", b"spec", "updated_at", b"updated_at", "version", b"version"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_move", b"_move", "_provenance", b"_provenance", "_traits", b"_traits", "created_at", b"created_at", "id", b"id", "leftovers", b"leftovers", "move", b"move", "node_id", b"node_id", "node_name", b"node_name", "provenance", b"provenance", "removing", b"removing", "spec", b"spec", "traits", b"traits", "updated_at", b"updated_at", "version", b"version"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__move: _TypeAlias = _typing.Literal["move"]  # noqa: Y015
     _WhichOneofArgType__move: _TypeAlias = _typing.Literal["_move", b"_move"]  # noqa: Y015
     _WhichOneofReturnType__provenance: _TypeAlias = _typing.Literal["provenance"]  # noqa: Y015
     _WhichOneofArgType__provenance: _TypeAlias = _typing.Literal["_provenance", b"_provenance"]  # noqa: Y015
+    _WhichOneofReturnType__traits: _TypeAlias = _typing.Literal["traits"]  # noqa: Y015
+    _WhichOneofArgType__traits: _TypeAlias = _typing.Literal["_traits", b"_traits"]  # noqa: Y015
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__move) -> _WhichOneofReturnType__move | None: ...
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__provenance) -> _WhichOneofReturnType__provenance | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__traits) -> _WhichOneofReturnType__traits | None: ...
 
 Global___Volume: _TypeAlias = Volume  # noqa: Y015
 
@@ -4472,10 +4480,14 @@ class VolumeUsage(_message.Message):
     ID_FIELD_NUMBER: _builtins.int
     PATH_FIELD_NUMBER: _builtins.int
     SIZE_FIELD_NUMBER: _builtins.int
+    CAPACITY_FIELD_NUMBER: _builtins.int
+    PROBLEM_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     id: _builtins.str
     path: _builtins.str
     size: _builtins.int
+    capacity: _builtins.int
+    problem: _builtins.str
     def __init__(
         self,
         *,
@@ -4483,10 +4495,12 @@ class VolumeUsage(_message.Message):
         id: _builtins.str = ...,
         path: _builtins.str = ...,
         size: _builtins.int = ...,
+        capacity: _builtins.int = ...,
+        problem: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["id", b"id", "name", b"name", "path", b"path", "size", b"size"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["capacity", b"capacity", "id", b"id", "name", b"name", "path", b"path", "problem", b"problem", "size", b"size"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -5082,6 +5096,7 @@ class NodeDescription(_message.Message):
     FEATURES_FIELD_NUMBER: _builtins.int
     DEVICES_FIELD_NUMBER: _builtins.int
     BORDER_KEY_FIELD_NUMBER: _builtins.int
+    CUSTOM_VOLUME_DRIVERS_FIELD_NUMBER: _builtins.int
     address: _builtins.str
     cpus: _builtins.float
     memory: _builtins.int
@@ -5104,6 +5119,8 @@ class NodeDescription(_message.Message):
     def features(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
     def devices(self) -> Global___NodeDevices: ...
+    @_builtins.property
+    def custom_volume_drivers(self) -> _containers.RepeatedCompositeFieldContainer[Global___DriverStatus]: ...
     def __init__(
         self,
         *,
@@ -5123,10 +5140,11 @@ class NodeDescription(_message.Message):
         features: _abc.Iterable[_builtins.str] | None = ...,
         devices: Global___NodeDevices | None = ...,
         border_key: _builtins.str = ...,
+        custom_volume_drivers: _abc.Iterable[Global___DriverStatus] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["allows", b"allows", "devices", b"devices", "host_runtime", b"host_runtime"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["address", b"address", "allows", b"allows", "architecture", b"architecture", "bind_paths", b"bind_paths", "border_key", b"border_key", "cpus", b"cpus", "devices", b"devices", "features", b"features", "host_runtime", b"host_runtime", "kernel", b"kernel", "memory", b"memory", "mtu", b"mtu", "os", b"os", "runtime", b"runtime", "volume_drivers", b"volume_drivers", "warren", b"warren"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["address", b"address", "allows", b"allows", "architecture", b"architecture", "bind_paths", b"bind_paths", "border_key", b"border_key", "cpus", b"cpus", "custom_volume_drivers", b"custom_volume_drivers", "devices", b"devices", "features", b"features", "host_runtime", b"host_runtime", "kernel", b"kernel", "memory", b"memory", "mtu", b"mtu", "os", b"os", "runtime", b"runtime", "volume_drivers", b"volume_drivers", "warren", b"warren"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -8256,12 +8274,15 @@ class PutVolume(_message.Message):
     ID_FIELD_NUMBER: _builtins.int
     EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
     NOW_FIELD_NUMBER: _builtins.int
+    TRAITS_FIELD_NUMBER: _builtins.int
     id: _builtins.str
     expected_version: _builtins.int
     @_builtins.property
     def spec(self) -> Global___VolumeSpec: ...
     @_builtins.property
     def now(self) -> _timestamp_pb2.Timestamp: ...
+    @_builtins.property
+    def traits(self) -> Global___DriverTraits: ...
     def __init__(
         self,
         *,
@@ -8269,12 +8290,15 @@ class PutVolume(_message.Message):
         id: _builtins.str = ...,
         expected_version: _builtins.int = ...,
         now: _timestamp_pb2.Timestamp | None = ...,
+        traits: Global___DriverTraits | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["now", b"now", "spec", b"spec"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_traits", b"_traits", "now", b"now", "spec", b"spec", "traits", b"traits"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["expected_version", b"expected_version", "id", b"id", "now", b"now", "spec", b"spec"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_traits", b"_traits", "expected_version", b"expected_version", "id", b"id", "now", b"now", "spec", b"spec", "traits", b"traits"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    def WhichOneof(self, oneof_group: _Never) -> None: ...
+    _WhichOneofReturnType__traits: _TypeAlias = _typing.Literal["traits"]  # noqa: Y015
+    _WhichOneofArgType__traits: _TypeAlias = _typing.Literal["_traits", b"_traits"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__traits) -> _WhichOneofReturnType__traits | None: ...
 
 Global___PutVolume: _TypeAlias = PutVolume  # noqa: Y015
 
@@ -10745,6 +10769,87 @@ class SetFileImport(_message.Message):
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___SetFileImport: _TypeAlias = SetFileImport  # noqa: Y015
+
+@_typing.final
+class DriverTraits(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    LOCAL_FIELD_NUMBER: _builtins.int
+    RESIZABLE_FIELD_NUMBER: _builtins.int
+    OPTIONS_FIELD_NUMBER: _builtins.int
+    local: _builtins.bool
+    resizable: _builtins.bool
+    @_builtins.property
+    def options(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    def __init__(
+        self,
+        *,
+        local: _builtins.bool = ...,
+        resizable: _builtins.bool = ...,
+        options: _abc.Iterable[_builtins.str] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["local", b"local", "options", b"options", "resizable", b"resizable"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___DriverTraits: _TypeAlias = DriverTraits  # noqa: Y015
+
+@_typing.final
+class DriverStatus(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NAME_FIELD_NUMBER: _builtins.int
+    TRAITS_FIELD_NUMBER: _builtins.int
+    PROBLEM_FIELD_NUMBER: _builtins.int
+    PENDING_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
+    problem: _builtins.str
+    pending: _builtins.bool
+    @_builtins.property
+    def traits(self) -> Global___DriverTraits: ...
+    def __init__(
+        self,
+        *,
+        name: _builtins.str = ...,
+        traits: Global___DriverTraits | None = ...,
+        problem: _builtins.str = ...,
+        pending: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_traits", b"_traits", "traits", b"traits"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_traits", b"_traits", "name", b"name", "pending", b"pending", "problem", b"problem", "traits", b"traits"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__traits: _TypeAlias = _typing.Literal["traits"]  # noqa: Y015
+    _WhichOneofArgType__traits: _TypeAlias = _typing.Literal["_traits", b"_traits"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__traits) -> _WhichOneofReturnType__traits | None: ...
+
+Global___DriverStatus: _TypeAlias = DriverStatus  # noqa: Y015
+
+@_typing.final
+class NodeVolumeDrivers(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NAMES_FIELD_NUMBER: _builtins.int
+    CUSTOM_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def names(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def custom(self) -> _containers.RepeatedCompositeFieldContainer[Global___DriverStatus]: ...
+    def __init__(
+        self,
+        *,
+        names: _abc.Iterable[_builtins.str] | None = ...,
+        custom: _abc.Iterable[Global___DriverStatus] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["custom", b"custom", "names", b"names"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___NodeVolumeDrivers: _TypeAlias = NodeVolumeDrivers  # noqa: Y015
 
 @_typing.final
 class ScalingStep(_message.Message):
@@ -19464,6 +19569,7 @@ class WorkerMessage(_message.Message):
     HOST_RUNTIME_FIELD_NUMBER: _builtins.int
     DEVICES_FIELD_NUMBER: _builtins.int
     FEATURES_FIELD_NUMBER: _builtins.int
+    VOLUME_DRIVERS_FIELD_NUMBER: _builtins.int
     BORDER_FIELD_NUMBER: _builtins.int
     @_builtins.property
     def hello(self) -> Global___Hello:
@@ -19530,6 +19636,10 @@ class WorkerMessage(_message.Message):
         """This is sent if the features change after Hello."""
 
     @_builtins.property
+    def volume_drivers(self) -> Global___NodeVolumeDrivers:
+        """This is sent if the drivers change after Hello."""
+
+    @_builtins.property
     def border(self) -> Global___BorderReport:
         """Border nodes send this when it changes."""
 
@@ -19562,13 +19672,14 @@ class WorkerMessage(_message.Message):
         host_runtime: Global___HostRuntime | None = ...,
         devices: Global___NodeDevices | None = ...,
         features: Global___NodeFeatures | None = ...,
+        volume_drivers: Global___NodeVolumeDrivers | None = ...,
         border: Global___BorderReport | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["away", b"away", "border", b"border", "ca_followed", b"ca_followed", "calls", b"calls", "carried", b"carried", "conditions", b"conditions", "devices", b"devices", "edge", b"edge", "exec", b"exec", "features", b"features", "heartbeat", b"heartbeat", "held_ports", b"held_ports", "hello", b"hello", "hold", b"hold", "host_runtime", b"host_runtime", "identity_report", b"identity_report", "identity_requests", b"identity_requests", "image_examined", b"image_examined", "image_fetched", b"image_fetched", "images", b"images", "logs", b"logs", "measured", b"measured", "mesh_keys", b"mesh_keys", "message", b"message", "status", b"status", "transfer", b"transfer", "usage", b"usage", "volumes", b"volumes"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["away", b"away", "border", b"border", "ca_followed", b"ca_followed", "calls", b"calls", "carried", b"carried", "conditions", b"conditions", "devices", b"devices", "edge", b"edge", "exec", b"exec", "features", b"features", "heartbeat", b"heartbeat", "held_ports", b"held_ports", "hello", b"hello", "hold", b"hold", "host_runtime", b"host_runtime", "identity_report", b"identity_report", "identity_requests", b"identity_requests", "image_examined", b"image_examined", "image_fetched", b"image_fetched", "images", b"images", "logs", b"logs", "measured", b"measured", "mesh_keys", b"mesh_keys", "message", b"message", "status", b"status", "transfer", b"transfer", "usage", b"usage", "volume_drivers", b"volume_drivers", "volumes", b"volumes"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["away", b"away", "border", b"border", "ca_followed", b"ca_followed", "calls", b"calls", "carried", b"carried", "conditions", b"conditions", "devices", b"devices", "edge", b"edge", "exec", b"exec", "features", b"features", "heartbeat", b"heartbeat", "held_ports", b"held_ports", "hello", b"hello", "hold", b"hold", "host_runtime", b"host_runtime", "identity_report", b"identity_report", "identity_requests", b"identity_requests", "image_examined", b"image_examined", "image_fetched", b"image_fetched", "images", b"images", "logs", b"logs", "measured", b"measured", "mesh_keys", b"mesh_keys", "message", b"message", "status", b"status", "transfer", b"transfer", "usage", b"usage", "volumes", b"volumes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["away", b"away", "border", b"border", "ca_followed", b"ca_followed", "calls", b"calls", "carried", b"carried", "conditions", b"conditions", "devices", b"devices", "edge", b"edge", "exec", b"exec", "features", b"features", "heartbeat", b"heartbeat", "held_ports", b"held_ports", "hello", b"hello", "hold", b"hold", "host_runtime", b"host_runtime", "identity_report", b"identity_report", "identity_requests", b"identity_requests", "image_examined", b"image_examined", "image_fetched", b"image_fetched", "images", b"images", "logs", b"logs", "measured", b"measured", "mesh_keys", b"mesh_keys", "message", b"message", "status", b"status", "transfer", b"transfer", "usage", b"usage", "volume_drivers", b"volume_drivers", "volumes", b"volumes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    _WhichOneofReturnType_message: _TypeAlias = _typing.Literal["hello", "heartbeat", "status", "logs", "exec", "carried", "mesh_keys", "measured", "held_ports", "away", "volumes", "transfer", "hold", "images", "ca_followed", "identity_requests", "identity_report", "image_examined", "image_fetched", "edge", "usage", "calls", "conditions", "host_runtime", "devices", "features", "border"]  # noqa: Y015
+    _WhichOneofReturnType_message: _TypeAlias = _typing.Literal["hello", "heartbeat", "status", "logs", "exec", "carried", "mesh_keys", "measured", "held_ports", "away", "volumes", "transfer", "hold", "images", "ca_followed", "identity_requests", "identity_report", "image_examined", "image_fetched", "edge", "usage", "calls", "conditions", "host_runtime", "devices", "features", "volume_drivers", "border"]  # noqa: Y015
     _WhichOneofArgType_message: _TypeAlias = _typing.Literal["message", b"message"]  # noqa: Y015
     def WhichOneof(self, oneof_group: _WhichOneofArgType_message) -> _WhichOneofReturnType_message | None: ...
 

@@ -21,6 +21,7 @@ from warren.model.host_runtimes import HostRuntime
 from warren.model.provenance import Provenance
 from warren.model.security import Allowances
 from warren.model.services import Bytes, Protocol
+from warren.model.volume_drivers import DriverStatus
 
 DEFAULT_MESH_KEEPALIVE = timedelta(seconds=25)
 
@@ -106,6 +107,8 @@ class NodeDescription:
     """The counted devices, such as GPUs. The worker also reports changes during a session."""
     border_key: Annotated[str, OrNothing(MESH_KEY)] = ""
     """The public WireGuard key for links. The worker reports it once the node is a border node."""
+    custom_volume_drivers: tuple[DriverStatus, ...] = ()
+    """The state of each custom driver. The worker also reports changes during a session."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -13,12 +13,14 @@ from typing import Annotated
 from warren.model.constraints import DNS_LABEL, ONE_LINE, Pattern, Range
 from warren.model.provenance import Provenance
 from warren.model.units import Bytes
+from warren.model.volume_drivers import DriverTraits
 from warren.model.volume_moves import VolumeLeftover, VolumeMove
 
 LOCAL = "local"
 """The driver for directories on one node's disk.
 
-Volumes of any other driver are reachable from every node that has the driver.
+Volumes of any other driver are reachable from every node that has the driver, unless its traits
+say that they are local.
 """
 NFS = "nfs"
 SHARED_MEMORY = "/dev/shm"
@@ -76,7 +78,8 @@ class MountSpec:
 class VolumeSpec:
     """The user-declared settings of a volume.
 
-    Only `labels` and `shared` can be updated. Releasing or moving the volume changes `node`.
+    Only `labels`, `shared` and the size of a resizable volume can be updated. Releasing or moving
+    the volume changes `node`.
     """
 
     name: Annotated[str, DNS_LABEL]
@@ -122,10 +125,20 @@ class Volume:
     """The move that is in progress, or the last one."""
     leftovers: tuple[VolumeLeftover, ...] = ()
     provenance: Provenance | None = None
+    traits: DriverTraits | None = None
+    """The traits that the driver program had when the volume was created. None for other drivers.
+
+    They are stored so that replacing or removing the program cannot change where tasks may run.
+    """
 
     @property
     def is_local(self) -> bool:
-        """True if the volume is a directory on one node."""
+        """True if the volume's data is on one node."""
+        return self.is_directory or (self.traits is not None and self.traits.local)
+
+    @property
+    def is_directory(self) -> bool:
+        """True if the volume is a directory of the agent, which can replace and move it."""
         return self.spec.driver == LOCAL
 
     @property
@@ -149,3 +162,7 @@ class VolumeUsage:
     """The path on the node."""
     size: int
     """The disk usage in bytes."""
+    capacity: int = 0
+    """The size limit that is in effect, in bytes, or 0 if there is none."""
+    problem: str = ""
+    """A problem that the driver reports, such as a failure to grow the volume."""

@@ -187,6 +187,8 @@ FIELDS_SINCE: Mapping[tuple[type, str], int] = {
     (Node, "moves_volumes"): 6,
     (Volume, "move"): 6,
     (Volume, "leftovers"): 6,
+    (Volume, "traits"): 6,
+    (NodeDescription, "custom_volume_drivers"): 6,
     (NodeStatus, "silent_since"): 6,
     (Calendar, "elapsed"): 6,
     (ClusterSpec, "ingress"): 6,

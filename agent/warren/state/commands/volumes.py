@@ -3,11 +3,12 @@
 from dataclasses import dataclass
 from datetime import datetime
 
+from warren.model.volume_drivers import DriverTraits
 from warren.model.volumes import VolumeSpec
 from warren.state.commands.versioning import since
 
 
-@since(4)
+@since(4, traits=6)
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PutVolume:
     """Creates a volume (if `expected_version` is 0) or updates it. Proposed by the API."""
@@ -17,6 +18,8 @@ class PutVolume:
     """The ID for a new volume. An existing volume keeps its ID."""
     expected_version: int
     now: datetime
+    traits: DriverTraits | None = None
+    """The traits of the driver program, for a new volume."""
 
 
 @since(4)
@@ -24,8 +27,8 @@ class PutVolume:
 class RemoveVolume:
     """Removes an unused volume. Proposed by the API. An `expected_version` of 0 matches any.
 
-    The data is deleted on the volume's node first, and then the record. A volume that is not bound
-    to a node is deleted immediately.
+    The data is deleted on the volume's node first, and then the record. A volume that has no data
+    to delete is deleted immediately.
     """
 
     name: str
