@@ -36,6 +36,13 @@ options:
     type: str
     choices: [operator, viewer, backup]
     default: operator
+  controls:
+    description:
+      - Kinds of custom resources whose status the user may write and whose removals the user may
+        finish, as a controller does. Requires the role V(deployer) or V(operator).
+    type: list
+    elements: str
+    default: []
   valid:
     description:
       - Lifetime of the credential. Use a long lifetime for clients that cannot rewrite their file
@@ -81,6 +88,13 @@ EXAMPLES = r"""
     role: viewer
     token: true
     file: /etc/status-page/token
+
+- name: Issue a credential for the controller of the kind database
+  warren.core.warren_access:
+    name: database-controller
+    role: deployer
+    controls: [database]
+    file: /etc/database-controller/warren.yml
 
 - name: Revoke all credentials of a user
   warren.core.warren_access:
@@ -134,7 +148,7 @@ try:
 
     from warren.bootstrap import access_tokens
     from warren.client import issuing, reports
-    from warren.model.accesses import Access, AccessRole
+    from warren.model.accesses import Access, AccessRole, controlled_kinds
 except ImportError as error:
     imports.failed(error)
 
@@ -150,6 +164,7 @@ def main() -> None:
                 "choices": ["operator", "viewer", "backup"],
                 "default": "operator",
             },
+            "controls": {"type": "list", "elements": "str", "default": []},
             "valid": {"type": "str", "default": "30d"},
             "token": {"type": "bool", "default": False, "no_log": False},
             "file": {"type": "path"},
@@ -165,17 +180,21 @@ def present(module: WarrenModule) -> dict[str, Any]:
     """
     name, role = module.params["name"], AccessRole(module.params["role"])
     file = Path(module.params["file"])
-    valid = module.duration("valid")
+    valid, controls = module.duration("valid"), controlled_kinds(module.params["controls"], role)
+    wanted = (name, role, valid, controls)
     with module.client() as client:
         found = credential_in_file(module, client.list_accesses())
-        if found is not None and (found.name, found.role, found.valid) == (name, role, valid):
+        if found is not None and (found.name, found.role, found.valid, found.controls) == wanted:
             return {"changed": False, "file": str(file), "access": reports.access(found)}
         if module.check_mode:
             return {"changed": True, "file": str(file), "access": {}}
         if module.params["token"]:
-            issuing.write_text(file, client.create_token(name, role=role, valid=valid).text + "\n")
+            token = client.create_token(name, role=role, valid=valid, controls=controls)
+            issuing.write_text(file, token.text + "\n")
         else:
-            issuing.write(file, issuing.issue(client, name, role=role, valid=valid))
+            issuing.write(
+                file, issuing.issue(client, name, role=role, valid=valid, controls=controls)
+            )
         issued = credential_in_file(module, client.list_accesses())
         report = reports.access(issued) if issued is not None else {}
     return {"changed": True, "file": str(file), "access": report}

@@ -1,14 +1,24 @@
 """The `Client` methods for user credentials and the cluster CA."""
 
+from abc import abstractmethod
+from collections.abc import Sequence
 from datetime import timedelta
 
 from warren.client import answers
 from warren.client.rpc import RpcCalls
-from warren.model.accesses import Access, AccessRole, AccessToken, SignIn
+from warren.model.accesses import CONTROLS_NEED_UPGRADE, Access, AccessRole, AccessToken, SignIn
+from warren.model.errors import FailedPrecondition
+from warren.model.views import ClusterView
+
+CONTROLS_VERSION = 6
+"""The command set version of `Access.controls`."""
 
 
 class AccessCalls(RpcCalls):
     """Issues, renews and revokes credentials, and rotates the CA."""
+
+    @abstractmethod
+    def get_cluster(self) -> ClusterView: ...
 
     def issue_operator_certificate(
         self,
@@ -17,8 +27,13 @@ class AccessCalls(RpcCalls):
         *,
         role: AccessRole = AccessRole.OPERATOR,
         valid: timedelta | None = None,
+        controls: Sequence[str] = (),
     ) -> answers.OperatorCertificate:
-        """Issues a user certificate for `csr` (PKCS#10, PEM). `valid` defaults to one year."""
+        """Issues a user certificate for `csr` (PKCS#10, PEM). `valid` defaults to one year.
+
+        `controls` lists the custom resource kinds whose controller the user is.
+        """
+        self._require_support(controls)
         return self._rpc(
             "IssueOperatorCertificate",
             answers.OperatorCertificate,
@@ -26,6 +41,7 @@ class AccessCalls(RpcCalls):
             name=name,
             role=f"ACCESS_ROLE_{role.name}",
             valid=valid,
+            controls=controls,
         )
 
     def renew_access(self, csr: str) -> answers.OperatorCertificate:
@@ -44,13 +60,21 @@ class AccessCalls(RpcCalls):
             "RotateCa", dry_run=dry_run, overlap=overlap, older_than=older_than
         )
 
-    def create_token(self, name: str, *, role: AccessRole, valid: timedelta) -> AccessToken:
+    def create_token(
+        self, name: str, *, role: AccessRole, valid: timedelta, controls: Sequence[str] = ()
+    ) -> AccessToken:
         """Creates a token that the REST API accepts instead of a certificate.
 
         Only this response contains the token itself. An empty `name` means the caller's name.
         """
+        self._require_support(controls)
         return self._rpc(
-            "CreateToken", AccessToken, name=name, role=f"ACCESS_ROLE_{role.name}", valid=valid
+            "CreateToken",
+            AccessToken,
+            name=name,
+            role=f"ACCESS_ROLE_{role.name}",
+            valid=valid,
+            controls=controls,
         )
 
     def create_sign_in(self) -> SignIn:
@@ -66,3 +90,8 @@ class AccessCalls(RpcCalls):
         call.
         """
         return self._rpc("RevokeAccess", answers.AccessRevoked, access=access)
+
+    def _require_support(self, controls: Sequence[str]) -> None:
+        """An older leader would issue the credential without its `controls`."""
+        if controls and self.get_cluster().commands_version < CONTROLS_VERSION:
+            raise FailedPrecondition(CONTROLS_NEED_UPGRADE)

@@ -4,7 +4,7 @@ The key is generated locally, certified by the cluster, and written to a file th
 can read.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -18,13 +18,17 @@ if TYPE_CHECKING:
     from warren.client.client import Client
 
 
-def issue(client: "Client", user: str, *, role: AccessRole, valid: timedelta) -> Context:
+def issue(
+    client: "Client", user: str, *, role: AccessRole, valid: timedelta, controls: Sequence[str] = ()
+) -> Context:
     """Issues a new credential for a user and returns it as a context."""
     from warren.api import certificates
 
     key = certificates.new_key()
     request = certificates.signing_request(key, user)
-    issued = client.issue_operator_certificate(request, user, role=role, valid=valid)
+    issued = client.issue_operator_certificate(
+        request, user, role=role, valid=valid, controls=controls
+    )
     return renewal.certified(
         cluster=issued.cluster,
         endpoints=issued.endpoints,

@@ -648,6 +648,7 @@ def access(found: Access) -> dict[str, Any]:
         "issued_by": found.issued_by,
         "expires_at": time_text(found.expires_at),
         "revoked": found.revoked,
+        **({"controls": list(found.controls)} if found.controls else {}),
     }
 
 

@@ -118,6 +118,20 @@ def require(caller: ApiCaller, method: Method) -> None:
     )
 
 
+def require_controls(caller: ApiCaller, state: ClusterState, kind: str) -> None:
+    """Raises PermissionDenied unless the caller is a controller of the custom resource kind.
+
+    A role is not enough, so that only the controller reports on a custom resource.
+    """
+    access = state.accesses.get(caller.access)
+    if not caller.is_root and (access is None or kind not in access.controls):
+        issue = "token create" if access is not None and access.token_hash else "access issue"
+        raise PermissionDenied(
+            f"the credential of {caller.name} does not control the kind {kind}; get one that does "
+            f"with: warren {issue} {kind}-controller --role deployer --controls {kind}"
+        )
+
+
 def with_current_roles(caller: ApiCaller, state: ClusterState) -> ApiCaller:
     """Returns the caller with its current roles, since a certificate can outlive its claims.
 

@@ -1,17 +1,22 @@
 """Defines user credentials. Node certificates are not covered here."""
 
+from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from enum import Enum
 from typing import Annotated
 
-from warren.model.constraints import Pattern
+from warren.model.constraints import DNS_LABEL, Pattern
+from warren.model.errors import InvalidInput
 from warren.model.services import Secret
 
 USER_NAME = Pattern(
     r"[A-Za-z0-9][A-Za-z0-9._@-]{0,62}",
     "a user name (1 to 63 letters, digits, dots, hyphens, underscores or at signs)",
 )
+CONTROLS_MAX = 100
+"""The maximum number of kinds that one credential controls."""
+CONTROLS_NEED_UPGRADE = "a credential that controls a kind requires that all managers are upgraded"
 
 
 class AccessRole(Enum):
@@ -71,6 +76,24 @@ class SignIn:
     """The URL, including the sign-in code."""
     ca_certificate: str = ""
     """The PEM of the CA that signed the gateway's certificate, or empty if the user supplied it."""
+
+
+def controlled_kinds(kinds: Iterable[str], role: AccessRole) -> tuple[str, ...]:
+    """Returns the value of `Access.controls` for the requested kinds, or raises InvalidInput.
+
+    The kinds need not be defined yet, so that a credential can be issued before its controller is
+    installed.
+    """
+    found = tuple(sorted(set(kinds)))
+    if len(found) > CONTROLS_MAX:
+        raise InvalidInput(f"must have at most {CONTROLS_MAX} kinds", path="controls")
+    for kind in found:
+        if error := DNS_LABEL.check(kind):
+            raise InvalidInput(error, path="controls")
+    if found and role not in (AccessRole.DEPLOYER, AccessRole.OPERATOR):
+        message = f"requires the role deployer or operator, but the role is {role.value}"
+        raise InvalidInput(message, path="controls")
+    return found
 
 
 def id_before(name: str) -> str:

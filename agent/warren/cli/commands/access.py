@@ -27,6 +27,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--role", choices=roles, default=roles[0], help="role of the user (default: operator)"
     )
+    add_controls_option(parser)
     parser.add_argument(
         "--valid",
         type=common.duration,
@@ -51,6 +52,25 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     )
 
 
+def add_controls_option(parser: argparse.ArgumentParser) -> None:
+    """Adds `--controls`, which certificates and tokens share."""
+    parser.add_argument(
+        "--controls",
+        action="extend",
+        type=lambda text: text.split(","),
+        default=[],
+        metavar="KIND",
+        help="allow writing the status of this kind of custom resource, as its controller does "
+        "(repeatable)",
+    )
+
+
+def role_text(access: Access) -> str:
+    """Returns the text of the ROLE column, such as `deployer (controls database)`."""
+    controls = f" (controls {', '.join(access.controls)})" if access.controls else ""
+    return access.role.value + controls
+
+
 def ls(options: Options) -> int:
     """Lists credentials."""
     from warren.client import reports
@@ -61,7 +81,7 @@ def ls(options: Options) -> int:
         (
             each.name,
             "" if each.revoked else each.id,
-            "revoked" if each.revoked else each.role.value,
+            "revoked" if each.revoked else role_text(each),
             each.issued_at.isoformat(" ", "minutes"),
             each.issued_by,
             each.expires_at.isoformat(" ", "minutes"),
@@ -81,7 +101,9 @@ def issue(options: Options) -> int:
         raise InvalidInput("file already exists", path=options.file)
     with common.client(options) as client:
         role = AccessRole(options.role)
-        context = issuing.issue(client, options.user, role=role, valid=options.valid)
+        context = issuing.issue(
+            client, options.user, role=role, valid=options.valid, controls=options.controls
+        )
     if file is None:
         sys.stdout.write(contexts.to_text(context))
     else:

@@ -4,6 +4,7 @@ import argparse
 from datetime import timedelta
 
 from warren.cli import common
+from warren.cli.commands import access
 from warren.cli.common import Options, Subparsers
 from warren.cli.output import listing
 from warren.model.accesses import AccessRole
@@ -24,6 +25,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--role", choices=roles, default="viewer", help="role of the token (default: viewer)"
     )
+    access.add_controls_option(parser)
     parser.add_argument(
         "--ttl",
         type=common.duration,
@@ -45,7 +47,9 @@ def create(options: Options) -> int:
 
     role = AccessRole(options.role)
     with common.client(options) as client:
-        created = client.create_token(options.name, role=role, valid=options.ttl)
+        created = client.create_token(
+            options.name, role=role, valid=options.ttl, controls=options.controls
+        )
     if options.output != "table":
         return common.show_data(options, {**reports.access(created.access), "token": created.text})
     print(created.text)
@@ -62,7 +66,7 @@ def ls(options: Options) -> int:
         (
             each.id,
             each.name,
-            each.role.value,
+            access.role_text(each),
             each.issued_by,
             each.expires_at.isoformat(" ", "minutes"),
         )

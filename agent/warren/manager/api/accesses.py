@@ -19,8 +19,17 @@ from warren.manager.api.certificates import user_ca
 from warren.manager.api.writes import WriteIntent, WriteOptions, execute_write
 from warren.manager.authorization import ApiCaller, peering_of
 from warren.manager.context import ManagerContext, cluster_of
-from warren.model.accesses import USER_NAME, Access, AccessRole, AccessToken, id_before
+from warren.model.accesses import (
+    CONTROLS_NEED_UPGRADE,
+    USER_NAME,
+    Access,
+    AccessRole,
+    AccessToken,
+    controlled_kinds,
+    id_before,
+)
 from warren.model.errors import FailedPrecondition, InvalidInput, NotFound
+from warren.state import versions
 from warren.state.cluster import ClusterState
 from warren.state.commands import Batch, Command, PutAccess, RemoveAccess
 
@@ -50,6 +59,7 @@ class AccessesApi:
             issued_by=caller.name,
             valid=valid,
             expires_at=now + valid,
+            controls=self._controls(request),
         )
         return await self._issue_certificate(request.csr, access, caller)
 
@@ -72,6 +82,7 @@ class AccessesApi:
             valid=valid,
             expires_at=now + valid,
             token_hash=token.secret_hash,
+            controls=self._controls(request),
         )
         await writes.commit(self._context, caller, PutAccess(access=access))
         stored = self._context.store.state.accesses.get(token.id)
@@ -124,6 +135,12 @@ class AccessesApi:
             )
 
         return await execute_write(self._context, options, decide)
+
+    def _controls(self, request: Any) -> tuple[str, ...]:
+        controls = controlled_kinds(request.controls, _role(request))
+        if controls and not self._context.store.knows(versions.FIELDS_SINCE[Access, "controls"]):
+            raise FailedPrecondition(CONTROLS_NEED_UPGRADE)
+        return controls
 
     def _renew_peer(
         self, state: ClusterState, csr: str, caller: ApiCaller
