@@ -64,6 +64,7 @@ build_ignore:
   - docs/decisions
   - docs/design
   - examples
+  - extensions/terraform
   - HACKING.md
   - inventory
   - maintain.yml
