@@ -261,6 +261,13 @@ def _traffic(
     )
 
 
+def receiving_tasks(state: ClusterState, service: Service) -> shares.Weights:
+    """Returns the service's tasks that get new connections, with the weights that nodes use."""
+    receiving, _ = _receiving_and_draining(state, state.tasks_of(service.spec.name))
+    rollout = service.live_rollout
+    return receiving if rollout is None else shares.split_weights(rollout, receiving)
+
+
 def _receiving_and_draining(
     state: ClusterState, tasks: Sequence[Task]
 ) -> tuple[shares.Weights, shares.Weights]:

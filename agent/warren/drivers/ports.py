@@ -50,6 +50,7 @@ from warren.model.services import (
 from warren.model.tasks import Task
 from warren.model.usages import Usage
 from warren.model.volumes import Volume, VolumeUsage
+from warren.model.webhooks import WebhookResponse, WebhookTarget
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -579,6 +580,13 @@ class AnalysisRunner(Protocol):
 
         `address` is the task's address, and `port` is used if the analysis's port is 0.
         """
+
+
+class WebhookSender(Protocol):
+    """Sends requests to validating webhooks from a manager. Failures are returned, never raised."""
+
+    async def post(self, target: WebhookTarget, body: bytes, timeout: timedelta) -> WebhookResponse:
+        """Sends the JSON body at most once. The timeout covers everything, including DNS."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

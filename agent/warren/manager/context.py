@@ -17,6 +17,7 @@ from warren.core import assignment
 from warren.core.cluster.managers import ManagerSet
 from warren.manager.federation.peers import PeerClusters
 from warren.manager.planning import PlanExecutor
+from warren.manager.webhooks import WebhookCaller
 from warren.manager.write_coalescer import WriteCoalescer
 from warren.model.assignments import ManagerAddress
 from warren.model.clusters import Cluster
@@ -67,6 +68,7 @@ class ManagerContext:
     """The time of the last complete backup that this manager has sent since it started."""
     peers: PeerClusters = field(default_factory=PeerClusters)
     """The leader's contact with peer clusters."""
+    webhooks: WebhookCaller = field(default_factory=WebhookCaller)
 
     def managers(self) -> tuple[ManagerAddress, ...]:
         """Returns all managers, from the state, or from node.json until there is a cluster."""

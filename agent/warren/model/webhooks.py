@@ -16,6 +16,7 @@ from warren.model.constraints import DNS_LABEL, DurationRange, MaxSize, OrNothin
 from warren.model.errors import InvalidInput
 
 DEFAULT_TIMEOUT = timedelta(seconds=2)
+RESPONSE_BYTES_MAX = 64 * 2**10
 _PATH = Pattern(r'(/[!"$-~]*)?', "a URL path, such as /validate")
 
 
@@ -73,6 +74,33 @@ class WebhookCall:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class WebhookTarget:
+    """The server and path that receive a webhook's requests."""
+
+    host: str
+    port: int
+    path: str = "/"
+    """The path and query. It may hold a token, so no message contains it."""
+    server_name: str = ""
+    """The name that the server's certificate must have, or empty for plain HTTP."""
+    ca_certificates: str = ""
+    """The PEM of the CAs to trust, or empty for the host's."""
+
+    @property
+    def address(self) -> str:
+        """The host and port, as they appear in a URL."""
+        return f"[{self.host}]:{self.port}" if ":" in self.host else f"{self.host}:{self.port}"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class WebhookResponse:
+    """The body of a response with the status 200, or the reason why there is none."""
+
+    body: bytes = b""
+    problem: str = ""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Denial:
     """A webhook's denial of one change. The message is one printable line."""
 
@@ -93,6 +121,8 @@ class WebhookVerdict:
     """The complete error message, if the webhook failed and its failure policy is `fail`."""
     ignored: bool = False
     """True if the webhook failed and its failure policy is `ignore`."""
+    problem: str = ""
+    """The reason why the webhook failed, under either failure policy."""
 
 
 def validate(webhook: Webhook, path: str) -> None:

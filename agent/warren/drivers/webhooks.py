@@ -1,0 +1,196 @@
+"""Implements `ports.WebhookSender`: one HTTP POST with one deadline, on the event loop.
+
+A server that hangs occupies only a socket, which the deadline closes. The two steps that need a
+thread, resolving a name and loading the host's CAs, have threads of their own. Concurrent calls
+share a lookup, so a name server that hangs occupies one thread for each name.
+
+Redirects are not followed, proxies are not used, and a request is never sent twice. No text from
+the server appears in a problem, because problems are stored and posted as events.
+"""
+
+import asyncio
+import os
+import socket
+import ssl
+import time
+from collections.abc import Callable
+from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import suppress
+from datetime import timedelta
+from functools import lru_cache
+from ipaddress import ip_address
+
+import h11
+
+from warren import tls
+from warren.model.units import format_duration
+from warren.model.webhooks import RESPONSE_BYTES_MAX, WebhookResponse, WebhookTarget
+
+_CHUNK = 16 * 2**10
+_EVENTS_MAX = 2000
+"""Bounds the time that a response of one-byte chunks can hold the event loop."""
+_CA_REFRESH_SECONDS = 60
+_THREADS = ThreadPoolExecutor(max_workers=32, thread_name_prefix="webhook")
+
+TOO_LARGE = f"the response is larger than {RESPONSE_BYTES_MAX // 2**10} KiB"
+
+
+class _ExchangeError(Exception):
+    """Raised with the reason why an exchange failed."""
+
+
+def _resolve(host: str) -> list[str]:
+    found = socket.getaddrinfo(host, None, type=socket.SOCK_STREAM, flags=socket.AI_ADDRCONFIG)
+    return [str(address[0]) for *_, address in found]
+
+
+class HttpWebhookSender:
+    """Sends requests to any webhook. `resolve` blocks, and returns the addresses of a name."""
+
+    def __init__(self, resolve: Callable[[str], list[str]] = _resolve) -> None:
+        self._resolve = resolve
+        self._lookups: dict[str, Future[list[str]]] = {}
+        self._host_cas: tuple[float, Future[ssl.SSLContext]] | None = None
+
+    async def post(self, target: WebhookTarget, body: bytes, timeout: timedelta) -> WebhookResponse:
+        seconds, addresses = timeout.total_seconds(), None
+        try:
+            async with asyncio.timeout(seconds):
+                addresses = await self._addresses(target.host)
+                context = await self._context(target)
+                connection = await _connect(addresses, target.port, seconds)
+                return WebhookResponse(body=await _exchange(connection, context, target, body))
+        except TimeoutError:
+            problem = timed_out(timeout, resolved=addresses is not None)
+        except _ExchangeError as error:
+            problem = str(error)
+        except h11.RemoteProtocolError:
+            problem = "the response is incomplete or is not valid HTTP"
+        except OSError as error:
+            problem = _describe(error)
+        return WebhookResponse(problem=f"{target.address}: {problem}")
+
+    async def _addresses(self, host: str) -> list[str]:
+        with suppress(ValueError):
+            return [str(ip_address(host))]
+        self._lookups = {name: each for name, each in self._lookups.items() if not each.done()}
+        if host not in self._lookups:
+            self._lookups[host] = _THREADS.submit(self._resolve, host)
+        return await asyncio.shield(asyncio.wrap_future(self._lookups[host]))
+
+    async def _context(self, target: WebhookTarget) -> ssl.SSLContext | None:
+        if not target.server_name:
+            return None
+        if target.ca_certificates:
+            return _private_context(target.ca_certificates)
+        if self._host_cas is None or time.monotonic() - self._host_cas[0] > _CA_REFRESH_SECONDS:
+            self._host_cas = time.monotonic(), _THREADS.submit(tls.client_context, system_cas=True)
+        return await asyncio.shield(asyncio.wrap_future(self._host_cas[1]))
+
+
+def timed_out(timeout: timedelta, *, resolved: bool = True) -> str:
+    """Returns the problem of an exchange that has reached its deadline."""
+    what = "no complete response" if resolved else "the name was not resolved"
+    return f"{what} within {format_duration(timeout)}"
+
+
+def bad_status(status: int) -> str:
+    """Returns the problem of a response whose status is not 200."""
+    hint = "; redirects are not followed" if 300 <= status < 400 else ""
+    return f"the response has the status {status} instead of 200{hint}"
+
+
+@lru_cache(maxsize=64)
+def _private_context(ca_certificates: str) -> ssl.SSLContext:
+    context = tls.client_context(system_cas=False)
+    try:
+        context.load_verify_locations(cadata=ca_certificates)
+    except ssl.SSLError as error:
+        raise _ExchangeError("ca_config contains an invalid certificate") from error
+    return context
+
+
+async def _connect(addresses: list[str], port: int, seconds: float) -> socket.socket:
+    """Connects to the first address that accepts. A silent one gets only its share of the time."""
+    for address in addresses[:-1]:
+        with suppress(OSError):
+            async with asyncio.timeout(seconds / len(addresses)):
+                return await _connect_to(address, port)
+    return await _connect_to(addresses[-1], port)
+
+
+async def _connect_to(address: str, port: int) -> socket.socket:
+    family = socket.AF_INET6 if ":" in address else socket.AF_INET
+    connection = socket.socket(family, socket.SOCK_STREAM, socket.IPPROTO_TCP)
+    try:
+        connection.setblocking(False)
+        await asyncio.get_running_loop().sock_connect(connection, (address, port))
+    except BaseException:
+        connection.close()
+        raise
+    return connection
+
+
+async def _exchange(
+    connection: socket.socket, context: ssl.SSLContext | None, target: WebhookTarget, body: bytes
+) -> bytes:
+    reader, writer = await asyncio.open_connection(
+        sock=connection, ssl=context, server_hostname=target.server_name or None
+    )
+    try:
+        http = h11.Connection(our_role=h11.CLIENT)
+        events = (_head(target, len(body)), h11.Data(data=body), h11.EndOfMessage())
+        writer.write(b"".join(http.send(event) or b"" for event in events))
+        return await _read_body(reader, http)
+    finally:
+        # An orderly TLS shutdown would wait for the server.
+        writer.transport.abort()
+
+
+def _head(target: WebhookTarget, length: int) -> h11.Request:
+    is_service = target.server_name not in ("", target.host)
+    host = f"{target.server_name}:{target.port}" if is_service else target.address
+    headers = {
+        "host": host.removesuffix(":443") if target.server_name else host,
+        "user-agent": "warren-admission",
+        "content-type": "application/json",
+        "accept": "application/json",
+        "content-length": str(length),
+        "connection": "close",
+    }
+    return h11.Request(method="POST", target=target.path, headers=list(headers.items()))
+
+
+async def _read_body(reader: asyncio.StreamReader, http: h11.Connection) -> bytes:
+    body, received = bytearray(), 0
+    for _ in range(_EVENTS_MAX):
+        event = http.next_event()
+        if event is h11.NEED_DATA:
+            data = await reader.read(_CHUNK)
+            if not data and not received:
+                raise _ExchangeError("the connection was closed without a response")
+            received += len(data)
+            http.receive_data(data)
+        elif isinstance(event, h11.Response) and event.status_code != 200:
+            raise _ExchangeError(bad_status(event.status_code))
+        elif isinstance(event, h11.Data):
+            body += event.data
+        elif isinstance(event, h11.EndOfMessage):
+            return bytes(body)
+        elif event is h11.PAUSED:
+            raise h11.RemoteProtocolError("the server switched protocols")
+        # The second limit covers headers, chunk sizes and endless 1xx responses.
+        if len(body) > RESPONSE_BYTES_MAX or received > 2 * RESPONSE_BYTES_MAX:
+            raise _ExchangeError(TOO_LARGE)
+    raise _ExchangeError("the response has too many chunks")
+
+
+def _describe(error: OSError) -> str:
+    if isinstance(error, ssl.SSLCertVerificationError):
+        return f"the certificate is not trusted ({error.verify_message.rstrip('.')})"
+    if isinstance(error, ssl.SSLError):
+        reason = (error.reason or "unknown error").lower().replace("_", " ")
+        return f"TLS failed ({reason}); check that the server uses HTTPS"
+    if isinstance(error, socket.gaierror):
+        return f"the name cannot be resolved ({error.strerror})"
+    return os.strerror(error.errno).lower() if error.errno else "the connection was closed"
