@@ -33,8 +33,10 @@ options:
     description:
       - Role of the user. V(operator) has full access, V(viewer) has read-only access without secret
         values, and V(backup) can create backups.
+      - V(deployer), added in 0.2.0, can change workloads, but not admission policies, credentials,
+        nodes or the cluster, and cannot run commands in tasks.
     type: str
-    choices: [operator, viewer, backup]
+    choices: [operator, deployer, viewer, backup]
     default: operator
   controls:
     description:
@@ -161,7 +163,7 @@ def main() -> None:
             "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
             "role": {
                 "type": "str",
-                "choices": ["operator", "viewer", "backup"],
+                "choices": ["operator", "deployer", "viewer", "backup"],
                 "default": "operator",
             },
             "controls": {"type": "list", "elements": "str", "default": []},

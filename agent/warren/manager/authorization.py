@@ -113,8 +113,9 @@ def require(caller: ApiCaller, method: Method) -> None:
     if not caller.roles:
         raise Unauthenticated(f"{method.name} requires a client certificate issued by this cluster")
     actual = " and ".join(sorted(caller.roles))
+    wanted = " or ".join(filter(None, (", ".join(allowed[:-1]), allowed[-1])))
     raise PermissionDenied(
-        f"{method.name} requires the role {' or '.join(allowed)}, but {caller.name} is {actual}"
+        f"{method.name} requires the role {wanted}, but {caller.name} is {actual}"
     )
 
 

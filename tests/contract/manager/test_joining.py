@@ -141,7 +141,7 @@ def test_a_worker_cannot_call_the_user_api(pair: tuple[Host, Host], stranger: Ho
 
     with (
         a_client(pair[0], node_files.read_credentials(stranger.config)) as client,
-        pytest.raises(PermissionDenied, match=r"ListNodes requires the role .* or operator"),
+        pytest.raises(PermissionDenied, match=r"ListNodes requires the role .* operator"),
     ):
         client.list_nodes()
 

@@ -15,6 +15,7 @@ from typing import Any
 import grpc
 
 from warren.api import convert, status, warren_pb2
+from warren.api.methods import DEPLOYER
 from warren.core.placement import volume_nodes
 from warren.manager.api import writes
 from warren.manager.api.tasks import exec_target, exec_timeout, running_container
@@ -27,6 +28,7 @@ from warren.model.errors import (
     InvalidInput,
     NotFound,
     OutcomeUnknown,
+    PermissionDenied,
     Unavailable,
     Unsupported,
 )
@@ -57,6 +59,9 @@ class StreamRelays:
     ) -> AsyncGenerator[bytes, None]:
         """Serves the client's end of a stream."""
         start = await _read_start(requests)
+        if DEPLOYER in caller.roles and not start.HasField("upload"):
+            # Several methods share this handler, so the method table alone does not prevent it.
+            raise PermissionDenied(f"{caller.name} is a deployer, and cannot exec or copy")
         if start.HasField("upload"):
             session = self._prepare_upload(start)
         elif start.copy.volume:

@@ -9,12 +9,13 @@ from dataclasses import replace
 from datetime import timedelta
 
 from warren.api import convert, warren_pb2
+from warren.api.methods import DEPLOYER
 from warren.manager.api import writes
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
 from warren.model.constraints import DNS_LABEL
-from warren.model.errors import Conflict, FailedPrecondition, InvalidInput
-from warren.model.leases import Lease, LeaseClaim, LeaseView
+from warren.model.errors import Conflict, FailedPrecondition, InvalidInput, PermissionDenied
+from warren.model.leases import MAINTENANCE, Lease, LeaseClaim, LeaseView
 from warren.state import leases
 from warren.state.cluster import ClusterState
 from warren.state.commands import ReleaseLease, RenewLease, TakeLease
@@ -37,6 +38,7 @@ class LeasesApi:
     ) -> warren_pb2.TakeLeaseResponse:
         now = self._context.now()
         requested = _validated(convert.from_message(request.lease, Lease), caller)
+        _require_permission(requested.name, caller)
         requested = replace(requested, taken_at=now, expires_at=now + requested.valid)
         state = await self._context.store.barrier()
         held = self._view(state, requested.name)
@@ -60,6 +62,7 @@ class LeasesApi:
         self, request: warren_pb2.RenewLeaseRequest, caller: ApiCaller
     ) -> warren_pb2.LeaseView:
         claim = convert.from_message(request.claim, LeaseClaim)
+        _require_permission(claim.name, caller)
         command = RenewLease(claim=claim, now=self._context.now())
         await self._context.store.commit(command, key=caller.key())
         seen = self._view(self._context.store.state, claim.name)
@@ -73,6 +76,7 @@ class LeasesApi:
     ) -> warren_pb2.ReleaseLeaseResponse:
         """Releases a lease. Does nothing if the caller no longer holds it."""
         claim = convert.from_message(request.claim, LeaseClaim)
+        _require_permission(claim.name, caller)
         command = ReleaseLease(claim=claim, now=self._context.now())
         state = await self._context.store.barrier()
         if caller.attempt == 1 and leases.claim_error(state, claim):
@@ -97,6 +101,11 @@ class LeasesApi:
     def _view(self, state: ClusterState, name: str) -> LeaseView | None:
         lease = state.leases.get(name)
         return leases.view(state, lease, self._context.now()) if lease is not None else None
+
+
+def _require_permission(name: str, caller: ApiCaller) -> None:
+    if name == MAINTENANCE and DEPLOYER in caller.roles:
+        raise PermissionDenied(f"{caller.name} is a deployer, and cannot use the lease {name}")
 
 
 def _validated(lease: Lease, caller: ApiCaller) -> Lease:

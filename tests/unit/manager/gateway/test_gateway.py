@@ -168,7 +168,9 @@ async def test_a_viewer_reads_and_changes_nothing() -> None:
         change = await site.ask("DELETE", "/services/web", authorization=token)
 
         assert read.status == 200
-        message = "DeleteService requires the role manager or operator, but vera is viewer"
+        message = (
+            "DeleteService requires the role deployer, manager or operator, but vera is viewer"
+        )
         assert refusal(change) == (403, "PermissionDenied", message)
 
 

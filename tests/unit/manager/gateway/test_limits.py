@@ -62,7 +62,10 @@ async def test_a_body_is_rejected_before_any_of_it_is_sent(site: Site) -> None:
     assert [refusal(said) for said in answers] == [
         (413, "the body is larger than 4KiB"),
         (401, "sign in with `warren ui`, or provide a token or a client certificate"),
-        (403, "ApplyDeclaration requires the role manager or operator, but vera is viewer"),
+        (
+            403,
+            "ApplyDeclaration requires the role deployer, manager or operator, but vera is viewer",
+        ),
         (403, "the credential of ben was revoked"),
         (413, "the body is larger than 8MiB"),
     ]

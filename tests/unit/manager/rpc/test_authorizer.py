@@ -54,7 +54,7 @@ async def test_an_unauthorized_user_is_logged_with_the_address(
 
     assert caplog.messages == [
         "rejected DeleteService from vera at 192.0.2.9: "
-        "DeleteService requires the role manager or operator, but vera is viewer"
+        "DeleteService requires the role deployer, manager or operator, but vera is viewer"
     ]
 
 

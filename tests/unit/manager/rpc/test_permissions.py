@@ -11,7 +11,17 @@ import grpc
 import pytest
 from warren.api import certificates, channels, duplex, status, warren_pb2
 from warren.api.certificates import ClusterCa
-from warren.api.methods import BACKUP, MANAGER, METHODS, OPERATOR, PEER, VIEWER, WORKER, Method
+from warren.api.methods import (
+    BACKUP,
+    DEPLOYER,
+    MANAGER,
+    METHODS,
+    OPERATOR,
+    PEER,
+    VIEWER,
+    WORKER,
+    Method,
+)
 from warren.bootstrap.node_files import NodeCredentials
 from warren.manager import authorization
 from warren.manager.api import autolock
@@ -54,6 +64,7 @@ class Holder:
 HOLDERS = {
     "viewer": Holder(name="vera", roles=(VIEWER,)),
     "backup": Holder(name="timer", roles=(BACKUP,)),
+    "deployer": Holder(name="ci", roles=(DEPLOYER,)),
     "operator": Holder(name="anna", roles=(OPERATOR,)),
     "worker": Holder(name="w1", roles=(WORKER,)),
     "manager": Holder(name="m1", roles=(MANAGER, WORKER)),

@@ -10,7 +10,7 @@ export function Nodes() {
     affects(each, "nodes") || affects(each, "services"));
   return html`
     <${Title} of="Nodes" />
-    <${ReadOnlyNotice} />
+    <${ReadOnlyNotice} nodes=${true} />
     <div class="filters">
       <${Search} label="Name" value=${values.search} onChange=${search => change({search})} />
       <${RadioGroup} name="Show" value=${values.state} choices=${[["", "all"], ["ready", "ready"], ["down", "down"]]}
@@ -90,5 +90,5 @@ function Availability({node}) {
   const action = !node.availability || node.availability === "active"
     ? {text: "Drain", description: `The tasks on ${node.name} will move to other nodes, and no new tasks will be scheduled on it.`, path: path("drain"), done: "Drain started."}
     : {text: "Activate", description: `${node.name} will accept tasks again.`, path: path("activate"), done: "Node activated."};
-  return html`<${Actions} actions=${[action]} quiet=${true} />`;
+  return html`<${Actions} actions=${[action]} quiet=${true} nodes=${true} />`;
 }

@@ -166,21 +166,22 @@ const eventClass = kind =>
 // ---- actions
 
 export const SessionContext = createContext({name: "", roles: []});
-export const canWrite = who => who.roles.includes("operator") || who.roles.includes("manager");
+// A deployer can change workloads, but not nodes.
+const canWrite = (who, nodes) => who.roles.some(role => role === "operator" || role === "manager" || (role === "deployer" && !nodes));
 
-export function ReadOnlyNotice() {
+export function ReadOnlyNotice({nodes = false}) {
   const who = useContext(SessionContext);
-  if (canWrite(who)) return null;
+  if (canWrite(who, nodes)) return null;
   return html`<p class="quiet">Read-only access: ${who.name} has the role ${who.roles.join(", ")}.</p>`;
 }
 
 // Renders buttons that ask for confirmation. Each action has a label, a description and a request.
-// `quiet` omits the read-only notice, for pages that already show it.
-export function Actions({actions, quiet = false}) {
+// `quiet` omits the read-only notice, for pages that already show it. `nodes` marks actions on nodes.
+export function Actions({actions, quiet = false, nodes = false}) {
   const who = useContext(SessionContext);
   const [pending, setPending] = useState(null);
   const [status, setStatus] = useState(null);
-  if (!canWrite(who)) return quiet ? null : html`<${ReadOnlyNotice} />`;
+  if (!canWrite(who, nodes)) return quiet ? null : html`<${ReadOnlyNotice} nodes=${nodes} />`;
   const execute = async action => {
     setPending(null);
     setStatus({text: `${action.text} …`});
