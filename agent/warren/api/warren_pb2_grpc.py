@@ -304,6 +304,26 @@ class ControlStub:
                 request_serializer=warren_dot_api_dot_warren__pb2.DeleteImportRequest.SerializeToString,
                 response_deserializer=warren_dot_api_dot_warren__pb2.DeleteImportResponse.FromString,
                 _registered_method=True)
+        self.ApplyAdmissionPolicy = channel.unary_unary(
+                '/warren.v1.Control/ApplyAdmissionPolicy',
+                request_serializer=warren_dot_api_dot_warren__pb2.ApplyAdmissionPolicyRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.AdmissionPolicyApplied.FromString,
+                _registered_method=True)
+        self.GetAdmissionPolicy = channel.unary_unary(
+                '/warren.v1.Control/GetAdmissionPolicy',
+                request_serializer=warren_dot_api_dot_warren__pb2.GetAdmissionPolicyRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.AdmissionPolicyView.FromString,
+                _registered_method=True)
+        self.ListAdmissionPolicies = channel.unary_unary(
+                '/warren.v1.Control/ListAdmissionPolicies',
+                request_serializer=warren_dot_api_dot_warren__pb2.ListAdmissionPoliciesRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.ListAdmissionPoliciesResponse.FromString,
+                _registered_method=True)
+        self.DeleteAdmissionPolicy = channel.unary_unary(
+                '/warren.v1.Control/DeleteAdmissionPolicy',
+                request_serializer=warren_dot_api_dot_warren__pb2.DeleteAdmissionPolicyRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.DeleteAdmissionPolicyResponse.FromString,
+                _registered_method=True)
         self.ApplyNode = channel.unary_unary(
                 '/warren.v1.Control/ApplyNode',
                 request_serializer=warren_dot_api_dot_warren__pb2.ApplyNodeRequest.SerializeToString,
@@ -884,6 +904,30 @@ class ControlServicer:
         raise NotImplementedError('Method not implemented!')
 
     def DeleteImport(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ApplyAdmissionPolicy(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def GetAdmissionPolicy(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ListAdmissionPolicies(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def DeleteAdmissionPolicy(self, request, context):
         """Missing associated documentation comment in .proto file."""
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -1472,6 +1516,26 @@ def add_ControlServicer_to_server(servicer, server):
                     servicer.DeleteImport,
                     request_deserializer=warren_dot_api_dot_warren__pb2.DeleteImportRequest.FromString,
                     response_serializer=warren_dot_api_dot_warren__pb2.DeleteImportResponse.SerializeToString,
+            ),
+            'ApplyAdmissionPolicy': grpc.unary_unary_rpc_method_handler(
+                    servicer.ApplyAdmissionPolicy,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.ApplyAdmissionPolicyRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.AdmissionPolicyApplied.SerializeToString,
+            ),
+            'GetAdmissionPolicy': grpc.unary_unary_rpc_method_handler(
+                    servicer.GetAdmissionPolicy,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.GetAdmissionPolicyRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.AdmissionPolicyView.SerializeToString,
+            ),
+            'ListAdmissionPolicies': grpc.unary_unary_rpc_method_handler(
+                    servicer.ListAdmissionPolicies,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.ListAdmissionPoliciesRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.ListAdmissionPoliciesResponse.SerializeToString,
+            ),
+            'DeleteAdmissionPolicy': grpc.unary_unary_rpc_method_handler(
+                    servicer.DeleteAdmissionPolicy,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.DeleteAdmissionPolicyRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.DeleteAdmissionPolicyResponse.SerializeToString,
             ),
             'ApplyNode': grpc.unary_unary_rpc_method_handler(
                     servicer.ApplyNode,
@@ -3182,6 +3246,114 @@ class Control:
             '/warren.v1.Control/DeleteImport',
             warren_dot_api_dot_warren__pb2.DeleteImportRequest.SerializeToString,
             warren_dot_api_dot_warren__pb2.DeleteImportResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ApplyAdmissionPolicy(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/ApplyAdmissionPolicy',
+            warren_dot_api_dot_warren__pb2.ApplyAdmissionPolicyRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.AdmissionPolicyApplied.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def GetAdmissionPolicy(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/GetAdmissionPolicy',
+            warren_dot_api_dot_warren__pb2.GetAdmissionPolicyRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.AdmissionPolicyView.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ListAdmissionPolicies(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/ListAdmissionPolicies',
+            warren_dot_api_dot_warren__pb2.ListAdmissionPoliciesRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.ListAdmissionPoliciesResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def DeleteAdmissionPolicy(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/DeleteAdmissionPolicy',
+            warren_dot_api_dot_warren__pb2.DeleteAdmissionPolicyRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.DeleteAdmissionPolicyResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -95,6 +95,10 @@ class ControlStub:
     GetImport: _grpc.UnaryUnaryMultiCallable[_warren_pb2.GetImportRequest, _warren_pb2.ImportView]
     ListImports: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ListImportsRequest, _warren_pb2.ListImportsResponse]
     DeleteImport: _grpc.UnaryUnaryMultiCallable[_warren_pb2.DeleteImportRequest, _warren_pb2.DeleteImportResponse]
+    ApplyAdmissionPolicy: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ApplyAdmissionPolicyRequest, _warren_pb2.AdmissionPolicyApplied]
+    GetAdmissionPolicy: _grpc.UnaryUnaryMultiCallable[_warren_pb2.GetAdmissionPolicyRequest, _warren_pb2.AdmissionPolicyView]
+    ListAdmissionPolicies: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ListAdmissionPoliciesRequest, _warren_pb2.ListAdmissionPoliciesResponse]
+    DeleteAdmissionPolicy: _grpc.UnaryUnaryMultiCallable[_warren_pb2.DeleteAdmissionPolicyRequest, _warren_pb2.DeleteAdmissionPolicyResponse]
     ApplyNode: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ApplyNodeRequest, _warren_pb2.ApplyNodeResponse]
     GetNode: _grpc.UnaryUnaryMultiCallable[_warren_pb2.GetNodeRequest, _warren_pb2.NodeView]
     ListNodes: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ListNodesRequest, _warren_pb2.ListNodesResponse]
@@ -224,6 +228,10 @@ class ControlAsyncStub(ControlStub):
     GetImport: _aio.UnaryUnaryMultiCallable[_warren_pb2.GetImportRequest, _warren_pb2.ImportView]  # type: ignore[assignment]
     ListImports: _aio.UnaryUnaryMultiCallable[_warren_pb2.ListImportsRequest, _warren_pb2.ListImportsResponse]  # type: ignore[assignment]
     DeleteImport: _aio.UnaryUnaryMultiCallable[_warren_pb2.DeleteImportRequest, _warren_pb2.DeleteImportResponse]  # type: ignore[assignment]
+    ApplyAdmissionPolicy: _aio.UnaryUnaryMultiCallable[_warren_pb2.ApplyAdmissionPolicyRequest, _warren_pb2.AdmissionPolicyApplied]  # type: ignore[assignment]
+    GetAdmissionPolicy: _aio.UnaryUnaryMultiCallable[_warren_pb2.GetAdmissionPolicyRequest, _warren_pb2.AdmissionPolicyView]  # type: ignore[assignment]
+    ListAdmissionPolicies: _aio.UnaryUnaryMultiCallable[_warren_pb2.ListAdmissionPoliciesRequest, _warren_pb2.ListAdmissionPoliciesResponse]  # type: ignore[assignment]
+    DeleteAdmissionPolicy: _aio.UnaryUnaryMultiCallable[_warren_pb2.DeleteAdmissionPolicyRequest, _warren_pb2.DeleteAdmissionPolicyResponse]  # type: ignore[assignment]
     ApplyNode: _aio.UnaryUnaryMultiCallable[_warren_pb2.ApplyNodeRequest, _warren_pb2.ApplyNodeResponse]  # type: ignore[assignment]
     GetNode: _aio.UnaryUnaryMultiCallable[_warren_pb2.GetNodeRequest, _warren_pb2.NodeView]  # type: ignore[assignment]
     ListNodes: _aio.UnaryUnaryMultiCallable[_warren_pb2.ListNodesRequest, _warren_pb2.ListNodesResponse]  # type: ignore[assignment]
@@ -674,6 +682,34 @@ class ControlServicer(metaclass=_abc_1.ABCMeta):
         request: _warren_pb2.DeleteImportRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_warren_pb2.DeleteImportResponse, _abc.Awaitable[_warren_pb2.DeleteImportResponse]]: ...
+
+    @_abc_1.abstractmethod
+    def ApplyAdmissionPolicy(
+        self,
+        request: _warren_pb2.ApplyAdmissionPolicyRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.AdmissionPolicyApplied, _abc.Awaitable[_warren_pb2.AdmissionPolicyApplied]]: ...
+
+    @_abc_1.abstractmethod
+    def GetAdmissionPolicy(
+        self,
+        request: _warren_pb2.GetAdmissionPolicyRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.AdmissionPolicyView, _abc.Awaitable[_warren_pb2.AdmissionPolicyView]]: ...
+
+    @_abc_1.abstractmethod
+    def ListAdmissionPolicies(
+        self,
+        request: _warren_pb2.ListAdmissionPoliciesRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.ListAdmissionPoliciesResponse, _abc.Awaitable[_warren_pb2.ListAdmissionPoliciesResponse]]: ...
+
+    @_abc_1.abstractmethod
+    def DeleteAdmissionPolicy(
+        self,
+        request: _warren_pb2.DeleteAdmissionPolicyRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.DeleteAdmissionPolicyResponse, _abc.Awaitable[_warren_pb2.DeleteAdmissionPolicyResponse]]: ...
 
     @_abc_1.abstractmethod
     def ApplyNode(

@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
 
+from warren.model.admission import AdmissionPolicyApplied
 from warren.model.clusters import ClusterSpec
 from warren.model.declarations import PrunedObject
 from warren.model.imports import ImportApplied
@@ -67,6 +68,7 @@ class DeclarationApplied:
     services: tuple[ServiceApplied, ...] = ()
     routes: tuple[RouteApplied, ...] = ()
     imports: tuple[ImportApplied, ...] = ()
+    admission_policies: tuple[AdmissionPolicyApplied, ...] = ()
     pruned: tuple[PrunedObject, ...] = ()
     provenances: Mapping[str, Provenance] = field(default_factory=dict)
     """The provenance of the objects that already existed, with keys such as `service web`."""

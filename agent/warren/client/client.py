@@ -18,6 +18,7 @@ import grpc
 from warren.api import channels, context_fingerprint, convert, status, warren_pb2
 from warren.client import answers, diagnosis, mesh_reports, origins, renewal
 from warren.client.access_calls import AccessCalls
+from warren.client.admission_calls import AdmissionCalls
 from warren.client.attempts import Attempts, never_sent
 from warren.client.bookmarks import START, Bookmark
 from warren.client.commands import RunningCommand
@@ -97,6 +98,7 @@ class Client(
     RouteCalls,
     PeeringCalls,
     ImportCalls,
+    AdmissionCalls,
     VolumeCalls,
     ImageCalls,
     PushedImageCalls,

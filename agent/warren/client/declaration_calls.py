@@ -21,6 +21,7 @@ APPLY_TIMEOUT = 60.0
 """The timeout for a large declaration, in seconds. It needs many registry lookups and plans."""
 OPTIONS_VERSION = 6
 """The command set version of imports, `update_override`, `prune_keys` and `forget_keys`."""
+_NEWER_SECTIONS = ("imports", "admission_policies")
 _STORED_OVERRIDE = (
     "the strategy is stored in the service's update and applies to later rollouts too, "
     "because not all managers are upgraded yet"
@@ -69,8 +70,9 @@ class DeclarationCalls(RpcCalls):
                 "an apply under a lease requires that all managers are upgraded"
             )
         # An older leader would ignore the section, and apply the rest.
-        if declaration.imports and self.get_cluster().commands_version < OPTIONS_VERSION:
-            raise FailedPrecondition("imports require that all managers are upgraded")
+        newer = [name.replace("_", " ") for name in _NEWER_SECTIONS if getattr(declaration, name)]
+        if newer and self.get_cluster().commands_version < OPTIONS_VERSION:
+            raise FailedPrecondition(f"{newer[0]} require that all managers are upgraded")
         has_overrides = any(each.update_override for each in declaration.services)
         needs_upgrade = has_overrides or ownership.prune_keys or ownership.forget_keys
         # An older leader would ignore these options without an error.
@@ -156,6 +158,10 @@ def request_of(
         ],
         routes=[_request(warren_pb2.ApplyRouteRequest, d) for d in declaration.routes],
         imports=[_request(warren_pb2.ApplyImportRequest, d) for d in declaration.imports],
+        admission_policies=[
+            _request(warren_pb2.ApplyAdmissionPolicyRequest, d, foresee=foresee)
+            for d in declaration.admission_policies
+        ],
         owner=ownership.owner,
         prune=ownership.prune,
         prune_volumes=ownership.prune_volumes,

@@ -48,6 +48,7 @@ def outcomes(applied: DeclarationApplied) -> Iterator[Outcome]:
         (ObjectKind.SECRET, applied.secrets),
         (ObjectKind.CONFIG, applied.configs),
         (ObjectKind.VOLUME, applied.volumes),
+        (ObjectKind.ADMISSION_POLICY, applied.admission_policies),
         (ObjectKind.NODE, applied.nodes),
         (ObjectKind.CLUSTER, () if applied.cluster is None else (applied.cluster,)),
     )

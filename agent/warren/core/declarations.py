@@ -16,6 +16,7 @@ from warren.state.apply import volumes as apply_volumes
 from warren.state.cluster import ClusterState
 from warren.state.commands import (
     Command,
+    RemoveAdmissionPolicy,
     RemoveConfig,
     RemoveImport,
     RemoveRoute,
@@ -28,6 +29,7 @@ OWNED_KINDS = (
     ObjectKind.SERVICE,
     ObjectKind.ROUTE,
     ObjectKind.IMPORT,
+    ObjectKind.ADMISSION_POLICY,
     ObjectKind.SECRET,
     ObjectKind.CONFIG,
     ObjectKind.VOLUME,
@@ -132,6 +134,8 @@ def removal_command(key: ObjectKey, now: datetime) -> Command:
             return RemoveRoute(name=key.name, expected_version=0)
         case ObjectKind.IMPORT:
             return RemoveImport(name=key.name, expected_version=0)
+        case ObjectKind.ADMISSION_POLICY:
+            return RemoveAdmissionPolicy(name=key.name, expected_version=0)
         case ObjectKind.SECRET:
             return RemoveSecret(name=key.name)
         case ObjectKind.CONFIG:

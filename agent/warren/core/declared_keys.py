@@ -29,6 +29,8 @@ def dropped_keys(state: ClusterState, declared: ManifestKeys) -> Mapping[str, An
         omitted.discard("replicas")  # The count is the autoscaler's, and not a leftover.
     if declared.object.kind is ObjectKind.IMPORT:
         omitted.discard("from_")  # It is required, like a service's image.
+    if declared.object.kind is ObjectKind.ADMISSION_POLICY:
+        omitted -= {"kinds", "require", "webhook"}  # A policy cannot do without them.
     defaults = {
         each.name: each.default if each.default_factory is MISSING else each.default_factory()
         for each in fields(spec)

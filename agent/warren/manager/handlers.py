@@ -13,6 +13,7 @@ from google.protobuf.message import Message
 from warren.api import convert, methods, warren_pb2
 from warren.core.cluster.failure_detector import Silence
 from warren.manager.api.accesses import AccessesApi
+from warren.manager.api.admission_policies import AdmissionPoliciesApi
 from warren.manager.api.audit import AuditApi
 from warren.manager.api.autolock import AutolockApi, UnlockMember, unlock_noop
 from warren.manager.api.backup import BackupApi
@@ -98,6 +99,7 @@ def api_handlers(
         ),
         routes=RoutesApi(context, sessions),
         imports=ImportsApi(context),
+        admission_policies=AdmissionPoliciesApi(context),
     )
     apis = (
         parts.secrets,
@@ -108,6 +110,7 @@ def api_handlers(
         parts.services,
         parts.routes,
         parts.imports,
+        parts.admission_policies,
         AccessesApi(context),
         AuditApi(context),
         AutolockApi(context, query_member, unlock_member),

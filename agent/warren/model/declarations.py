@@ -12,6 +12,7 @@ from dataclasses import dataclass, fields
 from typing import Annotated, Any, Generic, TypeVar
 
 from warren.model import builds, manifest, update_overrides
+from warren.model.admission import AdmissionPolicySpec
 from warren.model.builds import DeclaredBuild
 from warren.model.clusters import ClusterSpec
 from warren.model.constraints import DNS_LABEL, ONE_LINE
@@ -29,6 +30,18 @@ Read = Callable[[str], bytes]
 """A function that returns the contents of a file named in a manifest."""
 
 Sections = Mapping[str, Sequence[Any]]
+
+LISTS = (
+    "services",
+    "routes",
+    "imports",
+    "secrets",
+    "configs",
+    "volumes",
+    "nodes",
+    "admission_policies",
+)
+"""The fields of a `Declaration`, and of its API request, that are lists of objects."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -54,6 +67,7 @@ class Declaration:
     volumes: tuple[Declared[VolumeSpec], ...] = ()
     nodes: tuple[Declared[NodeSpec], ...] = ()
     imports: tuple[Declared[ImportSpec], ...] = ()
+    admission_policies: tuple[Declared[AdmissionPolicySpec], ...] = ()
     cluster: Declared[ClusterSpec] | None = None
     builds: tuple[DeclaredBuild, ...] = ()
     """The images that the client must build before it can apply the services."""
@@ -61,14 +75,12 @@ class Declaration:
     @property
     def size(self) -> int:
         """The number of declared objects."""
-        lists = (self.services, self.routes, self.secrets, self.configs, self.volumes, self.nodes)
-        return sum(map(len, lists)) + len(self.imports) + (self.cluster is not None)
+        return sum(len(getattr(self, name)) for name in LISTS) + (self.cluster is not None)
 
     @property
     def only_services(self) -> bool:
         """True if there are only services, which managers of every release can apply."""
-        others = (self.routes, self.secrets, self.configs, self.volumes, self.nodes, self.imports)
-        return not any(others) and self.cluster is None
+        return self.size == len(self.services)
 
     def require_built(self) -> None:
         """Raises InvalidInput if an image still has to be built, which the cluster cannot do."""
@@ -155,6 +167,7 @@ MANIFESTS: Mapping[str, type] = {
     "volumes": VolumeSpec,
     "certificates": _CertificateManifest,
     "registries": _RegistryManifest,
+    "admission_policies": AdmissionPolicySpec,
     "nodes": NodeSpec,
     "cluster": ClusterSpec,
 }
@@ -186,9 +199,12 @@ def parse(sections: Sections, read: Read) -> Declaration:
         configs=tuple(_config(each, read) for each in found["configs"]),
         volumes=_parse_each(found["volumes"], manifest.parse_volume),
         nodes=_parse_each(found["nodes"], manifest.parse_node),
+        admission_policies=_parse_each(
+            found["admission_policies"], manifest.parse_admission_policy
+        ),
         cluster=next(iter(_parse_each(found["cluster"], manifest.parse_cluster)), None),
     )
-    for name in ("services", "routes", "imports", "secrets", "configs", "volumes", "nodes"):
+    for name in LISTS:
         _require_unique(each.spec.name for each in getattr(declaration, name))
     return declaration
 

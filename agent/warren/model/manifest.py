@@ -27,6 +27,7 @@ from typing import (
 )
 
 from warren.model import dependencies, port_forms, typed, units
+from warren.model.admission import AdmissionPolicySpec
 from warren.model.clusters import ClusterSpec
 from warren.model.constraints import ONE_OR_MORE, Constraint
 from warren.model.errors import InvalidInput
@@ -110,6 +111,11 @@ def parse_import(data: object) -> tuple[ImportSpec, tuple[str, ...]]:
     Error paths start with `imports`, because an import often has the name of a service.
     """
     return parse(ImportSpec, data, "import", within=("imports",))
+
+
+def parse_admission_policy(data: object) -> tuple[AdmissionPolicySpec, tuple[str, ...]]:
+    """Returns the admission policy and the keys present in `data`."""
+    return parse(AdmissionPolicySpec, data, "admission_policy", within=("admission_policies",))
 
 
 def key_of(field: str) -> str:

@@ -24,6 +24,7 @@ class ObjectKind(Enum):
     NODE = "node"
     CLUSTER = "cluster"
     IMPORT = "import"
+    ADMISSION_POLICY = "admission-policy"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -640,6 +640,7 @@ class VolumeApplied:
     after: VolumeSpec
     changes: tuple[Change, ...] = ()
     version: int = 0
+    warnings: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

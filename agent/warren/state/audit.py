@@ -32,6 +32,7 @@ _ACTIONS: Mapping[type, tuple[str, str, str]] = {
     c.RemoveImage: ("removed", "image", "reference"),
     c.RemoveRoute: ("removed", "route", "name"),
     c.RemoveImport: ("removed", "import", "name"),
+    c.RemoveAdmissionPolicy: ("removed", "admission-policy", "name"),
     c.AddNode: ("joined", "node", "node.spec.name"),
     c.RenameNode: ("renamed", "node", "node_id"),
     c.RemoveNode: ("removed", "node", "node_id"),
@@ -86,6 +87,7 @@ def append_entry(
         "origin": transaction.origin,
         "owner": transaction.owner,
         "changes": changes,
+        **({"warnings": transaction.warnings} if transaction.warnings else {}),
         "previous": digest(newest.line) if newest is not None else "",
     }
     text = json.dumps(line, separators=(",", ":"))

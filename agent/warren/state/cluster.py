@@ -4,6 +4,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from warren.model.accesses import Access
+from warren.model.admission import AdmissionPolicy
 from warren.model.audit import AuditLine
 from warren.model.certificates import Certificate
 from warren.model.clusters import Cluster, JoinToken
@@ -63,6 +64,8 @@ class ClusterState(Cached):
     """The peerings with other clusters, by name."""
     imports: Mapping[str, Import] = field(default_factory=dict)
     """The imported services by name."""
+    admission_policies: Mapping[str, AdmissionPolicy] = field(default_factory=dict)
+    """The admission policies by name."""
     edge_problems: Mapping[str, str] = field(default_factory=dict)
     """The reasons why ingress nodes cannot serve something, by `route web.routes[0]` or `node
     w1`.

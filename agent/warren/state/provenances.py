@@ -23,6 +23,7 @@ STATE_FIELDS: Mapping[ObjectKind, str] = {
     ObjectKind.VOLUME: "volumes",
     ObjectKind.ROUTE: "routes",
     ObjectKind.IMPORT: "imports",
+    ObjectKind.ADMISSION_POLICY: "admission_policies",
     ObjectKind.NODE: "nodes",
 }
 """The `ClusterState` field that holds each kind of object. The cluster itself is in no mapping."""
@@ -51,6 +52,8 @@ def target_of(command: c.Command) -> ObjectKey | None:
             return ObjectKey(kind=ObjectKind.ROUTE, name=command.spec.name)
         case c.PutImport():
             return ObjectKey(kind=ObjectKind.IMPORT, name=command.spec.name)
+        case c.PutAdmissionPolicy():
+            return ObjectKey(kind=ObjectKind.ADMISSION_POLICY, name=command.spec.name)
         case c.PutNodeSpec():
             return ObjectKey(kind=ObjectKind.NODE, name=command.node_id)
         case c.PutClusterSpec():

@@ -20,6 +20,7 @@ from functools import cache
 from typing import Any
 
 from warren.model.accesses import Access, AccessRole
+from warren.model.admission import AdmissionPolicy
 from warren.model.audit import AuditLine
 from warren.model.certificates import Certificate, CertificateOrder
 from warren.model.clusters import CaRotation, Cluster, ClusterSpec
@@ -83,6 +84,7 @@ SINCE: Mapping[type, int] = {
     PushedImage: 6,
     Peering: 6,
     Import: 6,
+    AdmissionPolicy: 6,
 }
 """The version of each command and model type that was added after version 1."""
 _ROUTE_FIELDS_V6 = (

@@ -44,6 +44,7 @@ _MAPS = (
     "certificates",
     "peerings",
     "imports",
+    "admission_policies",
 )
 """The fields of a state that grow with the cluster."""
 PROPOSE_TIMEOUT = timedelta(seconds=10)

@@ -14,6 +14,7 @@ from warren.core import declarations, declared_keys, handovers
 from warren.core.plans import imports as import_plans
 from warren.core.plans import service_mesh
 from warren.manager.api import fan_out, writes
+from warren.manager.api.admission_policies import AdmissionPoliciesApi
 from warren.manager.api.cluster import ClusterApi
 from warren.manager.api.configs import ConfigsApi
 from warren.manager.api.declaration_draft import DeclarationDraft, DeclarationPart
@@ -28,7 +29,7 @@ from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext, cluster_of, ensure_secret_keys
 from warren.manager.time_slices import TimeSlicer, detached, map_sliced
 from warren.model import manifest
-from warren.model.declarations import Ownership, PrunedObject
+from warren.model.declarations import LISTS, Ownership, PrunedObject
 from warren.model.errors import FailedPrecondition, InvalidInput
 from warren.model.provenance import ManifestKeys, ObjectKey, ObjectKind, Provenance
 from warren.state import provenances, versions
@@ -56,6 +57,7 @@ class ResourceApis:
     services: ServicesApi
     routes: RoutesApi
     imports: ImportsApi
+    admission_policies: AdmissionPoliciesApi
 
 
 class DeclarationsApi:
@@ -150,6 +152,11 @@ class DeclarationsApi:
         parts += await _parts_of(ObjectKind.SERVICE, request.services, lambda _: next(deciders))
         parts += await _parts_of(ObjectKind.IMPORT, request.imports, found.imports.decider)
         parts += await _parts_of(ObjectKind.ROUTE, request.routes, found.routes.decider)
+        parts += await _parts_of(
+            ObjectKind.ADMISSION_POLICY,
+            request.admission_policies,
+            found.admission_policies.decider,
+        )
         return parts
 
     async def _combined_intent(
@@ -272,14 +279,19 @@ class DeclarationsApi:
         return made
 
 
-_PRUNED_FIRST = (ObjectKind.SERVICE, ObjectKind.ROUTE, ObjectKind.IMPORT)
+_PRUNED_FIRST = (
+    ObjectKind.SERVICE,
+    ObjectKind.ROUTE,
+    ObjectKind.IMPORT,
+    ObjectKind.ADMISSION_POLICY,
+)
 """The kinds that are pruned first, so that other objects can take over their ports and routes, and
 the objects that they used can be pruned too.
 """
 
 
 def _check_size(request: warren_pb2.ApplyDeclarationRequest) -> None:
-    for name in ("secrets", "configs", "volumes", "nodes", "services", "imports", "routes"):
+    for name in LISTS:
         check_section_size(name, len(getattr(request, name)), SECTION_ITEMS_MAX)
 
 

@@ -17,6 +17,7 @@ from warren.model.tasks import Task
 from warren.state import audit, maps, provenances
 from warren.state import commands as c
 from warren.state.apply import (
+    admission,
     autoscaling,
     catalogs,
     certificates,
@@ -165,6 +166,10 @@ def _apply(state: ClusterState, command: c.Command) -> ClusterState:  # noqa: C9
             return imports.put(state, command)
         case c.RemoveImport():
             return imports.remove(state, command)
+        case c.PutAdmissionPolicy():
+            return admission.put(state, command)
+        case c.RemoveAdmissionPolicy():
+            return admission.remove(state, command)
         case c.SetEdgeProblems():
             return replace(state, edge_problems=command.problems)
         case c.PutCertificate():
@@ -265,6 +270,7 @@ def _transaction(state: ClusterState, transaction: c.Transaction) -> ClusterStat
     """Applies the commands atomically: if one is rejected, none takes effect."""
     if transaction.lease is not None:
         leases.require_claim(state, transaction.lease)
+    admission.require_evaluated(state, transaction)
     after = state
     for member in _rebased_commands(transaction, state.index):
         images.require_present(after, member)

@@ -10,6 +10,8 @@ from datetime import datetime
 
 from warren.model.leases import LeaseClaim
 from warren.model.provenance import ManifestKeys, ObjectKey
+from warren.state.commands.admission import PutAdmissionPolicy as PutAdmissionPolicy
+from warren.state.commands.admission import RemoveAdmissionPolicy as RemoveAdmissionPolicy
 from warren.state.commands.autoscaling import ScaleService as ScaleService
 from warren.state.commands.autoscaling import SetAutoscaleProblem as SetAutoscaleProblem
 from warren.state.commands.catalogs import SetDialerCredential as SetDialerCredential
@@ -109,7 +111,7 @@ class Batch:
     commands: "tuple[Command, ...]"
 
 
-@since(5, declared=6, lease=6)
+@since(5, admitted_at=6, warnings=6, declared=6, lease=6)
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Transaction:
     """Applies all changes of one user request atomically. Proposed by the API.
@@ -133,6 +135,10 @@ class Transaction:
     """The objects that belong to `owner` from now on."""
     declared: tuple[ManifestKeys, ...] = ()
     """The new values of `Provenance.declared_keys`."""
+    admitted_at: int = 0
+    """The index of the state whose admission policies the commands passed, or 0 if exempt."""
+    warnings: tuple[str, ...] = ()
+    """The warnings of admission policies, for the audit trail."""
     lease: LeaseClaim | None = None
     """The lease that the user must still hold, or else the transaction is rejected."""
     now: datetime
@@ -217,6 +223,8 @@ Command = (
     | RemoveRoute
     | PutImport
     | RemoveImport
+    | PutAdmissionPolicy
+    | RemoveAdmissionPolicy
     | PutCertificate
     | ForgetCertificate
     | RenameNode

@@ -2,6 +2,7 @@
 
 import pytest
 from warren.api import convert, warren_pb2
+from warren.manager.api.admission_policies import AdmissionPoliciesApi
 from warren.manager.api.cluster import ClusterApi
 from warren.manager.api.configs import ConfigsApi
 from warren.manager.api.declarations import DeclarationsApi, ResourceApis
@@ -33,6 +34,7 @@ def an_api(kit: Kit, services: ServicesApi | None = None) -> DeclarationsApi:
         services=services or ServicesApi(context),
         routes=RoutesApi(context, Sessions()),
         imports=ImportsApi(context),
+        admission_policies=AdmissionPoliciesApi(context),
     )
     return DeclarationsApi(context, parts)
 
