@@ -145,6 +145,8 @@ METHODS: tuple[Method, ...] = (
     Method("Control", "GetCluster", READERS | {BACKUP}),
     Method("Control", "ApplyCluster", USERS, changes=True),
     Method("Control", "ApplyDeclaration", DEPLOYERS, changes=True),
+    # The handler also requires the role of the method that it calls.
+    Method("Control", "ConditionalWrite", DEPLOYERS, changes=True),
     Method("Control", "CreateJoinToken", USERS, changes=True),
     Method("Control", "ListJoinTokens", READERS),
     Method("Control", "DeleteJoinToken", USERS, changes=True),

@@ -12539,7 +12539,9 @@ class SecretView(_message.Message):
     VERSIONS_FIELD_NUMBER: _builtins.int
     SERVICES_FIELD_NUMBER: _builtins.int
     IMPORTED_FIELD_NUMBER: _builtins.int
+    OWNER_FIELD_NUMBER: _builtins.int
     version: _builtins.int
+    owner: _builtins.str
     @_builtins.property
     def spec(self) -> Global___SecretSpec: ...
     @_builtins.property
@@ -12562,10 +12564,11 @@ class SecretView(_message.Message):
         versions: _abc.Iterable[Global___SecretVersionView] | None = ...,
         services: _abc.Iterable[_builtins.str] | None = ...,
         imported: Global___FileImportView | None = ...,
+        owner: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_imported", b"_imported", "created_at", b"created_at", "imported", b"imported", "spec", b"spec", "updated_at", b"updated_at"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_imported", b"_imported", "created_at", b"created_at", "imported", b"imported", "services", b"services", "spec", b"spec", "updated_at", b"updated_at", "version", b"version", "versions", b"versions"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_imported", b"_imported", "created_at", b"created_at", "imported", b"imported", "owner", b"owner", "services", b"services", "spec", b"spec", "updated_at", b"updated_at", "version", b"version", "versions", b"versions"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__imported: _TypeAlias = _typing.Literal["imported"]  # noqa: Y015
     _WhichOneofArgType__imported: _TypeAlias = _typing.Literal["_imported", b"_imported"]  # noqa: Y015
@@ -12614,7 +12617,9 @@ class ConfigView(_message.Message):
     VERSIONS_FIELD_NUMBER: _builtins.int
     SERVICES_FIELD_NUMBER: _builtins.int
     IMPORTED_FIELD_NUMBER: _builtins.int
+    OWNER_FIELD_NUMBER: _builtins.int
     version: _builtins.int
+    owner: _builtins.str
     @_builtins.property
     def spec(self) -> Global___ConfigSpec: ...
     @_builtins.property
@@ -12637,10 +12642,11 @@ class ConfigView(_message.Message):
         versions: _abc.Iterable[Global___ConfigVersionView] | None = ...,
         services: _abc.Iterable[_builtins.str] | None = ...,
         imported: Global___FileImportView | None = ...,
+        owner: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_imported", b"_imported", "created_at", b"created_at", "imported", b"imported", "spec", b"spec", "updated_at", b"updated_at"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_imported", b"_imported", "created_at", b"created_at", "imported", b"imported", "services", b"services", "spec", b"spec", "updated_at", b"updated_at", "version", b"version", "versions", b"versions"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_imported", b"_imported", "created_at", b"created_at", "imported", b"imported", "owner", b"owner", "services", b"services", "spec", b"spec", "updated_at", b"updated_at", "version", b"version", "versions", b"versions"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__imported: _TypeAlias = _typing.Literal["imported"]  # noqa: Y015
     _WhichOneofArgType__imported: _TypeAlias = _typing.Literal["_imported", b"_imported"]  # noqa: Y015
@@ -14461,10 +14467,12 @@ class RouteView(_message.Message):
     EXPIRES_AT_FIELD_NUMBER: _builtins.int
     PROBLEMS_FIELD_NUMBER: _builtins.int
     PENDING_FIELD_NUMBER: _builtins.int
+    OWNER_FIELD_NUMBER: _builtins.int
     id: _builtins.str
     version: _builtins.int
     certificate: Global___CertificateState.ValueType
     pending: _builtins.bool
+    owner: _builtins.str
     @_builtins.property
     def spec(self) -> Global___NamedRoute: ...
     @_builtins.property
@@ -14481,10 +14489,11 @@ class RouteView(_message.Message):
         expires_at: _timestamp_pb2.Timestamp | None = ...,
         problems: _abc.Iterable[_builtins.str] | None = ...,
         pending: _builtins.bool = ...,
+        owner: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_certificate", b"_certificate", "_expires_at", b"_expires_at", "certificate", b"certificate", "expires_at", b"expires_at", "spec", b"spec"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_certificate", b"_certificate", "_expires_at", b"_expires_at", "certificate", b"certificate", "expires_at", b"expires_at", "id", b"id", "pending", b"pending", "problems", b"problems", "spec", b"spec", "version", b"version"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_certificate", b"_certificate", "_expires_at", b"_expires_at", "certificate", b"certificate", "expires_at", b"expires_at", "id", b"id", "owner", b"owner", "pending", b"pending", "problems", b"problems", "spec", b"spec", "version", b"version"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__certificate: _TypeAlias = _typing.Literal["certificate"]  # noqa: Y015
     _WhichOneofArgType__certificate: _TypeAlias = _typing.Literal["_certificate", b"_certificate"]  # noqa: Y015
@@ -14548,8 +14557,11 @@ class ApplyRouteRequest(_message.Message):
     EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
     DRY_RUN_FIELD_NUMBER: _builtins.int
     FORESEEN_FIELD_NUMBER: _builtins.int
+    FORESEE_FIELD_NUMBER: _builtins.int
     expected_version: _builtins.int
     dry_run: _builtins.bool
+    foresee: _builtins.bool
+    """The dry run assumes that the route's service and secrets exist, and reports the missing ones."""
     @_builtins.property
     def spec(self) -> Global___NamedRoute: ...
     @_builtins.property
@@ -14564,10 +14576,11 @@ class ApplyRouteRequest(_message.Message):
         expected_version: _builtins.int = ...,
         dry_run: _builtins.bool = ...,
         foreseen: _abc.Iterable[Global___ServiceSpec] | None = ...,
+        foresee: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["spec", b"spec"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "expected_version", b"expected_version", "fields", b"fields", "foreseen", b"foreseen", "spec", b"spec"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "expected_version", b"expected_version", "fields", b"fields", "foresee", b"foresee", "foreseen", b"foreseen", "spec", b"spec"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -14869,6 +14882,66 @@ class DeleteImportResponse(_message.Message):
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___DeleteImportResponse: _TypeAlias = DeleteImportResponse  # noqa: Y015
+
+@_typing.final
+class ConditionalWriteRequest(_message.Message):
+    """Calls another method under conditions, which an older leader would ignore as fields."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    METHOD_FIELD_NUMBER: _builtins.int
+    REQUEST_FIELD_NUMBER: _builtins.int
+    CREATE_ONLY_FIELD_NUMBER: _builtins.int
+    OWNER_FIELD_NUMBER: _builtins.int
+    TAKE_OVER_FIELD_NUMBER: _builtins.int
+    method: _builtins.str
+    """The name of the Apply or Delete method of a kind that can have an owner."""
+    request: _builtins.bytes
+    """The serialized request of that method."""
+    create_only: _builtins.bool
+    """The call fails with AlreadyExists if the object exists."""
+    owner: _builtins.str
+    """The call fails with FailedPrecondition if the object has another owner, unless `take_over` is
+    set. An Apply method records the owner.
+    """
+    take_over: _builtins.bool
+    def __init__(
+        self,
+        *,
+        method: _builtins.str = ...,
+        request: _builtins.bytes = ...,
+        create_only: _builtins.bool = ...,
+        owner: _builtins.str = ...,
+        take_over: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["create_only", b"create_only", "method", b"method", "owner", b"owner", "request", b"request", "take_over", b"take_over"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ConditionalWriteRequest: _TypeAlias = ConditionalWriteRequest  # noqa: Y015
+
+@_typing.final
+class ConditionalWriteResponse(_message.Message):
+    """`response` is the serialized response of the method."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    RESPONSE_FIELD_NUMBER: _builtins.int
+    response: _builtins.bytes
+    def __init__(
+        self,
+        *,
+        response: _builtins.bytes = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["response", b"response"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ConditionalWriteResponse: _TypeAlias = ConditionalWriteResponse  # noqa: Y015
 
 @_typing.final
 class ApplyAdmissionPolicyRequest(_message.Message):

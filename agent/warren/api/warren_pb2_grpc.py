@@ -444,6 +444,11 @@ class ControlStub:
                 request_serializer=warren_dot_api_dot_warren__pb2.ApplyDeclarationRequest.SerializeToString,
                 response_deserializer=warren_dot_api_dot_warren__pb2.DeclarationApplied.FromString,
                 _registered_method=True)
+        self.ConditionalWrite = channel.unary_unary(
+                '/warren.v1.Control/ConditionalWrite',
+                request_serializer=warren_dot_api_dot_warren__pb2.ConditionalWriteRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.ConditionalWriteResponse.FromString,
+                _registered_method=True)
         self.CreateJoinToken = channel.unary_unary(
                 '/warren.v1.Control/CreateJoinToken',
                 request_serializer=warren_dot_api_dot_warren__pb2.CreateJoinTokenRequest.SerializeToString,
@@ -1082,6 +1087,12 @@ class ControlServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def ConditionalWrite(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def CreateJoinToken(self, request, context):
         """Missing associated documentation comment in .proto file."""
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
@@ -1656,6 +1667,11 @@ def add_ControlServicer_to_server(servicer, server):
                     servicer.ApplyDeclaration,
                     request_deserializer=warren_dot_api_dot_warren__pb2.ApplyDeclarationRequest.FromString,
                     response_serializer=warren_dot_api_dot_warren__pb2.DeclarationApplied.SerializeToString,
+            ),
+            'ConditionalWrite': grpc.unary_unary_rpc_method_handler(
+                    servicer.ConditionalWrite,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.ConditionalWriteRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.ConditionalWriteResponse.SerializeToString,
             ),
             'CreateJoinToken': grpc.unary_unary_rpc_method_handler(
                     servicer.CreateJoinToken,
@@ -4002,6 +4018,33 @@ class Control:
             '/warren.v1.Control/ApplyDeclaration',
             warren_dot_api_dot_warren__pb2.ApplyDeclarationRequest.SerializeToString,
             warren_dot_api_dot_warren__pb2.DeclarationApplied.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ConditionalWrite(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/ConditionalWrite',
+            warren_dot_api_dot_warren__pb2.ConditionalWriteRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.ConditionalWriteResponse.FromString,
             options,
             channel_credentials,
             insecure,

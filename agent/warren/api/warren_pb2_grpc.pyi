@@ -129,6 +129,7 @@ class ControlStub:
     GetCluster: _grpc.UnaryUnaryMultiCallable[_warren_pb2.GetClusterRequest, _warren_pb2.ClusterView]
     ApplyCluster: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ApplyClusterRequest, _warren_pb2.ApplyClusterResponse]
     ApplyDeclaration: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ApplyDeclarationRequest, _warren_pb2.DeclarationApplied]
+    ConditionalWrite: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ConditionalWriteRequest, _warren_pb2.ConditionalWriteResponse]
     CreateJoinToken: _grpc.UnaryUnaryMultiCallable[_warren_pb2.CreateJoinTokenRequest, _warren_pb2.JoinTokenView]
     ListJoinTokens: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ListJoinTokensRequest, _warren_pb2.ListJoinTokensResponse]
     DeleteJoinToken: _grpc.UnaryUnaryMultiCallable[_warren_pb2.DeleteJoinTokenRequest, _warren_pb2.DeleteJoinTokenResponse]
@@ -262,6 +263,7 @@ class ControlAsyncStub(ControlStub):
     GetCluster: _aio.UnaryUnaryMultiCallable[_warren_pb2.GetClusterRequest, _warren_pb2.ClusterView]  # type: ignore[assignment]
     ApplyCluster: _aio.UnaryUnaryMultiCallable[_warren_pb2.ApplyClusterRequest, _warren_pb2.ApplyClusterResponse]  # type: ignore[assignment]
     ApplyDeclaration: _aio.UnaryUnaryMultiCallable[_warren_pb2.ApplyDeclarationRequest, _warren_pb2.DeclarationApplied]  # type: ignore[assignment]
+    ConditionalWrite: _aio.UnaryUnaryMultiCallable[_warren_pb2.ConditionalWriteRequest, _warren_pb2.ConditionalWriteResponse]  # type: ignore[assignment]
     CreateJoinToken: _aio.UnaryUnaryMultiCallable[_warren_pb2.CreateJoinTokenRequest, _warren_pb2.JoinTokenView]  # type: ignore[assignment]
     ListJoinTokens: _aio.UnaryUnaryMultiCallable[_warren_pb2.ListJoinTokensRequest, _warren_pb2.ListJoinTokensResponse]  # type: ignore[assignment]
     DeleteJoinToken: _aio.UnaryUnaryMultiCallable[_warren_pb2.DeleteJoinTokenRequest, _warren_pb2.DeleteJoinTokenResponse]  # type: ignore[assignment]
@@ -884,6 +886,13 @@ class ControlServicer(metaclass=_abc_1.ABCMeta):
         request: _warren_pb2.ApplyDeclarationRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_warren_pb2.DeclarationApplied, _abc.Awaitable[_warren_pb2.DeclarationApplied]]: ...
+
+    @_abc_1.abstractmethod
+    def ConditionalWrite(
+        self,
+        request: _warren_pb2.ConditionalWriteRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.ConditionalWriteResponse, _abc.Awaitable[_warren_pb2.ConditionalWriteResponse]]: ...
 
     @_abc_1.abstractmethod
     def CreateJoinToken(

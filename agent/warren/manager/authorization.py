@@ -6,6 +6,7 @@ root can open), or by the manager that forwarded its call. The certificate conta
 
 import hashlib
 import re
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 from typing import Any
 from urllib.parse import quote, unquote
@@ -46,6 +47,8 @@ class ApiCaller:
     attempt: int = 1
     origin: str = ""
     """The job that the call is part of, as claimed by the client."""
+    guard: Callable[[Any], Any] | None = None
+    """Adds the conditions of a ConditionalWrite to the function that decides the write."""
 
     @property
     def is_root(self) -> bool:

@@ -21,6 +21,7 @@ from warren.manager.api.ca import CaApi
 from warren.manager.api.certificates import CertificatesApi
 from warren.manager.api.cluster import ClusterApi
 from warren.manager.api.command_streams import StreamRelays
+from warren.manager.api.conditional_writes import ConditionalWritesApi
 from warren.manager.api.configs import ConfigsApi
 from warren.manager.api.declarations import DeclarationsApi, ResourceApis
 from warren.manager.api.events import EventsApi
@@ -101,6 +102,7 @@ def api_handlers(
         imports=ImportsApi(context),
         admission_policies=AdmissionPoliciesApi(context),
     )
+    registry: dict[str, RpcHandler] = {}
     apis = (
         parts.secrets,
         parts.configs,
@@ -117,6 +119,7 @@ def api_handlers(
         BackupApi(context),
         CaApi(context, sessions),
         CertificatesApi(context),
+        ConditionalWritesApi(context, registry),
         DeclarationsApi(context, parts),
         EventsApi(context, event_log or EventLog(context)),
         IdentitiesApi(context, sessions),
@@ -141,7 +144,6 @@ def api_handlers(
         streams,
         gateway or Gateway(context),
     )
-    registry: dict[str, RpcHandler] = {}
     for service in ("Control", "Managers", "Membership"):
         names = warren_pb2.DESCRIPTOR.services_by_name[service].methods_by_name
         registry |= _register(service, {name: find_handler(name, apis) for name in names})

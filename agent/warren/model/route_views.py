@@ -28,6 +28,8 @@ class RouteView:
     """True if an ingress node has yet to apply the latest change, so `problems` may be
     incomplete.
     """
+    owner: str = ""
+    """The owner of the standalone route, or of the service."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -494,6 +494,7 @@ class SecretView:
     services: tuple[str, ...] = ()
     """The services that need the secret. It cannot be removed while there are any."""
     imported: FileImportView | None = None
+    owner: str = ""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -551,6 +552,7 @@ class ConfigView:
     versions: tuple[ConfigVersionView, ...]
     services: tuple[str, ...] = ()
     imported: FileImportView | None = None
+    owner: str = ""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -132,6 +132,8 @@ async def execute_write(
 
     With `exclusive`, the writes that arrive in the meantime wait until this one is committed.
     """
+    if options.caller.guard is not None:
+        decide = options.caller.guard(decide)
     if not options.dry_run:
         async with context.exclusive_write:
             if exclusive:

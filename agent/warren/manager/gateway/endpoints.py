@@ -170,6 +170,7 @@ EXCLUDED_METHODS: Mapping[str, str] = {
     "WatchRollout": "/events signals when to fetch again",
     "WatchRun": "/events signals when to fetch again",
     "Events": "/events streams them, along with all other changes",
+    "ConditionalWrite": "PUT, PATCH and DELETE call it if the request has conditions",
     "GetAutolock": "the unlock key is derived on the user's own machine",
     "ApplyAutolock": "the unlock key is derived on the user's own machine",
     "Unlock": "the unlock key is derived on the user's own machine",
