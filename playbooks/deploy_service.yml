@@ -12,6 +12,7 @@
 #   services             several manifests, as a list or a mapping by name; can be combined with `service`
 #   routes               standalone routes, with the options of warren.core.warren_route
 #   imports              services of peered clusters, with the options of warren.core.warren_import
+#   admission_policies   admission policies, with the options of warren.core.warren_admission_policy
 #   compose              Compose files of one application; resources that they no longer define are removed
 #   without_docker_socket  leave out the services in `compose` that only watch Docker, and run the others without
 #                        its socket (default: false)
@@ -42,7 +43,7 @@
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
     deploy_answers: >-
       {{ lookup('warren.core.answers', service={}, services=[], routes=[], imports=[], compose=[],
-                deploy_src=[], without_docker_socket=false,
+                admission_policies=[], deploy_src=[], without_docker_socket=false,
                 deploy_prune=false, deploy_prune_keys=false, deploy_forget_keys=false,
                 deploy_build_force=false, deploy_build_pull=false,
                 deploy_update={}, deploy_wait=true, deploy_wait_timeout=300) }}
@@ -62,6 +63,7 @@
             services: "{{ deploy_manifests }}"
             routes: "{{ deploy_answers.routes }}"
             imports: "{{ deploy_answers.imports }}"
+            admission_policies: "{{ deploy_answers.admission_policies }}"
             compose: "{{ deploy_answers.compose }}"
             without_docker_socket: "{{ deploy_answers.without_docker_socket }}"
             owner: "{{ deploy_owner | default(omit, true) }}"

@@ -46,6 +46,7 @@ SECTIONS = (
     "volumes",
     "certificates",
     "registries",
+    "admission_policies",
     "nodes",
     "cluster",
 )
@@ -133,6 +134,9 @@ def results_of(
         for each in ends.outcomes(applied)
         if each.kind not in (ObjectKind.SERVICE, ObjectKind.ROUTE, ObjectKind.IMPORT)
     ]
+    for each in others:
+        for warning in getattr(each.answer, "warnings", ()):
+            module.warn(warning)
     route_results = routes.results_of(module, client, applied.routes)
     imported = [imported_services.result_of(module, each, each.view) for each in applied.imports]
     adopted = ends.adopted(applied, owner)
@@ -156,6 +160,7 @@ def results_of(
             *(_route_line(module, result) for result in route_results),
             *(_import_line(module, result) for result in imported),
             *(f"{each}: {change_word(module, changed=each.answer.changed)}" for each in others),
+            *(line for each in applied.admission_policies for line in each.plan),
             *(_pruned_line(module, each) for each in pruned),
             *undeclared,
         ],
@@ -244,6 +249,8 @@ def _diff(each: Outcome) -> dict[str, str]:
     else:
         before, after = services.changed_lines(each.answer.changes)
         diff = {"before": before, "after": after}
+    if each.kind is ObjectKind.ADMISSION_POLICY and each.answer.plan:
+        diff["prepared"] = "".join(f"{line}\n" for line in each.answer.plan)
     return {"before_header": str(each), "after_header": str(each), **diff}
 
 

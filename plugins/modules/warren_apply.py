@@ -56,6 +56,13 @@ options:
         O(certificates), O(registries) and O(nodes).
     type: raw
     version_added: 0.2.0
+  admission_policies:
+    description:
+      - Admission policies, as a list or a dictionary by name. The keys are the options of
+        M(warren.core.warren_admission_policy).
+      - The other changes of the same task must already pass them.
+    type: raw
+    version_added: 0.2.0
   imports:
     description:
       - Services that are imported from peered clusters, as a list or a dictionary by name. The keys
@@ -340,6 +347,7 @@ def main() -> None:
             "volumes": {"type": "raw"},
             "certificates": {"type": "raw"},
             "registries": {"type": "raw"},
+            "admission_policies": {"type": "raw"},
             "nodes": {"type": "raw"},
             "cluster": {"type": "dict"},
             "owner": {"type": "str"},
