@@ -28,6 +28,7 @@ CONTRACTS = {
     "FakeTaskFiles": ("contract/drivers/test_task_files.py", "open_files"),
     "FakeTaskNetwork": ("contract/drivers/runtime/test_task_network.py", "configured"),
     "FakeVolumes": ("contract/drivers/test_volumes.py", "subject"),
+    "FakeWebhookSender": ("contract/drivers/test_webhook_sender.py", "stage"),
 }
 """The test file of each fake, and the fixture that yields the fake and the real part in turn."""
 NO_CONTRACT_OF_THEIR_OWN = {

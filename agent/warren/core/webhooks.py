@@ -144,7 +144,7 @@ def _task_address(state: ClusterState, name: str, rng: Random) -> str:
 
 
 def _failed(call: WebhookCall, verdict: WebhookVerdict, problem: str) -> WebhookVerdict:
-    line = f"the webhook of admission policy {call.policy} failed: {problem}"
+    line = f"admission policy {call.policy}: the webhook failed: {problem}"
     if call.webhook.failure_policy is FailurePolicy.FAIL:
         return replace(verdict, problem=problem, failure=line)
     warning = f"{line}; ignored, because its failure_policy is ignore"

@@ -49,7 +49,7 @@ class HttpWebhookSender:
 
     def __init__(self, resolve: Callable[[str], list[str]] = _resolve) -> None:
         self._resolve = resolve
-        self._lookups: dict[str, Future[list[str]]] = {}
+        self._lookups: dict[str, Future[list[str] | OSError]] = {}
         self._host_cas: tuple[float, Future[ssl.SSLContext]] | None = None
 
     async def post(self, target: WebhookTarget, body: bytes, timeout: timedelta) -> WebhookResponse:
@@ -75,8 +75,18 @@ class HttpWebhookSender:
             return [str(ip_address(host))]
         self._lookups = {name: each for name, each in self._lookups.items() if not each.done()}
         if host not in self._lookups:
-            self._lookups[host] = _THREADS.submit(self._resolve, host)
-        return await asyncio.shield(asyncio.wrap_future(self._lookups[host]))
+            self._lookups[host] = _THREADS.submit(self._look_up, host)
+        found = await asyncio.shield(asyncio.wrap_future(self._lookups[host]))
+        if isinstance(found, OSError):
+            raise _ExchangeError(f"the name cannot be resolved ({found.strerror})")
+        return found
+
+    def _look_up(self, host: str) -> list[str] | OSError:
+        """Returns the error instead of raising it, because every caller may have timed out."""
+        try:
+            return self._resolve(host)
+        except OSError as error:
+            return error
 
     async def _context(self, target: WebhookTarget) -> ssl.SSLContext | None:
         if not target.server_name:
@@ -191,6 +201,4 @@ def _describe(error: OSError) -> str:
     if isinstance(error, ssl.SSLError):
         reason = (error.reason or "unknown error").lower().replace("_", " ")
         return f"TLS failed ({reason}); check that the server uses HTTPS"
-    if isinstance(error, socket.gaierror):
-        return f"the name cannot be resolved ({error.strerror})"
     return os.strerror(error.errno).lower() if error.errno else "the connection was closed"
