@@ -40,6 +40,7 @@ POLLING_MODULES = (
     "proxy_loop",
     "pruner",
     "publisher",
+    "rankings",
     "unbound",
     "volumes",
     "fan_out",

@@ -284,6 +284,26 @@ class ControlStub:
                 request_serializer=warren_dot_api_dot_warren__pb2.DeleteRouteRequest.SerializeToString,
                 response_deserializer=warren_dot_api_dot_warren__pb2.DeleteRouteResponse.FromString,
                 _registered_method=True)
+        self.ApplyRanking = channel.unary_unary(
+                '/warren.v1.Control/ApplyRanking',
+                request_serializer=warren_dot_api_dot_warren__pb2.ApplyRankingRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.RankingApplied.FromString,
+                _registered_method=True)
+        self.GetRanking = channel.unary_unary(
+                '/warren.v1.Control/GetRanking',
+                request_serializer=warren_dot_api_dot_warren__pb2.GetRankingRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.RankingView.FromString,
+                _registered_method=True)
+        self.ListRankings = channel.unary_unary(
+                '/warren.v1.Control/ListRankings',
+                request_serializer=warren_dot_api_dot_warren__pb2.ListRankingsRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.ListRankingsResponse.FromString,
+                _registered_method=True)
+        self.DeleteRanking = channel.unary_unary(
+                '/warren.v1.Control/DeleteRanking',
+                request_serializer=warren_dot_api_dot_warren__pb2.DeleteRankingRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.RankingDeleted.FromString,
+                _registered_method=True)
         self.ApplyImport = channel.unary_unary(
                 '/warren.v1.Control/ApplyImport',
                 request_serializer=warren_dot_api_dot_warren__pb2.ApplyImportRequest.SerializeToString,
@@ -885,6 +905,30 @@ class ControlServicer:
         raise NotImplementedError('Method not implemented!')
 
     def DeleteRoute(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ApplyRanking(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def GetRanking(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ListRankings(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def DeleteRanking(self, request, context):
         """Missing associated documentation comment in .proto file."""
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -1507,6 +1551,26 @@ def add_ControlServicer_to_server(servicer, server):
                     servicer.DeleteRoute,
                     request_deserializer=warren_dot_api_dot_warren__pb2.DeleteRouteRequest.FromString,
                     response_serializer=warren_dot_api_dot_warren__pb2.DeleteRouteResponse.SerializeToString,
+            ),
+            'ApplyRanking': grpc.unary_unary_rpc_method_handler(
+                    servicer.ApplyRanking,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.ApplyRankingRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.RankingApplied.SerializeToString,
+            ),
+            'GetRanking': grpc.unary_unary_rpc_method_handler(
+                    servicer.GetRanking,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.GetRankingRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.RankingView.SerializeToString,
+            ),
+            'ListRankings': grpc.unary_unary_rpc_method_handler(
+                    servicer.ListRankings,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.ListRankingsRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.ListRankingsResponse.SerializeToString,
+            ),
+            'DeleteRanking': grpc.unary_unary_rpc_method_handler(
+                    servicer.DeleteRanking,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.DeleteRankingRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.RankingDeleted.SerializeToString,
             ),
             'ApplyImport': grpc.unary_unary_rpc_method_handler(
                     servicer.ApplyImport,
@@ -3154,6 +3218,114 @@ class Control:
             '/warren.v1.Control/DeleteRoute',
             warren_dot_api_dot_warren__pb2.DeleteRouteRequest.SerializeToString,
             warren_dot_api_dot_warren__pb2.DeleteRouteResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ApplyRanking(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/ApplyRanking',
+            warren_dot_api_dot_warren__pb2.ApplyRankingRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.RankingApplied.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def GetRanking(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/GetRanking',
+            warren_dot_api_dot_warren__pb2.GetRankingRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.RankingView.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ListRankings(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/ListRankings',
+            warren_dot_api_dot_warren__pb2.ListRankingsRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.ListRankingsResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def DeleteRanking(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/DeleteRanking',
+            warren_dot_api_dot_warren__pb2.DeleteRankingRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.RankingDeleted.FromString,
             options,
             channel_credentials,
             insecure,

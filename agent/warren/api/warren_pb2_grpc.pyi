@@ -91,6 +91,10 @@ class ControlStub:
     GetRoute: _grpc.UnaryUnaryMultiCallable[_warren_pb2.GetRouteRequest, _warren_pb2.RouteView]
     ListRoutes: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ListRoutesRequest, _warren_pb2.ListRoutesResponse]
     DeleteRoute: _grpc.UnaryUnaryMultiCallable[_warren_pb2.DeleteRouteRequest, _warren_pb2.DeleteRouteResponse]
+    ApplyRanking: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ApplyRankingRequest, _warren_pb2.RankingApplied]
+    GetRanking: _grpc.UnaryUnaryMultiCallable[_warren_pb2.GetRankingRequest, _warren_pb2.RankingView]
+    ListRankings: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ListRankingsRequest, _warren_pb2.ListRankingsResponse]
+    DeleteRanking: _grpc.UnaryUnaryMultiCallable[_warren_pb2.DeleteRankingRequest, _warren_pb2.RankingDeleted]
     ApplyImport: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ApplyImportRequest, _warren_pb2.ImportApplied]
     GetImport: _grpc.UnaryUnaryMultiCallable[_warren_pb2.GetImportRequest, _warren_pb2.ImportView]
     ListImports: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ListImportsRequest, _warren_pb2.ListImportsResponse]
@@ -225,6 +229,10 @@ class ControlAsyncStub(ControlStub):
     GetRoute: _aio.UnaryUnaryMultiCallable[_warren_pb2.GetRouteRequest, _warren_pb2.RouteView]  # type: ignore[assignment]
     ListRoutes: _aio.UnaryUnaryMultiCallable[_warren_pb2.ListRoutesRequest, _warren_pb2.ListRoutesResponse]  # type: ignore[assignment]
     DeleteRoute: _aio.UnaryUnaryMultiCallable[_warren_pb2.DeleteRouteRequest, _warren_pb2.DeleteRouteResponse]  # type: ignore[assignment]
+    ApplyRanking: _aio.UnaryUnaryMultiCallable[_warren_pb2.ApplyRankingRequest, _warren_pb2.RankingApplied]  # type: ignore[assignment]
+    GetRanking: _aio.UnaryUnaryMultiCallable[_warren_pb2.GetRankingRequest, _warren_pb2.RankingView]  # type: ignore[assignment]
+    ListRankings: _aio.UnaryUnaryMultiCallable[_warren_pb2.ListRankingsRequest, _warren_pb2.ListRankingsResponse]  # type: ignore[assignment]
+    DeleteRanking: _aio.UnaryUnaryMultiCallable[_warren_pb2.DeleteRankingRequest, _warren_pb2.RankingDeleted]  # type: ignore[assignment]
     ApplyImport: _aio.UnaryUnaryMultiCallable[_warren_pb2.ApplyImportRequest, _warren_pb2.ImportApplied]  # type: ignore[assignment]
     GetImport: _aio.UnaryUnaryMultiCallable[_warren_pb2.GetImportRequest, _warren_pb2.ImportView]  # type: ignore[assignment]
     ListImports: _aio.UnaryUnaryMultiCallable[_warren_pb2.ListImportsRequest, _warren_pb2.ListImportsResponse]  # type: ignore[assignment]
@@ -656,6 +664,34 @@ class ControlServicer(metaclass=_abc_1.ABCMeta):
         request: _warren_pb2.DeleteRouteRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_warren_pb2.DeleteRouteResponse, _abc.Awaitable[_warren_pb2.DeleteRouteResponse]]: ...
+
+    @_abc_1.abstractmethod
+    def ApplyRanking(
+        self,
+        request: _warren_pb2.ApplyRankingRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.RankingApplied, _abc.Awaitable[_warren_pb2.RankingApplied]]: ...
+
+    @_abc_1.abstractmethod
+    def GetRanking(
+        self,
+        request: _warren_pb2.GetRankingRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.RankingView, _abc.Awaitable[_warren_pb2.RankingView]]: ...
+
+    @_abc_1.abstractmethod
+    def ListRankings(
+        self,
+        request: _warren_pb2.ListRankingsRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.ListRankingsResponse, _abc.Awaitable[_warren_pb2.ListRankingsResponse]]: ...
+
+    @_abc_1.abstractmethod
+    def DeleteRanking(
+        self,
+        request: _warren_pb2.DeleteRankingRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.RankingDeleted, _abc.Awaitable[_warren_pb2.RankingDeleted]]: ...
 
     @_abc_1.abstractmethod
     def ApplyImport(

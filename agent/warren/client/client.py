@@ -32,6 +32,7 @@ from warren.client.lease_calls import LeaseCalls
 from warren.client.node_calls import NodeCalls
 from warren.client.peering_calls import PeeringCalls
 from warren.client.pushed_image_calls import PushedImageCalls
+from warren.client.ranking_calls import RankingCalls
 from warren.client.rollout_calls import RolloutCalls
 from warren.client.route_calls import RouteCalls
 from warren.client.secret_calls import SecretCalls
@@ -98,6 +99,7 @@ class Client(
     RouteCalls,
     PeeringCalls,
     ImportCalls,
+    RankingCalls,
     AdmissionCalls,
     VolumeCalls,
     ImageCalls,

@@ -36,6 +36,7 @@ from warren.manager.api.mesh import MeshApi
 from warren.manager.api.nodes import NodesApi
 from warren.manager.api.peerings import PeeringsApi
 from warren.manager.api.pushed_images import PushedImagesApi
+from warren.manager.api.rankings import RankingsApi
 from warren.manager.api.rebalancing import RebalancingApi
 from warren.manager.api.rollouts import RolloutsApi
 from warren.manager.api.route_certificates import RouteCertificatesApi
@@ -131,6 +132,7 @@ def api_handlers(
         MeshApi(context, sessions),
         PeeringsApi(context, sessions),
         PushedImagesApi(context, sessions, image_keeper or ImageKeeper(context, sessions)),
+        RankingsApi(context),
         RebalancingApi(context),
         RolloutsApi(context, prepuller),
         RouteCertificatesApi(context),

@@ -70,6 +70,9 @@ class EventKind(Enum):
     FILE_IMPORTED = "file_imported"
     FILE_IMPORT_FAILING = "file_import_failing"
     EXPORT_WITHDRAWN = "export_withdrawn"
+    RANKING_VALID = "ranking_valid"
+    RANKING_EXPIRED = "ranking_expired"
+    RANKING_REMOVED = "ranking_removed"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -203,6 +203,10 @@ class Placement:
     """The services that must have a task on the node. The manifest key is `with`."""
     apart_from: tuple[Annotated[str, DNS_LABEL], ...] = ()
     """The services that must not have a task on the node. The rule applies in both directions."""
+    ranking: Annotated[str, OrNothing(DNS_LABEL)] = ""
+    """The name of the ranking whose scores and exclusions new tasks follow, or empty for none."""
+    ranking_required: bool = False
+    """True if new tasks wait while the ranking is missing or has expired."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

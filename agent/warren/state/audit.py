@@ -33,6 +33,7 @@ _ACTIONS: Mapping[type, tuple[str, str, str]] = {
     c.RemoveRoute: ("removed", "route", "name"),
     c.RemoveImport: ("removed", "import", "name"),
     c.RemoveAdmissionPolicy: ("removed", "admission-policy", "name"),
+    c.RemoveRanking: ("removed", "ranking", "name"),
     c.AddNode: ("joined", "node", "node.spec.name"),
     c.RenameNode: ("renamed", "node", "node_id"),
     c.RemoveNode: ("removed", "node", "node_id"),
@@ -113,6 +114,8 @@ def _change(
     if isinstance(command, c.PutPeeringSpec):
         did = "paused" if command.spec.paused else "resumed"
         return {"object": f"peering {command.spec.name}", "did": did}
+    if isinstance(command, c.PutRanking):
+        return _ranking_change(before, command)
     if type(command) not in _ACTIONS:
         return None
     action, kind, place = _ACTIONS[type(command)]
@@ -139,6 +142,14 @@ def _declared_object_change(
     if isinstance(new, Service):
         change["image"] = new.spec.image
     return change
+
+
+def _ranking_change(before: ClusterState, command: c.PutRanking) -> dict[str, object] | None:
+    """Describes only a ranking's first write by each user in turn, as it may change each second."""
+    old = before.rankings.get(command.spec.name)
+    if old is not None and old.written_by == command.by:
+        return None
+    return {"object": f"ranking {command.spec.name}", "did": "changed" if old else "created"}
 
 
 def _rollout_action(old: Any, state: RolloutState) -> str:

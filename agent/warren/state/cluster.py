@@ -14,6 +14,7 @@ from warren.model.leases import Lease
 from warren.model.nodes import Node
 from warren.model.peerings import Peering
 from warren.model.pushed_images import PushedImage
+from warren.model.rankings import Ranking
 from warren.model.records import replace
 from warren.model.routes import StoredRoute
 from warren.model.secrets import SecretKeys, VersionedConfig, VersionedSecret
@@ -66,6 +67,8 @@ class ClusterState(Cached):
     """The imported services by name."""
     admission_policies: Mapping[str, AdmissionPolicy] = field(default_factory=dict)
     """The admission policies by name."""
+    rankings: Mapping[str, Ranking] = field(default_factory=dict)
+    """The rankings of custom schedulers by name."""
     edge_problems: Mapping[str, str] = field(default_factory=dict)
     """The reasons why ingress nodes cannot serve something, by `route web.routes[0]` or `node
     w1`.
@@ -109,6 +112,10 @@ class ClusterState(Cached):
     def avoiding(self) -> Mapping[str, frozenset[str]]:
         """Returns, for each service, the services that list it in `placement.apart_from`."""
         return self._service_index().avoiding
+
+    def ranked(self) -> Mapping[str, frozenset[str]]:
+        """Returns, for each ranking's name, the services that follow it."""
+        return self._service_index().by_ranking
 
     def exported_to(self, peer: str) -> frozenset[str]:
         """Returns the services that list the peer in `export_to` and are not being removed."""

@@ -1,4 +1,4 @@
-"""Indexes services by virtual IP, live rollout, anti-affinity, route, published port and peer.
+"""Indexes services by virtual IP, live rollout, anti-affinity, route, port, peer and ranking.
 
 Like the task index, it lives in the state's cache and is updated incrementally, so its cost depends
 on the number of changed services and not on the total.
@@ -33,6 +33,8 @@ class ServiceIndex:
     """The names of the services that use a node port, by its number as text or by `_RANGES`."""
     by_peer: Mapping[str, frozenset[str]] = field(default_factory=dict)
     """The names of the services that list a peer in `export_to`, by the peer's name."""
+    by_ranking: Mapping[str, frozenset[str]] = field(default_factory=dict)
+    """The names of the services that follow a ranking, by the ranking's name."""
 
     def port_users(self, first: int, last: int) -> frozenset[str]:
         """Returns the services that use one of these ports, and all services that use a range."""
@@ -51,6 +53,7 @@ def advance(before: ServiceIndex, services: Mapping[str, Service]) -> ServiceInd
     avoiding: dict[str, frozenset[str]] = {}
     ports: dict[str, frozenset[str]] = {}
     peers: dict[str, frozenset[str]] = {}
+    ranked: dict[str, frozenset[str]] = {}
     removed_routes: dict[str, str | None] = {}
     added_routes: dict[str, str | None] = {}
     for name, old, service in maps.changes(before.services, services):
@@ -70,6 +73,8 @@ def advance(before: ServiceIndex, services: Mapping[str, Service]) -> ServiceInd
             ports[port] = ports.get(port, before.by_port.get(port, frozenset())) ^ {name}
         for peer in _export_to(old) ^ _export_to(service):
             peers[peer] = peers.get(peer, before.by_peer.get(peer, frozenset())) ^ {name}
+        for each in _ranking(old) ^ _ranking(service):
+            ranked[each] = ranked.get(each, before.by_ranking.get(each, frozenset())) ^ {name}
     return ServiceIndex(
         services=services,
         by_vip=maps.updated(before.by_vip, removed_vips | added_vips),
@@ -79,6 +84,7 @@ def advance(before: ServiceIndex, services: Mapping[str, Service]) -> ServiceInd
         by_route=maps.updated(before.by_route, removed_routes | added_routes),
         by_port=maps.updated(before.by_port, {k: names or None for k, names in ports.items()}),
         by_peer=maps.updated(before.by_peer, {k: names or None for k, names in peers.items()}),
+        by_ranking=maps.updated(before.by_ranking, {k: v or None for k, v in ranked.items()}),
     )
 
 
@@ -105,6 +111,12 @@ def _export_to(service: Service | None) -> frozenset[str]:
     if service is None or service.removing:
         return frozenset()
     return frozenset(service.spec.export_to)
+
+
+def _ranking(service: Service | None) -> frozenset[str]:
+    if service is None or service.removing or not service.spec.placement.ranking:
+        return frozenset()
+    return frozenset((service.spec.placement.ranking,))
 
 
 def _apart_from(service: Service | None) -> frozenset[str]:

@@ -32,6 +32,7 @@ from warren.model.nodes import ImagePruning, Node, NodeDescription, NodeSpec, No
 from warren.model.peerings import Peering
 from warren.model.provenance import Provenance
 from warren.model.pushed_images import PushedImage
+from warren.model.rankings import Ranking
 from warren.model.resources import ResourceReservations
 from warren.model.rollouts import Pin, Rollout, UpdatePolicy
 from warren.model.routes import NamedRoute, Route, RouteProtocol, RouteTls, StoredRoute
@@ -84,6 +85,7 @@ SINCE: Mapping[type, int] = {
     PushedImage: 6,
     Peering: 6,
     Import: 6,
+    Ranking: 6,
     AdmissionPolicy: 6,
 }
 """The version of each command and model type that was added after version 1."""
@@ -175,6 +177,7 @@ FIELDS_SINCE: Mapping[tuple[type, str], int] = {
     (TaskTemplate, "sidecars"): 6,
     (ServiceSpec, "network_mode"): 6,
     (TaskTemplate, "network_mode"): 6,
+    **{(Placement, name): 6 for name in ("ranking", "ranking_required")},
     (Port, "target_end"): 6,
     (Port, "address"): 6,
     (Allowances, "host_network"): 6,

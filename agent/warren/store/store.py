@@ -29,7 +29,7 @@ logger = logging.getLogger(__name__)
 CHUNK_OBJECTS = 50
 """The number of objects per snapshot chunk, which is about a millisecond of work."""
 CHUNK_VALUES = 2
-"""The number of secrets, configs or peerings per snapshot chunk. Each may be very large."""
+"""The number of secrets, configs, rankings or peerings per snapshot chunk. Each may be large."""
 _MAPS = (
     "nodes",
     "services",
@@ -44,6 +44,7 @@ _MAPS = (
     "certificates",
     "peerings",
     "imports",
+    "rankings",
     "admission_policies",
 )
 """The fields of a state that grow with the cluster."""
@@ -268,7 +269,11 @@ def snapshot_chunks(state: ClusterState) -> Iterator[bytes]:
     yield _bytes(replace(state, **none))  # This is everything except the large maps.
     for name in _MAPS:
         objects = maps.ordered(getattr(state, name))
-        count = CHUNK_VALUES if name in ("secrets", "configs", "peerings") else CHUNK_OBJECTS
+        count = (
+            CHUNK_VALUES
+            if name in ("secrets", "configs", "rankings", "peerings")
+            else CHUNK_OBJECTS
+        )
         while some := dict(itertools.islice(objects, count)):
             yield _bytes(replace(ClusterState(), **{name: some}))  # type: ignore[arg-type]
 

@@ -29,6 +29,7 @@ from warren.state.apply import (
     links,
     nodes,
     peerings,
+    rankings,
     rollouts,
     routes,
     secrets,
@@ -170,6 +171,12 @@ def _apply(state: ClusterState, command: c.Command) -> ClusterState:  # noqa: C9
             return admission.put(state, command)
         case c.RemoveAdmissionPolicy():
             return admission.remove(state, command)
+        case c.PutRanking():
+            return rankings.put(state, command)
+        case c.ExpireRanking():
+            return rankings.expire(state, command)
+        case c.RemoveRanking():
+            return rankings.remove(state, command)
         case c.SetEdgeProblems():
             return replace(state, edge_problems=command.problems)
         case c.PutCertificate():

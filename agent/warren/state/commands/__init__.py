@@ -62,6 +62,9 @@ from warren.state.commands.peerings import PutInvitation as PutInvitation
 from warren.state.commands.peerings import PutPeeringSpec as PutPeeringSpec
 from warren.state.commands.peerings import RedeemInvitation as RedeemInvitation
 from warren.state.commands.peerings import RemovePeering as RemovePeering
+from warren.state.commands.rankings import ExpireRanking as ExpireRanking
+from warren.state.commands.rankings import PutRanking as PutRanking
+from warren.state.commands.rankings import RemoveRanking as RemoveRanking
 from warren.state.commands.rollouts import RecordAnalysis as RecordAnalysis
 from warren.state.commands.rollouts import SetRollout as SetRollout
 from warren.state.commands.rollouts import StartRollout as StartRollout
@@ -245,5 +248,8 @@ Command = (
     | PutPeeringSpec
     | RedeemInvitation
     | RemovePeering
+    | PutRanking
+    | ExpireRanking
+    | RemoveRanking
     | Transaction
 )
