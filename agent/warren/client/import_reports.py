@@ -38,6 +38,7 @@ def report(view: ImportView) -> dict[str, Any]:
             for each in view.sources
         ],
         "warnings": list(view.warnings),
+        "owner": view.provenance.owner if view.provenance else "",
         "expected_version": view.version,
     }
 

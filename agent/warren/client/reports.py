@@ -54,6 +54,7 @@ def service(view: ServiceView) -> dict[str, Any]:
         **spec(view.service.spec),
         **_hardening(view.service.spec),
         "version": view.service.version,
+        "expected_version": view.service.version,
         "revision": view.service.revision,
         "created_at": time_text(view.service.created_at),
         "updated_at": time_text(view.service.updated_at),
@@ -171,6 +172,7 @@ def secret(view: SecretView) -> dict[str, Any]:
             if each.number
         ],
         "import": file_import(view.imported),
+        "owner": view.owner,
         "expected_version": view.version,
     }
 
@@ -200,6 +202,7 @@ def volume(view: VolumeView) -> dict[str, Any]:
         "path": usage.path if usage is not None else "",
         "size": usage.size if usage is not None else None,
         "trouble": view.trouble,
+        "owner": volume.provenance.owner if volume.provenance else "",
         "expected_version": volume.version,
     }
 
@@ -230,6 +233,7 @@ def route(view: RouteView) -> dict[str, Any]:
         "expires_at": time_text(view.expires_at) if view.expires_at is not None else None,
         "problems": list(view.problems),
         "pending": view.pending,
+        "owner": view.owner,
         "expected_version": view.version,
     }
 
@@ -289,6 +293,7 @@ def config(view: ConfigView) -> dict[str, Any]:
             if each.number
         ],
         "import": file_import(view.imported),
+        "owner": view.owner,
         "expected_version": view.version,
     }
 
@@ -452,6 +457,7 @@ def node(view: NodeView) -> dict[str, Any]:
         **manifest.to_dict(value.spec),
         "id": value.id,
         "version": value.version,
+        "expected_version": value.version,
         "state": value.status.state.value,
         "since": time_text(value.status.since),
         "silent_since": time_text(silent_since) if silent_since else None,
@@ -536,6 +542,7 @@ def cluster(view: ClusterView) -> dict[str, Any]:
         **manifest.to_dict(view.spec),
         "id": view.id,
         "version": view.version,
+        "expected_version": view.version,
         "created_at": time_text(view.created_at),
         "leader": view.leader,
         "managers": [

@@ -11,7 +11,7 @@ from warren.core.traffic import call_pairs
 from warren.model import port_spans, stacks
 from warren.model.services import ServiceSpec
 from warren.state import commands as c
-from warren.state import mounts
+from warren.state import mounts, provenances
 from warren.state.cluster import ClusterState
 
 _DECIDE_PAIRS = ("proxy", "mtls", "allow_from", "network_mode")
@@ -21,7 +21,9 @@ def takes_any(state: ClusterState, command: c.Command | None) -> bool:
     """Returns True if the command may claim something that its object does not hold yet."""
     match command:
         case c.Transaction():
-            return any(takes_any(state, member) for member in command.commands)
+            # A new owner changes no version, so two could adopt the same object at once.
+            adopts = any(provenances.stored(state, key) is not None for key in command.owned)
+            return adopts or any(takes_any(state, member) for member in command.commands)
         case c.PutService() | c.StartRollout():
             stored = state.services.get(command.spec.name)
             before = stored.spec if stored else None

@@ -145,6 +145,7 @@ class _ViewBuilder:
         secret = requirements.secret_for_route(spec)
         known = state.certificates.get(secret)
         served = requirements.served_version(state, spec) is not None
+        holder = state.routes[spec.name] if spec.name else state.services[spec.service]
         return RouteView(
             id=id_,
             spec=spec,
@@ -153,6 +154,7 @@ class _ViewBuilder:
             expires_at=known.facts.not_after if known and known.facts and served else None,
             problems=(*self._problems(spec), *self._reported(id_, spec)),
             pending=self._is_pending(id_, spec, version),
+            owner=holder.provenance.owner if holder.provenance else "",
         )
 
     def _is_pending(self, id_: str, spec: NamedRoute, version: int) -> bool:

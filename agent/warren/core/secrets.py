@@ -203,6 +203,7 @@ def secret_view(state: ClusterState, name: str, uses: FileUses) -> SecretView:
         or (SecretVersionView(number=0, created_at=found.created_at, size=0),),
         services=_names(uses.by_name.get((FileKind.SECRET, name))),
         imported=files.view(state, found),
+        owner=found.provenance.owner if found.provenance else "",
     )
 
 
@@ -228,6 +229,7 @@ def config_view(state: ClusterState, name: str, uses: FileUses) -> ConfigView:
         or (ConfigVersionView(number=0, created_at=found.created_at, data=b""),),
         services=_names(uses.by_name.get((FileKind.CONFIG, name))),
         imported=files.view(state, found),
+        owner=found.provenance.owner if found.provenance else "",
     )
 
 

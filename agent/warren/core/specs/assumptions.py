@@ -8,6 +8,7 @@ from collections.abc import Iterable
 from datetime import datetime
 
 from warren.model.records import replace
+from warren.model.routes import NamedRoute
 from warren.model.secrets import (
     ConfigSpec,
     ConfigVersion,
@@ -19,7 +20,7 @@ from warren.model.secrets import (
     VersionedSecret,
     WrappedKey,
 )
-from warren.model.services import Service, ServiceSpec
+from warren.model.services import Port, Service, ServiceSpec
 from warren.model.volumes import LOCAL, Volume, VolumeSpec
 from warren.state import maps, mounts, references, routes
 from warren.state.cluster import ClusterState
@@ -53,6 +54,26 @@ def assume_dependencies(
             state = replace(state, volumes={**state.volumes, mount.source: volume})
             missing.append(f"volume {mount.source}")
     return state, tuple(f"{spec.name}: {each} does not exist yet" for each in missing)
+
+
+def assume_route_dependencies(
+    state: ClusterState, route: NamedRoute, now: datetime
+) -> tuple[ClusterState, tuple[str, ...]]:
+    """Works like `assume_dependencies`, for the secrets, service and port of a standalone route."""
+    missing = []
+    for name in routes.secrets_of(route):
+        if name not in state.secrets:
+            state = _with_file(state, FileKey(kind=FileKind.SECRET, name=name, number=1), now)
+            missing.append(f"secret {name}")
+    service = state.services.get(route.service)
+    is_local = route.service and (service is not None or route.service not in state.imports)
+    if is_local and (service is None or routes.port(service.spec, route.port) is None):
+        spec = service.spec if service is not None else ServiceSpec(name=route.service, image="")
+        port = Port(target=routes.imported_port(route) or 1, name=route.port)
+        state = assume_services(state, (replace(spec, ports=(*spec.ports, port)),), now)
+        which = f"port {route.port} of " if route.port else "a TCP port of "
+        missing.append(f"{which if service is not None else ''}service {route.service}")
+    return state, tuple(f"{route.name}: {each} does not exist yet" for each in missing)
 
 
 def assume_arrived(state: ClusterState, service: Service) -> ClusterState:

@@ -53,8 +53,13 @@ class RoutesApi:
             before = stored.spec if stored is not None else None
             after = route_specs.merge(before, given, request.fields)
             seen = state
+            missing: tuple[str, ...] = ()
             if options.dry_run:
                 seen = assumptions.assume_services(state, planned_services, self._context.now())
+            if options.dry_run and request.foresee:
+                seen, missing = assumptions.assume_route_dependencies(
+                    seen, after, self._context.now()
+                )
             route_specs.check_standalone(after, seen)
             wanted, known = (routes.standalone(after, after.name),), (before,) if before else ()
             route_certificates.check(self._decryptor, state, wanted, known)
@@ -64,7 +69,8 @@ class RoutesApi:
                 now=self._context.now(),
             )
             edit = SpecEdit(before=before, after=after, version=version)
-            respond = partial(warren_pb2.RouteApplied, warnings=known_routes.warnings(seen, after))
+            warnings = (*missing, *known_routes.warnings(seen, after))
+            respond = partial(warren_pb2.RouteApplied, warnings=warnings)
             return apply_intent(edit, command, "route", respond)
 
         return decide

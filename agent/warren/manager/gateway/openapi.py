@@ -14,7 +14,14 @@ from google.protobuf.descriptor import Descriptor, FieldDescriptor
 import warren
 from warren.client import reports
 from warren.core.security.reports import FAIL_ON
-from warren.manager.gateway import field_types, lists, schema_inference, serialization
+from warren.manager.gateway import (
+    conditions,
+    field_types,
+    lists,
+    manifests,
+    schema_inference,
+    serialization,
+)
 from warren.manager.gateway.endpoints import CONTROL, ENDPOINTS, PREFIX, RestEndpoint
 from warren.manager.gateway.lists import TaskRow
 from warren.model import declarations, port_forms
@@ -63,6 +70,18 @@ _KEY: Schema = {
     "description": "identifies the change, so that retries with the same key apply it only once",
     "schema": {"type": "string", "pattern": "^[A-Za-z0-9_-]{1,64}$"},
 }
+_CREATE_ONLY: Schema = {
+    "name": conditions.HEADER,
+    "in": "header",
+    "description": "creates the object, and fails with 409 if it exists",
+    "schema": {"type": "string", "enum": ["*"]},
+}
+_MANIFEST: Schema = {
+    "name": manifests.PARAMETER,
+    "in": "query",
+    "description": "returns only the manifest, which PUT accepts unchanged",
+    "schema": {"type": "boolean"},
+}
 
 
 def document() -> Schema:
@@ -103,12 +122,17 @@ def _operation(endpoint: RestEndpoint, schemas: dict[str, Schema]) -> Schema:
         parameters += _list_parameters()
     if endpoint.method_info.changes:
         parameters.append(_KEY)
+    parameters += _condition_parameters(endpoint)
+    response = _response_schema(endpoint, method.output_type, schemas)
+    if put := manifests.put_of(endpoint):
+        parameters.append(_MANIFEST)
+        response = {"anyOf": [response, _manifest_schema(put, schemas)]}
     roles = " or ".join(sorted(endpoint.method_info.callers))
     operation: Schema = {
         "operationId": _operation_id(endpoint),
         "summary": f"{endpoint.method} (requires the role {roles})",
         "parameters": parameters,
-        "responses": _responses(_response_schema(endpoint, method.output_type, schemas)),
+        "responses": _responses(response),
     }
     if endpoint.verb in ("POST", "PUT", "PATCH"):
         body = (
@@ -119,6 +143,20 @@ def _operation(endpoint: RestEndpoint, schemas: dict[str, Schema]) -> Schema:
         content = {"application/json": {"schema": body}}
         operation["requestBody"] = {"required": not in_body, "content": content}
     return operation
+
+
+def _condition_parameters(endpoint: RestEndpoint) -> list[Schema]:
+    names = conditions.parameters(endpoint)
+    found: list[Schema] = [
+        {
+            "name": name,
+            "in": "query",
+            "description": conditions.PARAMETERS[name],
+            "schema": _SCALARS[str if name == "owner" else bool],
+        }
+        for name in names
+    ]
+    return [*found, _CREATE_ONLY] if "create_only" in names else found
 
 
 def _operation_id(endpoint: RestEndpoint) -> str:

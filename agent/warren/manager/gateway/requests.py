@@ -10,6 +10,7 @@ from typing import Any
 
 from google.protobuf.descriptor import FieldDescriptor
 from google.protobuf.message import Message
+from starlette.requests import Request
 
 from warren.api import convert
 from warren.client import declaration_calls
@@ -39,6 +40,14 @@ def fill(
         if value is not None:
             field: Any = message.DESCRIPTOR.fields_by_name[key]
             _set(message, field, value, f"{path}.{key}" if path else key)
+
+
+def flag(request: Request, name: str) -> bool:
+    """Returns the value of a boolean query parameter, which is false by default."""
+    value = request.query_params.get(name, "false")
+    if value not in _BOOLEANS:
+        raise InvalidInput("must be true or false", path=name)
+    return _BOOLEANS[value]
 
 
 def declare(

@@ -17,7 +17,15 @@ from warren.client.store_calls import MOVE_TIMEOUT
 from warren.manager import planning, time_slices
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
-from warren.manager.gateway import bodies, lists, requests, serialization, streams
+from warren.manager.gateway import (
+    bodies,
+    conditions,
+    lists,
+    manifests,
+    requests,
+    serialization,
+    streams,
+)
 from warren.manager.gateway.authentication import Authenticator
 from warren.manager.gateway.endpoints import CONTROL, RestEndpoint
 from warren.manager.gateway.error_responses import json_response
@@ -72,6 +80,7 @@ class RestHandlers:
             else lists.ListQuery()
         )
         message = await self._convert(body, lambda: _message(endpoint, request, body, known))
+        required = conditions.read(endpoint, request, message)
         response_type = message_factory.GetMessageClass(schema.output_type)
         if not schema.server_streaming:
             timeout = LONG_TIMEOUTS.get(endpoint.method, TIMEOUT)
@@ -79,15 +88,18 @@ class RestHandlers:
                 message.task = containers.qualified(message.task, message.container)
                 message.ClearField("container")
             data = message.SerializeToString()
-            found = await self.router.handle(_method(endpoint, message), data, caller, timeout)
+            if required is None:
+                found = await self.router.handle(_method(endpoint, message), data, caller, timeout)
+            else:
+                found = await conditions.call(self.router, required, data, caller, timeout)
             if endpoint.is_list:
                 response = response_type.FromString(found)
                 items = getattr(response, schema.output_type.fields[0].name)
                 return json_response(await lists.page_of(items, query, serialization.to_plain))
+            is_manifest = manifests.put_of(endpoint) and requests.flag(request, manifests.PARAMETER)
+            write = manifests.of_view if is_manifest else serialization.to_plain
             return json_response(
-                await self._convert(
-                    found, lambda: serialization.to_plain(response_type.FromString(found))
-                )
+                await self._convert(found, lambda: write(response_type.FromString(found)))
             )
         if endpoint.method == "Logs":
             return await self._logs(message, caller, request)
@@ -116,7 +128,7 @@ class RestHandlers:
     async def _services(self, request: Request, caller: ApiCaller) -> Response:
         query = lists.parse_query(request.query_params, ("stale", "short"))
         state = await self._state(request, caller)
-        is_short = _flag(request, "short")
+        is_short = requests.flag(request, "short")
         return await self._list_response(
             state, lambda: lists.services(state, query, is_short=is_short)
         )
@@ -129,7 +141,7 @@ class RestHandlers:
 
     async def _state(self, request: Request, caller: ApiCaller) -> ClusterState:
         method = methods.control("ListServices")
-        state = await self.router.read(method, caller, stale=_flag(request, "stale"))
+        state = await self.router.read(method, caller, stale=requests.flag(request, "stale"))
         return time_slices.detached(state)
 
     async def _logs(self, message: Message, caller: ApiCaller, request: Request) -> Response:
@@ -170,20 +182,15 @@ def _message(endpoint: RestEndpoint, request: Request, data: bytes, known: Colle
         if endpoint.fixed:
             requests.declare(message, endpoint, name, dict(endpoint.fixed), replace_all=False)
     params: dict[str, list[str]] = {}
+    own = (manifests.PARAMETER,) if manifests.put_of(endpoint) else conditions.parameters(endpoint)
     for key, value in request.query_params.multi_items():
-        if key in known or not endpoint.is_list:
+        if key not in own and (key in known or not endpoint.is_list):
             params.setdefault(key, []).append(value)
-    requests.fill(message, {k: v if len(v) > 1 else v[0] for k, v in params.items()}, known)
+    values = {key: each if len(each) > 1 else each[0] for key, each in params.items()}
+    requests.fill(message, values, (*known, *own))
     in_path = [k for k in endpoint.path_fields() if k in message.DESCRIPTOR.fields_by_name]
     requests.fill(message, {k: request.path_params[k] for k in in_path}, in_path)
     return message
-
-
-def _flag(request: Request, name: str) -> bool:
-    value = request.query_params.get(name, "false")
-    if value not in ("true", "false"):
-        raise InvalidInput("must be true or false", path=name)
-    return value == "true"
 
 
 def _method(endpoint: RestEndpoint, message: Any) -> methods.Method:
