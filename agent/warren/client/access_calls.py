@@ -6,7 +6,15 @@ from datetime import timedelta
 
 from warren.client import answers
 from warren.client.rpc import RpcCalls
-from warren.model.accesses import CONTROLS_NEED_UPGRADE, Access, AccessRole, AccessToken, SignIn
+from warren.model.accesses import (
+    CONTROLS_NEED_UPGRADE,
+    DEPLOYER_NEEDS_UPGRADE,
+    DEPLOYER_VERSION,
+    Access,
+    AccessRole,
+    AccessToken,
+    SignIn,
+)
 from warren.model.errors import FailedPrecondition
 from warren.model.views import ClusterView
 
@@ -33,7 +41,7 @@ class AccessCalls(RpcCalls):
 
         `controls` lists the custom resource kinds whose controller the user is.
         """
-        self._require_support(controls)
+        self._require_support(role, controls)
         return self._rpc(
             "IssueOperatorCertificate",
             answers.OperatorCertificate,
@@ -67,7 +75,7 @@ class AccessCalls(RpcCalls):
 
         Only this response contains the token itself. An empty `name` means the caller's name.
         """
-        self._require_support(controls)
+        self._require_support(role, controls)
         return self._rpc(
             "CreateToken",
             AccessToken,
@@ -91,7 +99,9 @@ class AccessCalls(RpcCalls):
         """
         return self._rpc("RevokeAccess", answers.AccessRevoked, access=access)
 
-    def _require_support(self, controls: Sequence[str]) -> None:
-        """An older leader would issue the credential without its `controls`."""
+    def _require_support(self, role: AccessRole, controls: Sequence[str]) -> None:
+        """An older leader would fail on the role, and would drop the credential's `controls`."""
+        if role is AccessRole.DEPLOYER and self.get_cluster().commands_version < DEPLOYER_VERSION:
+            raise FailedPrecondition(DEPLOYER_NEEDS_UPGRADE)
         if controls and self.get_cluster().commands_version < CONTROLS_VERSION:
             raise FailedPrecondition(CONTROLS_NEED_UPGRADE)

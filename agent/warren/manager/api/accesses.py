@@ -21,6 +21,8 @@ from warren.manager.authorization import ApiCaller, peering_of
 from warren.manager.context import ManagerContext, cluster_of
 from warren.model.accesses import (
     CONTROLS_NEED_UPGRADE,
+    DEPLOYER_NEEDS_UPGRADE,
+    DEPLOYER_VERSION,
     USER_NAME,
     Access,
     AccessRole,
@@ -54,7 +56,7 @@ class AccessesApi:
         access = Access(
             id=caller.mark or self._context.new_call()[:8],
             name=request.name,
-            role=_role(request),
+            role=self._supported_role(request),
             issued_at=now,
             issued_by=caller.name,
             valid=valid,
@@ -76,7 +78,7 @@ class AccessesApi:
         access = Access(
             id=token.id,
             name=name,
-            role=_role(request),
+            role=self._supported_role(request),
             issued_at=now,
             issued_by=caller.name,
             valid=valid,
@@ -135,6 +137,12 @@ class AccessesApi:
             )
 
         return await execute_write(self._context, options, decide)
+
+    def _supported_role(self, request: Any) -> AccessRole:
+        role = _role(request)
+        if role is AccessRole.DEPLOYER and not self._context.store.knows(DEPLOYER_VERSION):
+            raise FailedPrecondition(DEPLOYER_NEEDS_UPGRADE)
+        return role
 
     def _controls(self, request: Any) -> tuple[str, ...]:
         controls = controlled_kinds(request.controls, _role(request))
