@@ -15,7 +15,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 
-from warren.core import decisions, dependencies, orchestrator, reaper
+from warren.core import decisions, dependencies, orchestrator, rankings, reaper
 from warren.core.cluster import mesh, nodes
 from warren.core.decisions import Decision, Steps, merge_decisions, truncate
 from warren.core.index import TasksByService
@@ -136,6 +136,8 @@ class _Pass:
         yield
         of_nodes = nodes.decide(self._state, now, inputs.contacts)
         self._apply(truncate(of_nodes, 4 * self._limit))
+        if self._state.rankings:
+            self._apply(rankings.decide(self._state, now))
         if silent := eligibility.silent_nodes(self._state):  # Some may have just been marked.
             inputs = self._inputs = replace(inputs, unreported=inputs.unreported | silent)
         queue.observe_facts(

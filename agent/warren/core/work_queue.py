@@ -8,6 +8,7 @@ waits until its `wake_at`, or until one of its inputs changes:
     an unsteady service  any service, node or volume, the capacity that any task uses, what the
                          leader knows from its sessions, or `RECHECK_AFTER` has passed
     ... with depends_on  also the status of any task
+    ... with a ranking   also that ranking, unless it was only renewed
 
 A service is steady if it has no rollout or active run, and each live task is the only one in its
 slot, has the current revision, stays, and waits for no dependency. A placed task that starts,
@@ -23,6 +24,7 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from operator import attrgetter
 
+from warren.core import rankings
 from warren.core.decisions import Decision
 from warren.core.federation import files
 from warren.core.placement import eligibility, loads
@@ -64,6 +66,8 @@ class WorkQueue:
         """The scheduler's last result, if it has no commands and is still valid."""
         self._reads_status = False
         """True if the scheduler's last result depends on the status of placed tasks."""
+        self._read_rankings: frozenset[str] = frozenset()
+        """The rankings that the scheduler's last result depends on."""
         self._dependents: dict[str, None] = {}
         """The unsteady services that have dependencies."""
         self._state = ClusterState()
@@ -111,6 +115,12 @@ class WorkQueue:
         elif before.tasks is not state.tasks:
             names += self._dependents
             if self._reads_status:
+                self.scheduled = None
+        if before.rankings is not state.rankings:
+            changed = rankings.changed_names(before, state)
+            following = (name for each in changed for name in state.ranked().get(each, ()))
+            names += sorted(name for name in following if name in self._unsteady)
+            if not changed.isdisjoint(self._read_rankings):
                 self.scheduled = None
         return self._queue(names)
 
@@ -173,6 +183,7 @@ class WorkQueue:
         specs = (services[task.service].spec for task in pending.values())
         # Only running tasks are preempted, and only they can meet a dependency.
         self._reads_status = any(spec.preempts or spec.depends_on for spec in specs)
+        self._read_rankings = frozenset(t.template.placement.ranking for t in pending.values())
 
     def postpone(self, names: Iterable[str]) -> None:
         """Moves services that had their turn to the end of the queue."""

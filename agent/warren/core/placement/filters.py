@@ -20,6 +20,7 @@ from warren.core.placement import (
     loads,
     permissions,
     port_filters,
+    ranking_filters,
     volume_filters,
 )
 from warren.core.placement.explanations import format_rejections
@@ -296,12 +297,22 @@ def exclusive_filters(
     return (*taken, *volume_filters.writer_filters(state, template), *limit, *devices)
 
 
+def temporary_filters(
+    service: str, template: TaskTemplate, state: ClusterState
+) -> tuple[Filter, ...]:
+    """Returns the filters that close a node to new tasks for a while, and leave its tasks alone."""
+    return (
+        *condition_filters.filters_for(state, service, template),
+        *ranking_filters.filters_for(state, template),
+    )
+
+
 def dynamic_filters(
     service: str, template: TaskTemplate, ports: Sequence[Port], state: ClusterState
 ) -> tuple[Filter, ...]:
-    """Returns the filters whose result depends on the node's conditions or on other tasks."""
+    """Returns the filters whose result depends on conditions, a ranking or other tasks."""
     return (
-        *condition_filters.filters_for(state, service, template),
+        *temporary_filters(service, template, state),
         *port_filters.filters_for(template, ports),
         *exclusive_filters(service, template, ports, state),
         *affinity_filters.filters_for(state, service, template),
@@ -340,12 +351,13 @@ def explain(filters: Sequence[Filter], nodes: Sequence[NodeInfo]) -> str:
     """Explains in one line why none of `nodes` passes, most common reason first."""
     if not nodes:
         return "there are no nodes"
+    for each in filters:
+        if isinstance(each, ranking_filters.AwaitsRanking):
+            return each.reason
     tied = next((each for each in filters if isinstance(each, volume_filters.OnVolumeNode)), None)
     if tied is not None:
         return volume_filters.explain_volume_node(tied, _bound_node_reasons(filters, tied, nodes))
-    filters = [
-        each.among(nodes) if isinstance(each, _DETAILED_FILTERS) else each for each in filters
-    ]
+    filters = [_detailed(filters, position, nodes) for position in range(len(filters))]
     rejecting = (_first_rejecting(filters, usage) for usage in nodes)
     rejections = Counter(index for index in rejecting if index is not None)
     if rejections.total() < len(nodes):
@@ -367,6 +379,15 @@ def explain_one(filters: Sequence[Filter], usage: NodeInfo) -> str:
     return f"{usage.node.spec.name} {why}" if why else ""
 
 
+def _detailed(filters: Sequence[Filter], position: int, nodes: Sequence[NodeInfo]) -> Filter:
+    """Returns the filter at `position`, prepared to describe the nodes that it rejects."""
+    found = filters[position]
+    if isinstance(found, ranking_filters.NotExcluded):
+        earlier = filters[:position]
+        return found.among(each for each in nodes if passes_all(earlier, each))
+    return found.among(nodes) if isinstance(found, _DETAILED_FILTERS) else found
+
+
 def _bound_node_reasons(
     filters: Sequence[Filter], tied: volume_filters.OnVolumeNode, nodes: Sequence[NodeInfo]
 ) -> str | None:
@@ -377,7 +398,8 @@ def _bound_node_reasons(
 
 def _reasons(filters: Sequence[Filter], usage: NodeInfo) -> str:
     failed = device_filters.for_one_node([f for f in filters if not f.passes(usage)], usage)
-    parts = (each.explain(1, 2) for each in failed)
+    own = (f.among([usage]) if isinstance(f, ranking_filters.NotExcluded) else f for f in failed)
+    parts = (each.explain(1, 2) for each in own)
     return ", ".join(part.removeprefix("1 ") for part in parts)
 
 

@@ -9,9 +9,9 @@ from functools import cached_property
 
 from warren.core.placement import (
     affinity_filters,
-    condition_filters,
     device_filters,
     filters,
+    ranking_filters,
     volume_filters,
 )
 from warren.core.placement.filters import NodeInfo
@@ -57,13 +57,14 @@ class Headroom:
         return usage is not None and filters.passes_all(self._filters, usage)
 
     def blocked(self, slot: Slot) -> str:
-        """Returns an explanation if conditions block every node for the slot's new task, or ""."""
+        """Explains why conditions or a ranking leave no node for the slot's new task, if so."""
         if self.service.spec.stateful:
             return self.obstacle(slot)
         if not self._conditions:
             return ""
         if not slot.node:
-            return self._blocked_everywhere
+            # The room that a task frees on an excluded node is of no use to its replacement.
+            return self.obstacle(slot) if self._is_excluded(slot) else self._blocked_everywhere
         usage = self._by_name.get(slot.node)
         return self._blocked_on([usage] if usage is not None else [])
 
@@ -80,6 +81,12 @@ class Headroom:
         if any(filters.passes_all(needs, each) for each in usage.values()):
             return ""
         return filters.explain(needs, list(usage.values()))
+
+    def _is_excluded(self, slot: Slot) -> bool:
+        """Returns whether the ranking rejects the node of the slot's current task."""
+        needs = ranking_filters.filters_for(self.state, self._template)
+        nodes = (self._usage.get(task.node_id) for task in slot.wanted) if needs else ()
+        return any(each is not None and not filters.passes_all(needs, each) for each in nodes)
 
     @cached_property
     def _blocked_everywhere(self) -> str:
@@ -206,7 +213,7 @@ class Headroom:
 
     @cached_property
     def _conditions(self) -> tuple[filters.Filter, ...]:
-        return condition_filters.filters_for(self.state, self.service.spec.name, self._template)
+        return filters.temporary_filters(self.service.spec.name, self._template, self.state)
 
     @cached_property
     def _filters(self) -> tuple[filters.Filter, ...]:

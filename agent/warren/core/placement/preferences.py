@@ -8,6 +8,9 @@ groups are skipped, and the others get their share. With `pack`, the fullest nod
 Tasks of the same revision are counted first. If all tasks of the service counted equally, each slot
 of a rollout would pick the node that the previous slot's old task had just left, and the new
 revision would end up on few nodes.
+
+A ranking's score comes right after that count, because the few best nodes would otherwise get all
+tasks. With `pack`, that is the intent, so the score comes first.
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -51,7 +54,7 @@ class TopologyGroup:
     heap: list[tuple[Rank, int]] = field(default_factory=list)
     """The rank and the index of each member that is not full."""
 
-    def best(self, dynamic: Sequence[filters.Filter], order: "_Ranking") -> Rank | None:
+    def best(self, dynamic: Sequence[filters.Filter], order: "_Order") -> Rank | None:
         """Returns the best node's rank and moves it to the top of the heap, or None if all are
         full.
         """
@@ -79,7 +82,7 @@ class TopologyGroup:
         return first.take() if isinstance(first, TopologyGroup) else first
 
 
-_Ranking = Callable[[NodeInfo], Rank]
+_Order = Callable[[NodeInfo], Rank]
 
 
 class NodeSelector:
@@ -91,11 +94,16 @@ class NodeSelector:
         suitable: Iterable[NodeInfo],
         all_nodes: Iterable[NodeInfo],
         places: Mapping[str, TopologyPath],
+        scores: Mapping[str, float],
     ) -> None:
-        """Builds the ranking. `places` is the result of `paths` for the service's spread levels."""
+        """Orders the nodes. `places` is the result of `paths` for the service's spread levels, and
+        `scores` are those of its ranking.
+        """
         if task.template.placement.pack:
-            found = {each.node.id: _fullest_first(each) for each in suitable}
-            self._order: _Ranking = lambda usage: found[usage.node.id]  # The fullest stays first.
+            found = {each.node.id: _fullest_first(each, scores) for each in suitable}
+            self._order: _Order = lambda usage: found[usage.node.id]  # The fullest stays first.
+        elif scores:
+            self._order = partial(_best_score_first, (task.service, task.revision), scores)
         else:
             self._order = partial(_emptiest_first, (task.service, task.revision))
         groups: dict[TopologyPath, TopologyGroup] = {(): TopologyGroup()}
@@ -121,12 +129,26 @@ def _emptiest_first(revision: tuple[str, int], usage: NodeInfo) -> Rank:
     )
 
 
-def _fullest_first(usage: NodeInfo) -> Rank:
-    """Ranks a node by its reserved fraction of memory or CPU, whichever is higher."""
+def _best_score_first(
+    revision: tuple[str, int], scores: Mapping[str, float], usage: NodeInfo
+) -> Rank:
+    name = usage.node.spec.name
+    return (
+        usage.wanted_of_revision.get(revision, 0),
+        -scores.get(name, 0.0),
+        usage.wanted.get(revision[0], 0),
+        usage.tasks,
+        name,
+    )
+
+
+def _fullest_first(usage: NodeInfo, scores: Mapping[str, float]) -> Rank:
+    """Ranks a node by its score, then by its reserved fraction of memory or CPU, if higher."""
     has = usage.node.description
     memory = usage.memory / has.memory if has.memory else 0
     cpus = usage.millicpus / millicpus(has.cpus) if has.cpus else 0
-    return (-max(memory, cpus), -usage.tasks, usage.node.spec.name)
+    name = usage.node.spec.name
+    return (-scores.get(name, 0.0), -max(memory, cpus), -usage.tasks, name)
 
 
 def _group_at(groups: dict[TopologyPath, TopologyGroup], path: TopologyPath) -> TopologyGroup:
@@ -152,7 +174,7 @@ def _count_tasks(
                 groups[path[:depth]].tasks += tasks
 
 
-def _build_heaps(group: TopologyGroup, order: _Ranking) -> Rank:
+def _build_heaps(group: TopologyGroup, order: _Order) -> Rank:
     """Builds the heaps of the group and its subgroups, and returns the best member's rank."""
     group.heap = [
         (

@@ -1,4 +1,4 @@
-"""Keeps new tasks off the nodes that a service's ranking excludes. `filters.py` uses this.
+"""Provides the filters and the scores of a service's ranking to the scheduler.
 
 Like node conditions, a ranking affects only where new tasks go. These filters do not decide which
 nodes are slots of a global service (`eligibility.py`), so they never stop a task.
@@ -9,6 +9,7 @@ from dataclasses import dataclass, field, replace
 
 from warren.core.placement.explanations import format_rejections
 from warren.core.placement.volume_filters import VolumeTarget
+from warren.model.nodes import Node
 from warren.model.services import TaskTemplate
 from warren.state.cluster import ClusterState
 
@@ -79,6 +80,11 @@ def scores_for(state: ClusterState, template: TaskTemplate) -> Mapping[str, floa
     """Returns the scores by node name, which are empty unless the template's ranking is valid."""
     found = state.rankings.get(template.placement.ranking)
     return _NO_SCORES if found is None or found.expired else found.spec.scores
+
+
+def total_score(state: ClusterState, templates: Iterable[TaskTemplate], node: Node) -> float:
+    """Returns the node's score for services that must share a node, such as a volume's users."""
+    return sum(scores_for(state, each).get(node.spec.name, 0.0) for each in templates)
 
 
 def problem(state: ClusterState, name: str) -> str:

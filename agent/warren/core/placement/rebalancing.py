@@ -6,6 +6,9 @@ followed by the sums of squares of the nodes' reserved fractions and of their to
 Every move lowers the cost, so rebalancing terminates and a second run finds nothing. A move that
 only improves load must exceed a threshold.
 
+Rankings add two parts to the cost. The number of tasks on excluded nodes comes first of all, and
+the sum of the tasks' scores, negated, comes between the task counts and the load.
+
 This module chooses both the task and its target. If the task were only stopped, the scheduler might
 put it back on the same node again and again.
 
@@ -19,7 +22,15 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from heapq import heappop, heappush
 
-from warren.core.placement import eligibility, filters, loads, preferences, slots, volume_filters
+from warren.core.placement import (
+    eligibility,
+    filters,
+    loads,
+    preferences,
+    ranking_filters,
+    slots,
+    volume_filters,
+)
 from warren.core.placement.filters import NodeInfo
 from warren.model import containers
 from warren.model.nodes import Availability, Node, NodeState
@@ -40,9 +51,11 @@ TASK_THRESHOLD_DIVISOR = 5
 move.
 """
 
-Cost = tuple[int, ...]
-_NodeRank = tuple[int, int, int, str]
-"""A node's rank for one service: its tasks there, the reserved fraction, all tasks, and the ID."""
+Cost = tuple[float, ...]
+_NodeRank = tuple[bool, int, float, int, int, str]
+"""A node's rank for one service: whether it is excluded, the service's tasks there, its negated
+score, the reserved fraction, all tasks, and the ID.
+"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -92,6 +105,10 @@ class _MovableService:
     suitable: frozenset[str]
     """The nodes that are eligible for the service's tasks, ignoring capacity."""
     needs: tuple[filters.Filter, ...]
+    excluded: frozenset[str]
+    """The nodes that the service's ranking rejects."""
+    scores: Mapping[str, float]
+    """The scores of the service's ranking, by node ID."""
     memory: int
     millicpus: int
 
@@ -223,7 +240,9 @@ class _Layout:
 
     def _rank(self, movable: _MovableService, node_id: str) -> _NodeRank:
         return (
+            node_id in movable.excluded,
             movable.counts.get(node_id, 0),
+            -movable.scores.get(node_id, 0),
             self._shares[node_id],
             self._load[node_id][2],
             node_id,
@@ -252,18 +271,18 @@ class _Layout:
             here, there = source_path[: depth + 1], target_path[: depth + 1]
             if here != there:
                 spread[depth] = _squares_change(groups[here], groups.get(there, 0))
-        spread.append(_squares_change(source[0], target[0]))
-        shares = self._shares_change(movable, source[-1], target[-1])
-        tasks = _squares_change(source[2], target[2])
-        change = (*spread, shares, tasks)
-        nothing = (0,) * len(spread)
-        if tuple(spread) > nothing:
-            return ()
-        if tuple(spread) < nothing:
-            return change
-        fewer = source[2] - target[2]
-        lighter = shares < 0 and source[1] - target[1] >= LOAD_THRESHOLD
-        evener = shares <= 0 and fewer >= 2 and fewer * TASK_THRESHOLD_DIVISOR >= source[2]
+        is_excluded, source_own, source_score, source_share, source_tasks, source_id = source
+        _, target_own, target_score, target_share, target_tasks, target_id = target
+        spread.append(_squares_change(source_own, target_own))
+        layout = (-is_excluded, *spread, target_score - source_score)
+        shares = self._shares_change(movable, source_id, target_id)
+        change = (*layout, shares, _squares_change(source_tasks, target_tasks))
+        nothing = (0,) * len(layout)
+        if layout != nothing:
+            return change if layout < nothing else ()
+        fewer = source_tasks - target_tasks
+        lighter = shares < 0 and source_share - target_share >= LOAD_THRESHOLD
+        evener = shares <= 0 and fewer >= 2 and fewer * TASK_THRESHOLD_DIVISOR >= source_tasks
         return change if lighter or evener else ()
 
     def _shares_change(self, movable: _MovableService, source: str, target: str) -> int:
@@ -292,6 +311,8 @@ class _Layout:
         reserved = containers.reservations(template)
         places = volume_filters.node_filters(state, template)
         suited = eligibility.eligible_nodes(state, template)
+        ranked = ranking_filters.filters_for(state, template)
+        scores = ranking_filters.scores_for(state, template)
         return _MovableService(
             service=service,
             by_node=by_node,
@@ -301,6 +322,14 @@ class _Layout:
                 id_ for id_ in suited if filters.passes_all(places, self._nodes[id_])
             ),
             needs=filters.dynamic_filters(spec.name, template, spec.ports, state),
+            excluded=frozenset(
+                each.node.id
+                for each in (usage if ranked else ())
+                if not filters.passes_all(ranked, each)
+            ),
+            scores={
+                node.id: score for name, score in scores.items() if (node := state.node_named(name))
+            },
             memory=reserved.memory,
             millicpus=loads.millicpus(reserved.cpus),
         )

@@ -32,6 +32,7 @@ from warren.core.placement import (
     permissions,
     preemption,
     preferences,
+    ranking_filters,
     volume_filters,
 )
 from warren.model import containers
@@ -236,10 +237,11 @@ class _RequirementsCache:
         levels = task.template.placement.spread
         if levels not in self._paths:
             self._paths[levels] = preferences.paths(self._nodes, levels)
+        places, scores = self._paths[levels], ranking_filters.scores_for(self._state, task.template)
         return _Requirements(
             all_filters=every,
             dynamic=filters.dynamic_filters(task.service, task.template, ports, self._state),
-            selector=preferences.NodeSelector(task, among, self._nodes, self._paths[levels]),
+            selector=preferences.NodeSelector(task, among, self._nodes, places, scores),
         )
 
     def suitable_nodes(self, template: TaskTemplate) -> tuple[filters.NodeInfo, ...]:

@@ -6,7 +6,7 @@ will mount it. Services that share local volumes, or are placed with each other,
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from warren.core.placement import affinity_filters, filters, volume_filters
+from warren.core.placement import affinity_filters, filters, ranking_filters, volume_filters
 from warren.model.errors import FailedPrecondition, InvalidInput, NotFound
 from warren.model.nodes import Node
 from warren.model.services import ServiceSpec, TaskTemplate
@@ -100,7 +100,8 @@ def _best_node(
         reason = filters.explain(required, nodes)
         raise FailedPrecondition(f"no node is suitable for volume {name}: {reason}")
 
-    def rank(usage: filters.NodeInfo) -> tuple[int, int]:
-        return sum(not each.passes(usage) for each in preferred), usage.tasks
+    def rank(usage: filters.NodeInfo) -> tuple[int, float, int]:
+        score = ranking_filters.total_score(state, group, usage.node)
+        return sum(not each.passes(usage) for each in preferred), -score, usage.tasks
 
     return min(candidates, key=rank).node

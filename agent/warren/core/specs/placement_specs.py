@@ -36,6 +36,8 @@ def _check_preferences(spec: ServiceSpec, path: str) -> None:
             raise InvalidInput(f"{name} is listed twice", path=f"{path}.spread[{index}]")
     if placement.pack and placement.spread:
         raise InvalidInput("cannot be combined with spread", path=f"{path}.pack")
+    if placement.ranking_required and not placement.ranking:
+        raise InvalidInput("requires placement.ranking", path=f"{path}.ranking_required")
 
 
 def _check_affinity(spec: ServiceSpec, services: Mapping[str, Service], path: str) -> None:

@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
 from warren.core.decisions import Decision, earliest, is_in_future
-from warren.core.placement import filters, loads, pinning
+from warren.core.placement import filters, loads, pinning, ranking_filters
 from warren.core.volume_moves import groups, requests
 from warren.core.volume_moves.groups import MoveGroup
 from warren.model.nodes import Availability, Node, NodeRole
@@ -133,12 +133,15 @@ def _ranked_targets(group: MoveGroup, node: Node, tried: tuple[str, ...]) -> lis
         arriving.update(node_ids)
         own_arriving.update(node_ids if task.service in services else ())
 
-    def rank(usage: filters.NodeInfo) -> tuple[int, int, int, str]:
+    specs = [each.spec for each in group.services]
+
+    def rank(usage: filters.NodeInfo) -> tuple[int, int, float, int, str]:
         own = sum(usage.live_by_service.get(each, 0) for each in services)
         load = usage.tasks + arriving[usage.node.id]
         return (
             tried.count(usage.node.id),
             own + own_arriving[usage.node.id],
+            -ranking_filters.total_score(group.state, specs, usage.node),
             load,
             usage.node.spec.name,
         )
