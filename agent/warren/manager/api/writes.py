@@ -20,7 +20,8 @@ from dataclasses import dataclass, replace
 from typing import Any, Generic, TypeVar
 
 from warren.api import convert
-from warren.core import claims
+from warren.api.methods import DEPLOYER
+from warren.core import claims, permissions
 from warren.core.specs.merging import SpecEdit
 from warren.manager import log_entries
 from warren.manager.authorization import ApiCaller
@@ -164,6 +165,8 @@ async def _attempt_write(
         intent = await _decide(context, options, decide, attempt)
         if intent.command is not None:
             log_entries.require_fits(intent.command)
+            if DEPLOYER in options.caller.roles:
+                permissions.check_deployer(context.store.state, intent.command, options.caller.name)
         if options.dry_run:
             return intent.respond(intent.needed, intent.version)
         if not may_claim and claims.takes_any(context.store.state, intent.command):

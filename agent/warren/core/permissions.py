@@ -1,0 +1,169 @@
+"""Decides whether a deployer may make a change, where the table of API methods is too coarse.
+
+A declaration can hold objects of every kind, and a policy is worthless if a deployer can change
+what its webhook runs or trusts. The write path therefore checks the command that it is about to
+commit, also in a dry run. A request that changes nothing has no command, so a deployer can apply a
+file that also declares policies or nodes, as long as they stay the same.
+"""
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from warren.model import containers
+from warren.model.errors import PermissionDenied
+from warren.model.provenance import ObjectKey, ObjectKind
+from warren.model.pushed_images import pushed_name
+from warren.model.secrets import FileKind
+from warren.model.services import ServiceSpec, TaskTemplate
+from warren.model.volumes import MountKind, MountSpec
+from warren.state import commands as c
+from warren.state import mounts, provenances, references
+from warren.state.cluster import ClusterState
+
+DEPLOYER_KINDS = frozenset(
+    {"service", "route", "import", "secret", "config", "volume", "custom-resource"}
+)
+"""The values of the `ObjectKind`s that a deployer may change."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class _Dependencies:
+    """The objects that one policy's webhook depends on."""
+
+    policy: str
+    keys: frozenset[ObjectKey]
+    volumes: tuple[MountSpec, ...]
+    images: frozenset[str]
+
+    def includes(self, key: ObjectKey) -> bool:
+        if key.kind is ObjectKind.VOLUME:
+            return any(_provides(mount, key.name) for mount in self.volumes)
+        return key in self.keys
+
+
+def check_deployer(state: ClusterState, command: c.Command, user: str) -> None:
+    """Raises PermissionDenied if the command changes something that a deployer must not."""
+    commands = list(_flatten(command))
+    keys = [key for each in commands for key in changed_keys(state, each)]
+    for key in keys:
+        if key.kind.value not in DEPLOYER_KINDS:
+            node = state.nodes.get(key.name) if key.kind is ObjectKind.NODE else None
+            what = f"node {node.spec.name}" if node is not None else str(key)
+            what = "the cluster" if key.kind is ObjectKind.CLUSTER else what
+            raise PermissionDenied(f"{user} is a deployer, and cannot change {what}")
+    for needed in _dependencies(state):
+        changed = (f"change {key}" for key in keys if needed.includes(key))
+        indirect = (action for each in commands for action in _indirect_changes(each, needed))
+        if action := next(changed, "") or next(indirect, ""):
+            raise PermissionDenied(
+                f"{user} is a deployer, and cannot {action}: "
+                f"the webhook of admission policy {needed.policy} depends on it"
+            )
+
+
+def require_fillable(state: ClusterState, volume: str, user: str) -> None:
+    """Raises PermissionDenied unless a deployer may give the volume its first contents."""
+    key = ObjectKey(kind=ObjectKind.VOLUME, name=volume)
+    if any(each.includes(key) for each in _dependencies(state)) or mounts.users(state, volume):
+        raise PermissionDenied(f"{user} is a deployer, and cannot fill {key}, which is in use")
+
+
+def changed_keys(state: ClusterState, command: c.Command) -> tuple[ObjectKey, ...]:
+    """Returns the declared objects that the command changes, removes, restarts or takes over."""
+    match command:
+        case c.Transaction():
+            return (*command.owned, *(each.object for each in command.declared))
+        case c.ReplaceTask() if command.task_id in state.tasks:
+            kind, name = ObjectKind.SERVICE, state.tasks[command.task_id].service
+        case c.RemoveService():
+            kind, name = ObjectKind.SERVICE, command.name
+        case c.RemoveRoute():
+            kind, name = ObjectKind.ROUTE, command.name
+        case c.RemoveImport():
+            kind, name = ObjectKind.IMPORT, command.name
+        case c.RemoveSecret():
+            kind, name = ObjectKind.SECRET, command.name
+        case c.RemoveConfig():
+            kind, name = ObjectKind.CONFIG, command.name
+        case c.RemoveVolume() | c.CancelVolumeMove():
+            kind, name = ObjectKind.VOLUME, command.name
+        case c.BeginVolumeMove():
+            return tuple(ObjectKey(kind=ObjectKind.VOLUME, name=each) for each in command.copy_ids)
+        case c.RemoveAdmissionPolicy():
+            kind, name = ObjectKind.ADMISSION_POLICY, command.name
+        case _:
+            return tuple(filter(None, (provenances.target_of(command),)))
+    return (ObjectKey(kind=kind, name=name),)
+
+
+def _flatten(command: c.Command) -> Iterator[c.Command]:
+    yield command
+    if isinstance(command, c.Batch | c.Transaction):
+        for each in command.commands:
+            yield from _flatten(each)
+
+
+def _dependencies(state: ClusterState) -> Iterator[_Dependencies]:
+    for name, policy in sorted(state.admission_policies.items()):
+        webhook = policy.spec.webhook
+        if webhook is None:
+            continue
+        service = state.services.get(webhook.service)
+        templates = list(references.active_templates(service)) if service is not None else []
+        yield _Dependencies(
+            policy=name,
+            keys=frozenset(
+                {
+                    ObjectKey(kind=ObjectKind.SERVICE, name=webhook.service),
+                    ObjectKey(kind=ObjectKind.CONFIG, name=webhook.ca_config),
+                    *(key for each in templates for key in _files_of(each)),
+                }
+            ),
+            volumes=tuple(mount for each in templates for mount in _volumes_of(each)),
+            images=frozenset(
+                pushed_name(image.partition("@")[0])
+                for each in templates
+                for image in containers.all_images(each)
+            ),
+        )
+
+
+def _indirect_changes(command: c.Command, needed: _Dependencies) -> Iterator[str]:
+    """Yields the ways in which the command affects the webhook through an image or a mount."""
+    match command:
+        case c.PutImage():
+            # A pushed image takes precedence over the registry's at the service's next change.
+            yield from (f"push image {n}" for n in command.image.names if n in needed.images)
+        case c.RemoveImage():
+            yield from (f"remove image {n}" for n in command.names if n in needed.images)
+        case c.PutService() | c.StartRollout():
+            yield from (f"mount volume {n}" for n in _shared_volumes(command.spec, needed))
+        case _:
+            return
+
+
+def _shared_volumes(spec: ServiceSpec, needed: _Dependencies) -> Iterator[str]:
+    for mount in _volumes_of(spec):
+        for theirs in needed.volumes:
+            is_same = (mount.source, mount.per_slot) == (theirs.source, theirs.per_slot)
+            is_shared = (
+                is_same or _provides(theirs, mount.source) or _provides(mount, theirs.source)
+            )
+            if is_shared and not mount.read_only:
+                yield mount.source
+
+
+def _files_of(template: TaskTemplate) -> Iterator[ObjectKey]:
+    for kind in FileKind:
+        for reference in references.of_kind(template, kind):
+            yield ObjectKey(kind=ObjectKind(kind.value), name=reference.name)
+    for name in references.pull_secrets(template):
+        yield ObjectKey(kind=ObjectKind.SECRET, name=name)
+
+
+def _volumes_of(template: TaskTemplate) -> Iterator[MountSpec]:
+    return (each for each in containers.all_mounts(template) if each.type is MountKind.VOLUME)
+
+
+def _provides(mount: MountSpec, volume: str) -> bool:
+    return mounts.is_slot_volume(mount, volume) if mount.per_slot else mount.source == volume
