@@ -32,6 +32,7 @@ POLLING_MODULES = (
     "sync_loop",
     "log_rotation",
     "reader",
+    "registry",
     "master",
     "mesh",
     "plain_mesh",

@@ -58,6 +58,8 @@ class Config:
     """
     mounts_dir: Path = Path("/run/warren-mounts")
     """The directory in which tmpfs mounts and remote volumes are mounted."""
+    volume_drivers_dir: Path = Path("/etc/warren/volume-drivers")
+    """The directory of the volume driver programs, which is watched for changes."""
     bind_paths: tuple[str, ...] = ()
     """The host paths that tasks may mount, including subpaths. The default is none."""
     allow_privileged: bool = False

@@ -47,6 +47,7 @@ vip vip_network volume_drivers voter waiting waiting_for waits_for warnings warr
 with working_dir capacity extra_task_networks network network_warnings networks used
 alarms endpoints engine error etcd manager prefix quota_bytes store
 gpus groups withheld
+custom_volume_drivers local pending resizable traits
 features depends_on
 ca_peerings_left
 groups host_ipc host_network host_pid network_mode target_end

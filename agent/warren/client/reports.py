@@ -201,6 +201,8 @@ def volume(view: VolumeView) -> dict[str, Any]:
         "tasks": list(view.tasks),
         "path": usage.path if usage is not None else "",
         "size": usage.size if usage is not None else None,
+        "capacity": (usage.capacity or None) if usage is not None else None,
+        "local": volume.is_local,
         "trouble": view.trouble,
         "owner": volume.provenance.owner if volume.provenance else "",
         "expected_version": volume.version,

@@ -71,8 +71,8 @@ def check(holding: Holding, quiesce: Quiesce, *, exclusive: bool = False) -> Non
     name = volume.spec.name
     if volume.spec.driver != LOCAL:
         raise FailedPrecondition(
-            f"volume {name} uses driver {volume.spec.driver}: only volumes on a node's disk can "
-            "be backed up and restored; back this one up in its own storage system"
+            f"volume {name} uses driver {volume.spec.driver}: only volumes of driver local can "
+            "be backed up and restored; use warren cp, or the volume's own storage system"
         )
     if volume.removing:
         raise FailedPrecondition(f"volume {name} is being removed")

@@ -1,6 +1,7 @@
 """Removes volumes and waits until their nodes have deleted the data."""
 
 import time
+from contextlib import suppress
 from datetime import timedelta
 from typing import TYPE_CHECKING
 
@@ -35,7 +36,10 @@ def wait_gone(client: "Client", name: str, *, timeout: timedelta) -> bool:
         if not view.volume.removing:  # The volume has been created again.
             return existed
         if time.monotonic() > deadline:
-            why = view.trouble or f"{view.volume.node_name} has not deleted its data yet"
+            node = view.volume.node_name or "its driver"
+            with suppress(NotFound):  # The usage has the driver's last error.
+                view = client.get_volume(name)
+            why = view.trouble or f"{node} has not deleted its data yet"
             raise WaitFailed(f"volume {name} is being removed: {why}")
         time.sleep(_POLL_INTERVAL)
 

@@ -4,6 +4,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from itertools import chain
 
+from warren.core import volume_drivers
 from warren.core.placement import filters, volume_filters
 from warren.core.specs import merging, mount_specs
 from warren.model import manifest, nfs
@@ -20,8 +21,8 @@ _OPTIONS: Mapping[str, tuple[tuple[str, ...], tuple[str, ...]]] = {
     LOCAL: ((), ()),
     NFS: (("server", "path"), ("options",)),
 }
-"""The required and the optional options of each built-in driver. The worker validates the options
-of other drivers.
+"""The required and the optional options of each built-in driver. `volume_drivers.py` validates the
+options of programs.
 """
 _IMMUTABLE_FIELDS = ("driver", "options", "uid", "gid", "mode")
 
@@ -44,14 +45,12 @@ def check(state: ClusterState, spec: VolumeSpec) -> None:
             mount_specs.check_sharing(state, replace(stored, spec=spec))
         return
     _check_options(spec)
+    traits = volume_drivers.traits_for(state, spec)
+    if traits is not None:
+        volume_drivers.check_options(spec, traits)
     if not spec.node:
-        known = {name for node in state.nodes.values() for name in node.description.volume_drivers}
-        if spec.driver not in known | set(_OPTIONS):
-            has = ", ".join(sorted(known | set(_OPTIONS)))
-            message = f"no node has driver {spec.driver} (available: {has})"
-            raise InvalidInput(message, path=f"{spec.name}.driver")
         return
-    if spec.driver != LOCAL:
+    if spec.driver != LOCAL and not (traits is not None and traits.local):
         message = f"is only valid for driver {LOCAL}: {spec.driver} volumes are not bound to a node"
         raise InvalidInput(message, path=f"{spec.name}.node")
     if state.node_named(spec.node) is None:
@@ -92,6 +91,8 @@ def _check_options(spec: VolumeSpec) -> None:
 def _check_changes(stored: Volume, spec: VolumeSpec) -> None:
     for name in _IMMUTABLE_FIELDS:
         if getattr(stored.spec, name) != getattr(spec, name):
+            if name == "options" and volume_drivers.is_resize(stored, spec):
+                continue
             message = (
                 "cannot be changed: remove the volume, which deletes its data, and create it again"
             )
@@ -171,9 +172,30 @@ def _views(
             services=tuple(sorted(uses.services.get(volume.spec.name, ()))),
             tasks=uses.tasks.get(volume.spec.name, ()),
             usage=usages.get(volume.id),
-            trouble=_volume_problem(state, volume, nodes),
+            trouble=_volume_problem(state, volume, nodes) or _driver_problem(volume, usages),
         )
         for volume in asked
+    )
+
+
+def _driver_problem(volume: Volume, usages: Mapping[str, VolumeUsage]) -> str:
+    return usages[volume.id].problem if volume.id in usages else ""
+
+
+def _removal_problem(state: ClusterState, volume: Volume) -> str:
+    name, driver = volume.spec.name, volume.spec.driver
+    found = (state.nodes.get(each) for each in volume_drivers.deleting_nodes(state, volume))
+    ready = [node for node in found if node is not None and node.status.state is NodeState.READY]
+    if any(volume.is_directory or driver in node.description.volume_drivers for node in ready):
+        return ""
+    if volume.is_local and not ready:
+        return (
+            f"its data will be deleted when {volume.node_name} returns: if the node will not "
+            f"return, run warren volume release {name}"
+        )
+    return (
+        f"its data will be deleted when {volume.node_name if volume.is_local else 'a ready node'} "
+        f"has driver {driver}: to keep the data instead, run warren volume release {name}"
     )
 
 
@@ -182,13 +204,7 @@ def _volume_problem(
 ) -> str:
     name = volume.spec.name
     if volume.removing:
-        node = state.nodes.get(volume.node_id)
-        if node is not None and node.status.state is NodeState.READY:
-            return ""
-        return (
-            f"its data will be deleted when {volume.node_name} returns: if the node will not "
-            f"return, run warren volume release {name}"
-        )
+        return _removal_problem(state, volume)
     template = TaskTemplate(image="-", mounts=(MountSpec(source=name, target="/volume"),))
     needs = (filters.Ready(), *volume_filters.node_filters(state, template))
     # The volume's own node is tried first, because it is usually the only one that passes.

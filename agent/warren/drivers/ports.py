@@ -49,6 +49,7 @@ from warren.model.services import (
 )
 from warren.model.tasks import Task
 from warren.model.usages import Usage
+from warren.model.volume_drivers import DriverStatus
 from warren.model.volumes import Volume, VolumeUsage
 from warren.model.webhooks import WebhookResponse, WebhookTarget
 
@@ -699,6 +700,20 @@ class VolumeDriver(Protocol):
         """Returns the volume's usage, or None if it does not exist on this host."""
 
 
+class CustomVolumeDrivers(Protocol):
+    """The volume drivers that the host's owner has installed, which may change at any time."""
+
+    @property
+    def statuses(self) -> tuple[DriverStatus, ...]:
+        """The state of each driver, sorted by name."""
+
+    async def driver_for(self, volume: Volume) -> VolumeDriver:
+        """Returns the volume's driver. Raises DriverError with the reason why it is unusable."""
+
+    async def run(self, changed: Callable[[], None]) -> None:
+        """Loads the drivers until canceled, and calls `changed` after `statuses` has changed."""
+
+
 class HostMounts(Protocol):
     """Mounts file systems on this host, where the container runtime can see them."""
 
@@ -720,6 +735,8 @@ class MountDrivers:
     """The directory where the tasks' tmpfs volumes are mounted."""
     bind_paths: tuple[str, ...] = ()
     """The host paths, with their subdirectories, that the operator allows tasks to bind-mount."""
+    custom: CustomVolumeDrivers | None = None
+    """The drivers that are not in `volumes`."""
 
 
 class AcmeClient(Protocol):

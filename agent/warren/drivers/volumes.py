@@ -1,4 +1,4 @@
-"""Provides the built-in `ports.VolumeDriver` implementations, and discovers third-party ones.
+"""Provides the built-in `ports.VolumeDriver` implementations.
 
     local    <volumes_dir>/<name>.<id>            a directory, created for the first task
     nfs      <mounts_dir>/volumes/<name>.<id>     an NFS export, mounted while a task uses it
@@ -7,14 +7,12 @@ The data belongs to the user: only `delete` removes any, and an existing directo
 """
 
 import asyncio
-import logging
 import os
 import shutil
-from collections.abc import Callable, Iterator, Mapping
-from importlib.metadata import entry_points
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 
-from warren.drivers import volume_files, volume_fills
+from warren.drivers import threads, volume_files, volume_fills
 from warren.drivers.host_errors import as_driver_error
 from warren.drivers.moving import places
 from warren.drivers.ports import HostMounts, VolumeDriver
@@ -22,9 +20,6 @@ from warren.model import nfs
 from warren.model.errors import DriverError, InvalidInput
 from warren.model.volumes import LOCAL, NFS, Volume, VolumeUsage
 
-log = logging.getLogger(__name__)
-
-GROUP = "warren.volume_drivers"
 _BLOCK = 512
 _MOUNT_NFS = (Path("/sbin/mount.nfs"), Path("/usr/sbin/mount.nfs"))
 
@@ -106,7 +101,7 @@ class NfsVolumes:
         await self._mounts.mount(NFS, export.source, path, (*export.options, "retry=0"))
         # An existing mount blocks if its server has gone away. Wait here, not inside the runtime.
         with as_driver_error(f"use volume {volume.spec.name}"):
-            await asyncio.to_thread(os.statvfs, path)
+            await threads.run_detached(os.statvfs, path)
         return path
 
     async def unmount(self, volume: Volume) -> None:
@@ -126,26 +121,16 @@ class NfsVolumes:
 def available_drivers(
     volumes_dir: Path, mounts_dir: Path, mounts: HostMounts
 ) -> Mapping[str, VolumeDriver]:
-    """Returns this host's volume drivers by name. `nfs` requires mount.nfs to be installed."""
+    """Returns this host's built-in drivers by name. `nfs` requires mount.nfs to be installed."""
     drivers: dict[str, VolumeDriver] = {LOCAL: LocalVolumes(volumes_dir)}
     if any(path.exists() for path in _MOUNT_NFS):
         drivers[NFS] = NfsVolumes(mounts_dir / "volumes", mounts)
-    for point in entry_points(group=GROUP):
-        if point.name in (LOCAL, NFS):
-            continue
-        try:
-            factory: Callable[[Path], VolumeDriver] = point.load()
-            drivers[point.name] = factory(mounts_dir / point.name)
-        except Exception:
-            log.exception(
-                "cannot load volume driver %s; it is unavailable on this node", point.name
-            )
     return drivers
 
 
 async def measure_directory(volume: Volume, path: Path) -> VolumeUsage | None:
     """Measures a directory in a thread, or returns None if it is missing. Drivers can use this."""
-    size = await asyncio.to_thread(_size, path)
+    size = await threads.run_detached(_size, path)
     if size is None:
         return None
     return VolumeUsage(name=volume.spec.name, id=volume.id, path=str(path), size=size)

@@ -16,6 +16,7 @@
      ├─ WaitFailed              the object will not reach the awaited state
      └─ DriverError             a system behind a driver failed
          ├─ PartlyApplied       some items were rejected; the rest was applied
+         ├─ DriverTimeout       a volume driver's call was killed             (transient)
          ├─ RuntimeUnavailable  the container runtime does not respond        (transient)
          ├─ ProxyUnreachable    a task's proxy does not run or respond        (transient)
          ├─ AuthorityUnavailable  the ACME CA is down, busy or not done yet   (transient)
@@ -108,6 +109,12 @@ class PartlyApplied(DriverError):
     """The driver skipped the items that it rejected, such as one peer, and applied everything
     else.
     """
+
+
+class DriverTimeout(DriverError):
+    """A call of a volume driver program missed its deadline and was killed."""
+
+    transient: ClassVar[bool] = True
 
 
 class RuntimeUnavailable(DriverError):

@@ -37,8 +37,8 @@ log = logging.getLogger("warren.worker")
 EDGE_RUN_DIR = Path("/run/warren-edge")
 """The directory that the systemd unit of the ingress proxy creates."""
 THREADS_MAX = 256
-"""The size of the thread pool. Each volume that hangs can block a thread, and Python's default on a
-small host is five or six. Threads are created only when they are needed.
+"""The size of the thread pool. Each copy or deletion of a volume can block a thread, and Python's
+default on a small host is five or six. Threads are created only when they are needed.
 """
 
 
@@ -105,6 +105,8 @@ def _drivers(config: Config, member: NodeMembership) -> Drivers:
     from warren.drivers.runtime.content_store import ContainerdContent
     from warren.drivers.runtime.cri_images import CriImages
     from warren.drivers.task_files import HostTaskFiles
+    from warren.drivers.volume_drivers.programs import ProgramHost
+    from warren.drivers.volume_drivers.registry import DriverRegistry
     from warren.drivers.volumes import available_drivers
     from warren.drivers.wireguard.interface import WireGuard
     from warren.drivers.wireguard.pings import Pinger
@@ -164,6 +166,10 @@ def _drivers(config: Config, member: NodeMembership) -> Drivers:
             mounts=mounts,
             mounts_dir=config.mounts_dir,
             bind_paths=config.bind_paths,
+            custom=DriverRegistry(
+                config.volume_drivers_dir,
+                ProgramHost(mounts_dir=config.mounts_dir, volumes_dir=config.volumes_dir),
+            ),
         ),
     )
 

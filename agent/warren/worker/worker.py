@@ -259,6 +259,7 @@ class Worker:
                 host_runtime=self._host_runtime.updates,
                 devices=self._devices.updates,
                 features=self._features.updates,
+                volume_drivers=self._volumes.driver_updates,
                 requests=requests.RequestServer(
                     requests.RequestContext(
                         logs=LogFileReader(config.log_dir),
@@ -463,6 +464,7 @@ class Worker:
         description = replace(
             found,
             volume_drivers=self._volumes.drivers,
+            custom_volume_drivers=self._volumes.custom_drivers,
             bind_paths=self._volumes.bind_paths,
             allows=self._admission.allows,
             host_runtime=self._host_runtime.read(),

@@ -16,7 +16,7 @@ from warren.drivers import commands
 from warren.drivers.host_mounts import SystemMounts, is_mounted, mounted
 from warren.drivers.ports import Instance, Mount
 from warren.drivers.runtime.containerd import Containerd
-from warren.drivers.volumes import GROUP, LocalVolumes, NfsVolumes, available_drivers
+from warren.drivers.volumes import LocalVolumes, NfsVolumes
 from warren.model.errors import DriverError
 from warren.testing import volume_contract
 from warren.testing.builders import a_volume
@@ -137,20 +137,6 @@ async def test_a_mounted_export_that_does_not_answer_is_an_error(
 
     with pytest.raises(DriverError, match="cannot use volume data: Stale file handle"):
         await driver.mount(volume)
-
-
-def test_a_driver_that_cannot_be_imported_is_left_out(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    package = tmp_path / "broken-1.dist-info"
-    package.mkdir()
-    (package / "METADATA").write_text("Name: broken\n")
-    (package / "entry_points.txt").write_text(f"[{GROUP}]\nbroken = no_such_module:Driver\n")
-    monkeypatch.syspath_prepend(tmp_path)
-
-    drivers = available_drivers(tmp_path, tmp_path, SystemMounts(systemd=False))
-
-    assert drivers.keys() - {"nfs"} == {"local"}
 
 
 async def test_a_host_with_systemd_lets_it_mount(tmp_path: Path) -> None:

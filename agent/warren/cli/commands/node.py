@@ -393,6 +393,8 @@ def _row(
     runtime, ports = node.description.host_runtime, map(_port_conflict, node.held_ports)
     devices = node.description.devices
     unusable = (*(group.withheld for group in devices.groups), *devices.problems[:1])
+    drivers = (each for each in node.description.custom_volume_drivers if each.problem)
+    problems += (f"volume driver {each.name} is unavailable" for each in drivers)
     messages = (node.status.message, *problems, disk, *ports, runtime.message, *unusable)
     return (
         node.spec.name,

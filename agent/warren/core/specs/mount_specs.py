@@ -140,6 +140,9 @@ def _check_volumes(spec: ServiceSpec, state: ClusterState) -> None:
         if mount.file and not volume.is_local:
             message = f"is only valid for a local volume, but {mount.source} is not local"
             raise InvalidInput(message, path=f"{path}.file")
+        if volume.traits is not None and (mount.file or mount.from_image):
+            message = f"is only valid for driver local, but {mount.source} has {volume.spec.driver}"
+            raise InvalidInput(message, path=f"{path}.{'file' if mount.file else 'from_image'}")
         _check_volume_node(spec, volume, nodes, path)
         if mounts.needs_exclusive_write(volume, spec) and not mount.read_only:
             _check_writer(spec, volume, path)

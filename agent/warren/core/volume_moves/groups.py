@@ -74,6 +74,8 @@ class MoveGroup:
         if problem := node_problem(source):
             return f"{where}, which {problem}"
         for volume in self.volumes:
+            if not volume.is_directory:
+                return immovable_message(volume)
             if volume.removing:
                 return f"volume {volume.spec.name} is being removed"
             if any(key.startswith(HOLD_LABEL) for key in volume.spec.labels):
@@ -138,6 +140,14 @@ class MoveGroup:
         found = (task for task in tasks if not task.status.state.terminal)
         mounting = (task for task in found if _mounted(task.template).intersection(self.names))
         return tuple(sorted(mounting, key=lambda task: (task.service, task.slot, task.id)))
+
+
+def immovable_message(volume: Volume) -> str:
+    """Returns the message for a volume that a custom driver keeps on one node."""
+    return (
+        f"volume {volume.spec.name} uses driver {volume.spec.driver}: only volumes of driver local "
+        "can be moved"
+    )
 
 
 def node_problem(node: Node) -> str:

@@ -82,6 +82,8 @@ def _find(state: ClusterState, name: str, node: str) -> tuple[Volume, Node]:
             f"volume {name} uses driver {volume.spec.driver}, so it is not on a node: only local "
             "volumes can be moved"
         )
+    if not volume.is_directory:
+        raise FailedPrecondition(groups.immovable_message(volume))
     if not node:
         raise InvalidInput("is required", path="node")
     target = state.node_named(node)

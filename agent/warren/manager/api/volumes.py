@@ -5,7 +5,7 @@ from collections.abc import Iterable, Mapping
 from datetime import timedelta
 
 from warren.api import convert, warren_pb2
-from warren.core import volumes
+from warren.core import volume_drivers, volumes
 from warren.core.specs.merging import SpecEdit
 from warren.manager import time_slices
 from warren.manager.api import fan_out
@@ -63,6 +63,7 @@ class VolumesApi:
                 id=options.caller.mark or self._context.new_id(),
                 expected_version=options.expected_version or version,
                 now=self._context.now(),
+                traits=volume_drivers.traits_for(state, after) if stored is None else None,
             )
             edit = SpecEdit(before=before, after=after, version=version)
             return apply_intent(edit, command, "volume", warren_pb2.VolumeApplied)

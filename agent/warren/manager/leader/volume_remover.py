@@ -10,6 +10,7 @@ import logging
 from collections.abc import Mapping
 from datetime import timedelta
 
+from warren.core import volume_drivers
 from warren.manager.context import ManagerContext
 from warren.manager.workers.sessions import Sessions
 from warren.model.backoff import Backoff
@@ -61,7 +62,8 @@ class VolumeRemover:
     async def step(self, volume: Volume) -> bool:
         """Tries once to delete the volume's data and record. Returns False if a retry is needed."""
         name = volume.spec.name
-        session = self._sessions.get(volume.node_id)
+        nodes = volume_drivers.deleting_nodes(self._context.store.state, volume)
+        session = next(filter(None, map(self._sessions.get, nodes)), None)
         # The record of a move's leftover is the evidence for deleting it, so that goes first.
         if session is None or any(self._sessions.get(each.node_id) for each in volume.leftovers):
             return False
@@ -71,10 +73,10 @@ class VolumeRemover:
         except WarrenError as error:
             if self._logged_errors.get(volume.id) != str(error):
                 logger.warning(
-                    "could not delete volume %s on %s: %s", name, volume.node_name, error
+                    "could not delete volume %s on %s: %s", name, session.node_name, error
                 )
             self._logged_errors[volume.id] = str(error)
             return False
         self._logged_errors.pop(volume.id, None)
-        logger.info("deleted the data of volume %s on %s", name, volume.node_name)
+        logger.info("deleted the data of volume %s on %s", name, session.node_name)
         return True

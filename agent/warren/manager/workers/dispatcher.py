@@ -16,6 +16,7 @@ from functools import lru_cache
 import grpc
 
 from warren.api import convert, status, warren_pb2
+from warren.core import volume_drivers
 from warren.core.cluster import heartbeats, nodes
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext, cluster_of
@@ -41,6 +42,7 @@ from warren.model.links import BorderReport
 from warren.model.nodes import HeldPort, Node, NodeDescription, NodeState
 from warren.model.security import Allowances
 from warren.model.tasks import TaskStatus
+from warren.model.volume_drivers import NodeVolumeDrivers
 from warren.state.commands import (
     Batch,
     Command,
@@ -61,6 +63,8 @@ _DOWNGRADES: tuple[Callable[[NodeDescription], NodeDescription], ...] = (
         features=(),
         devices=NodeDevices(),
         border_key="",
+        volume_drivers=volume_drivers.without_programs(node),
+        custom_volume_drivers=(),
     ),
     lambda node: replace(node, allows=Allowances()),
     lambda node: replace(node, volume_drivers=(), bind_paths=()),
@@ -68,6 +72,7 @@ _DOWNGRADES: tuple[Callable[[NodeDescription], NodeDescription], ...] = (
 """The functions that strip node fields unknown to older managers, newest fields first."""
 _REPORT_KINDS = frozenset(
     {"conditions", "host_runtime", "devices", "features", "edge", "ca_followed", "identity_report"}
+    | {"volume_drivers"}
 )
 """The worker messages that are only recorded in the session."""
 _RESPONSE_KINDS = frozenset(
@@ -345,6 +350,14 @@ def _record_report(session: Session, kind: str, message: warren_pb2.WorkerMessag
         case "features":
             features = tuple(message.features.features)
             session.description = replace(session.description, features=features)
+            session.description_changed.set()
+        case "volume_drivers":
+            drivers = convert.from_message(message.volume_drivers, NodeVolumeDrivers)
+            session.description = replace(
+                session.description,
+                volume_drivers=drivers.names,
+                custom_volume_drivers=drivers.custom,
+            )
             session.description_changed.set()
         case "edge":
             session.edge = convert.from_message(message.edge, EdgeReport)

@@ -29,7 +29,7 @@ def begin(state: ClusterState, command: c.BeginVolumeMove) -> ClusterState:
     moving = []
     for name, copy_id in sorted(command.copy_ids.items()):
         volume = existing(state.volumes, name, "volume")
-        is_there = volume.is_local and volume.node_id == command.source_id != target.id
+        is_there = volume.is_directory and volume.node_id == command.source_id != target.id
         if not is_there or volume.removing or volume.is_moving:
             raise Rejection("Conflict", f"volume {name} was modified")
         move = VolumeMove(

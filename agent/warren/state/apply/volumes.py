@@ -41,6 +41,7 @@ def put(state: ClusterState, command: c.PutVolume) -> ClusterState:
         updated_at=command.now,
         node_id=node.id if node is not None else "",
         node_name=spec.node,
+        traits=command.traits,
     )
     return _with_volume(state, volume)
 
@@ -56,7 +57,9 @@ def remove(state: ClusterState, command: c.RemoveVolume) -> ClusterState:
     users = mounts.users(state, command.name)
     if users:
         raise Rejection("FailedPrecondition", in_use_message(command.name, users))
-    if not volume.is_local or not volume.node_id or volume.node_id not in state.nodes:
+    # Of the drivers for network storage, only programs delete data.
+    has_data = volume.node_id in state.nodes if volume.is_local else volume.traits is not None
+    if not has_data:
         return replace(state, volumes=maps.without(state.volumes, command.name))
     leaving = replace(volume, removing=True, version=state.index, updated_at=command.now)
     return _with_volume(state, leaving)

@@ -77,7 +77,7 @@ class FileCopier:
                 return
             container = await self._container_of(volume, stack) if order.unpack else None
             with as_driver_error(f"open volume {volume.spec.name}"):
-                if order.unpack and not order.dry_run and volume.is_local:
+                if order.unpack and not order.dry_run and volume.is_directory:
                     self._record_owner(volume, directory, order)
                 root = stack.enter_context(roots.open_root(directory))
             work = partial(_transfer, root, order, container, ())
@@ -104,7 +104,7 @@ class FileCopier:
     async def _fill(
         self, volume: Volume, directory: Path, order: CopyOrder
     ) -> AsyncIterator["RunningCopy"]:
-        is_unused = volume.is_local and self._is_unused(volume, directory)
+        is_unused = volume.is_directory and self._is_unused(volume, directory)
 
         async def skip() -> int:
             return 0 if is_unused else NOT_EMPTY

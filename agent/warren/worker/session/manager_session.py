@@ -32,6 +32,7 @@ from warren.model.identity_ca import IdentityRequest, IdentityTrust, IssuedIdent
 from warren.model.links import BorderReport
 from warren.model.nodes import HeldPort
 from warren.model.tasks import TaskStatus
+from warren.model.volume_drivers import NodeVolumeDrivers
 from warren.worker import failures
 from warren.worker.network.mesh import PendingKeys
 from warren.worker.notify import LatestValue
@@ -82,6 +83,7 @@ class SessionContext:
     host_runtime: LatestValue[HostRuntime]
     devices: LatestValue[NodeDevices]
     features: LatestValue[tuple[str, ...]]
+    volume_drivers: LatestValue[NodeVolumeDrivers]
     requests: RequestServer
     several_starting: Callable[[], bool] = lambda: False
     """Returns True if several tasks are starting on this node."""
@@ -288,6 +290,7 @@ class ManagerSession:
                 group.create_task(self._send_host_runtime(sender)),
                 group.create_task(self._send_devices(sender)),
                 group.create_task(self._send_features(sender)),
+                group.create_task(self._send_volume_drivers(sender)),
                 group.create_task(self._request_identities(sender)),
                 group.create_task(self._send_identity_report(sender)),
                 group.create_task(self._close_gracefully(sender)),
@@ -471,6 +474,12 @@ class ManagerSession:
         while True:
             features = warren_pb2.NodeFeatures(features=await self._context.features.wait_update())
             await sender.send(warren_pb2.WorkerMessage(features=features))
+
+    async def _send_volume_drivers(self, sender: "_Sender") -> None:
+        """Sends changed drivers. If they are lost with the session, the next Hello has them."""
+        while True:
+            drivers = convert.to_message(await self._context.volume_drivers.wait_update())
+            await sender.send(warren_pb2.WorkerMessage(volume_drivers=drivers))
 
     async def _send_devices(self, sender: "_Sender") -> None:
         """Sends changed devices. If they are lost with the session, the next Hello has them."""

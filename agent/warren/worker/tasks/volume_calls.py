@@ -49,6 +49,8 @@ class VolumeCallQueue:
         action: str,
         call: Callable[[], Awaitable[T]],
         report: Callable[[str], None] = lambda _: None,
+        *,
+        deadline: timedelta = DEADLINE,
     ) -> T:
         """Queues the call and returns its result. Raises DriverError after the deadline.
 
@@ -58,9 +60,9 @@ class VolumeCallQueue:
         await asyncio.wait([job], timeout=_REPORT_AFTER.total_seconds())
         if not job.done():
             report(f"waiting for {action}")
-            await asyncio.wait([job], timeout=(DEADLINE - _REPORT_AFTER).total_seconds())
+            await asyncio.wait([job], timeout=(deadline - _REPORT_AFTER).total_seconds())
         if not job.done():
-            raise DriverError(f"{action} did not finish within {format_duration(DEADLINE)}")
+            raise DriverError(f"{action} did not finish within {format_duration(deadline)}")
         return job.result()
 
     def _forget(self, key: str, job: asyncio.Task[Any]) -> None:

@@ -21,16 +21,17 @@ from pathlib import Path
 from typing import TypeVar
 
 from warren.core.placement import volume_filters
-from warren.drivers import volume_files
+from warren.drivers import threads, volume_files
 from warren.drivers.ports import Mount, MountDrivers, VolumeDriver
 from warren.files import write_atomic
 from warren.model import containers
 from warren.model.errors import DriverError, FailedPrecondition, WarrenError
 from warren.model.services import TaskTemplate
 from warren.model.tasks import Task
+from warren.model.volume_drivers import DriverStatus, NodeVolumeDrivers
 from warren.model.volumes import SHARED_MEMORY, MountKind, MountSpec, Volume, VolumeUsage
 from warren.state import mounts
-from warren.worker.notify import Notifier
+from warren.worker.notify import LatestValue, Notifier
 from warren.worker.tasks.volume_calls import DEADLINE, VolumeCallQueue
 
 log = logging.getLogger(__name__)
@@ -39,6 +40,10 @@ MEASURE_TIMEOUT = timedelta(seconds=2)
 MEASURE_INTERVAL = timedelta(minutes=5)
 _UNMOUNT_WAIT = timedelta(seconds=5)
 """The time that a task's removal waits for unmounts, which then continue in the background."""
+_PROGRAM_DEADLINE = 3 * DEADLINE
+"""The wait for a driver program, whose calls are killed after a minute and then report that. A call
+may have to wait for another one first.
+"""
 _FREEZE_WAIT = timedelta(seconds=30)
 _MEASURE_INTERVAL_RATIO = 20
 """The minimum interval between measurements, as a multiple of the last one's duration."""
@@ -65,11 +70,19 @@ class VolumeManager:
         self._usages: dict[str, VolumeUsage] = {}
         """The last measurement of each volume, by volume ID."""
         self._measuring: dict[str, asyncio.Task[VolumeUsage | None]] = {}
+        self.driver_updates = LatestValue[NodeVolumeDrivers]()
+        """The changes of `drivers` and `custom_drivers`."""
 
     @property
     def drivers(self) -> tuple[str, ...]:
-        """The names of the volume drivers on this host."""
-        return tuple(sorted(self._drivers.volumes))
+        """The names of the usable volume drivers on this host."""
+        custom = (each.name for each in self.custom_drivers if not each.problem)
+        return tuple(sorted({*self._drivers.volumes, *custom}))
+
+    @property
+    def custom_drivers(self) -> tuple[DriverStatus, ...]:
+        """The state of each custom driver on this host."""
+        return self._drivers.custom.statuses if self._drivers.custom is not None else ()
 
     @property
     def bind_paths(self) -> tuple[str, ...]:
@@ -77,8 +90,13 @@ class VolumeManager:
         return self._drivers.bind_paths
 
     def learn(self, volumes: Iterable[Volume]) -> None:
-        """Sets the volumes that this node's tasks may use."""
-        self._known = {volume.spec.name: volume for volume in volumes}
+        """Sets the volumes that this node's tasks may use, and grows those with a new size."""
+        before, self._known = self._known, {volume.spec.name: volume for volume in volumes}
+        for name, volume in self._known.items():
+            old = before.get(name, volume)
+            if old is not volume and old.spec.options != volume.spec.options:
+                action = f"the resize to version {volume.version}"
+                self._calls.submit(volume.directory, action, partial(self._resize, volume))
 
     def task_ids(self) -> frozenset[str]:
         """Returns the IDs of the tasks that hold mounts."""
@@ -125,7 +143,7 @@ class VolumeManager:
                     source=source,
                     target=mount.target,
                     read_only=mount.read_only,
-                    from_image=mount.from_image and self._is_local(mount),
+                    from_image=mount.from_image and self._is_directory(mount),
                 )
             )
         if found:
@@ -172,6 +190,15 @@ class VolumeManager:
         except WarrenError as error:
             log.warning("cannot unmount volume %s: %s", volume.spec.name, error)
 
+    async def _resize(self, volume: Volume) -> None:
+        """Mounts a volume again if it is in use. Otherwise, its next mount applies the size."""
+        if not self._holds.holders(volume.directory):
+            return
+        try:
+            await self._call_driver(volume, lambda driver: driver.mount(volume))
+        except WarrenError as error:
+            log.warning("cannot resize volume %s: %s", volume.spec.name, error)
+
     def _exclusive(self, template: TaskTemplate) -> Sequence[Volume]:
         """Returns the volumes to which a task with this template needs exclusive write access."""
         named = (self._known.get(mount.source) for mount in mounts.volume_mounts(template))
@@ -196,7 +223,7 @@ class VolumeManager:
                 path = mount.source
                 if not volume_filters.is_below(path, self.bind_paths):
                     raise self._not_allowed(path)
-                check = partial(asyncio.to_thread, self._bind, path)
+                check = partial(threads.run_detached, self._bind, path)
                 return await self._calls.run(path, f"the check of host path {path}", check, report)
             case MountKind.TMPFS:
                 target = self._tmpfs_dir(task.id) / place
@@ -214,11 +241,12 @@ class VolumeManager:
             f"the mount of volume {volume.spec.name}",
             lambda: self._call_driver(volume, lambda driver: driver.mount(volume)),
             report,
+            deadline=_deadline(volume),
         )
 
-    def _is_local(self, mount: MountSpec) -> bool:
+    def _is_directory(self, mount: MountSpec) -> bool:
         volume = self._known.get(mount.source)
-        return volume is not None and volume.is_local
+        return volume is not None and volume.is_directory
 
     def _bind(self, path: str) -> Path:
         """Resolves a host path, whose symlinks could point anywhere. Blocks if the file system
@@ -246,15 +274,23 @@ class VolumeManager:
     async def _call_driver(self, volume: Volume, call: Callable[[VolumeDriver], Awaitable[T]]) -> T:
         """Calls the volume's driver, and converts any exception to a WarrenError."""
         name = volume.spec.driver
-        driver = self._drivers.volumes.get(name)
-        if driver is None:
-            raise DriverError(f"{self._node_name} has no volume driver {name}")
+        driver = self._drivers.volumes.get(name) or await self._custom_driver(volume)
         try:
             return await call(driver)
         except WarrenError:
             raise
         except Exception as error:
             raise DriverError(f"volume driver {name} failed unexpectedly: {error!r}") from error
+
+    async def _custom_driver(self, volume: Volume) -> VolumeDriver:
+        name = volume.spec.driver
+        if self._drivers.custom is None:
+            raise DriverError(f"{self._node_name} has no volume driver {name}")
+        try:
+            return await self._drivers.custom.driver_for(volume)
+        except DriverError as error:
+            message = f"{self._node_name} cannot use volume driver {name}: {error}"
+            raise DriverError(message) from error
 
     def _tmpfs_dir(self, task_id: str) -> Path:
         return self._drivers.mounts_dir / "tasks" / task_id
@@ -331,6 +367,7 @@ class VolumeManager:
             volume.directory,
             f"the deletion of volume {volume.spec.name}",
             lambda: self._call_driver(volume, lambda driver: driver.delete(volume)),
+            deadline=_deadline(volume),
         )
         self._usages.pop(volume.id, None)
         log.info("deleted the data of volume %s (%s)", volume.spec.name, volume.id)
@@ -347,7 +384,16 @@ class VolumeManager:
         return tuple(self._usages.values())
 
     async def run(self) -> None:
-        """Measures the local volumes periodically until canceled."""
+        """Follows the custom drivers and measures the local volumes until canceled."""
+        async with asyncio.TaskGroup() as group:
+            if self._drivers.custom is not None:
+                group.create_task(self._drivers.custom.run(self._report_drivers))
+            await self._measure_periodically()
+
+    def _report_drivers(self) -> None:
+        self.driver_updates.put(NodeVolumeDrivers(names=self.drivers, custom=self.custom_drivers))
+
+    async def _measure_periodically(self) -> None:
         while True:
             started_at = time.monotonic()
             here = [v for v in self._known.values() if v.is_local and v.node_id]
@@ -377,6 +423,10 @@ class VolumeManager:
         if usage is not None:
             self._usages[volume.id] = usage
         return usage
+
+
+def _deadline(volume: Volume) -> timedelta:
+    return DEADLINE if volume.traits is None else _PROGRAM_DEADLINE
 
 
 def _container_mounts(template: TaskTemplate, container: str) -> tuple[MountSpec, ...]:

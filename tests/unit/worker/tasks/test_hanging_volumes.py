@@ -4,10 +4,12 @@ import asyncio
 import os
 import threading
 from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from pathlib import Path
 
 import pytest
+from warren.drivers.volumes import NfsVolumes
 from warren.model.errors import DriverError
 from warren.model.tasks import TaskState
 from warren.model.volumes import MountKind, MountSpec, Volume, VolumeUsage
@@ -217,3 +219,31 @@ async def test_a_volume_is_unmounted_although_the_holds_cannot_be_saved(
     await volumes.remove(task.id)
 
     assert gate.calls == {"unmount": 1}
+
+
+@pytest.mark.parametrize("kind", ["nfs", "bind"])
+async def test_a_hanging_file_system_takes_no_thread_from_the_shared_pool(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, kind: str
+) -> None:
+    """The process also waits for the threads of that pool before it exits."""
+    loop, entered, released = asyncio.get_running_loop(), asyncio.Event(), threading.Event()
+    loop.set_default_executor(ThreadPoolExecutor(1))
+
+    def hang(_: object) -> None:
+        loop.call_soon_threadsafe(entered.set)
+        released.wait()
+
+    monkeypatch.setattr(os, "statvfs", hang)
+    drivers = fake_mount_drivers(tmp_path, bind_paths=(str(tmp_path),))
+    drivers = replace(drivers, volumes={"nfs": NfsVolumes(tmp_path, drivers.mounts)})
+    export = a_volume(driver="nfs", options={"server": "files", "path": "/data"})
+    bind = MountSpec(type=MountKind.BIND, source=str(tmp_path), target="/host")
+    task = a_task_with(a_mount() if kind == "nfs" else bind)
+    placing = asyncio.create_task(volumes_of(tmp_path, drivers, export).place(task, 0))
+    await entered.wait()
+
+    try:
+        assert await asyncio.wait_for(asyncio.to_thread(int, "1"), 5) == 1
+    finally:
+        released.set()
+        await placing

@@ -1,0 +1,1 @@
+"""Provides custom volume drivers: programs on the host, and Python entry points."""
