@@ -324,6 +324,61 @@ class ControlStub:
                 request_serializer=warren_dot_api_dot_warren__pb2.DeleteImportRequest.SerializeToString,
                 response_deserializer=warren_dot_api_dot_warren__pb2.DeleteImportResponse.FromString,
                 _registered_method=True)
+        self.ApplyCustomResourceDefinition = channel.unary_unary(
+                '/warren.v1.Control/ApplyCustomResourceDefinition',
+                request_serializer=warren_dot_api_dot_warren__pb2.ApplyCustomResourceDefinitionRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.CustomResourceDefinitionApplied.FromString,
+                _registered_method=True)
+        self.GetCustomResourceDefinition = channel.unary_unary(
+                '/warren.v1.Control/GetCustomResourceDefinition',
+                request_serializer=warren_dot_api_dot_warren__pb2.GetCustomResourceDefinitionRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.CustomResourceDefinitionView.FromString,
+                _registered_method=True)
+        self.ListCustomResourceDefinitions = channel.unary_unary(
+                '/warren.v1.Control/ListCustomResourceDefinitions',
+                request_serializer=warren_dot_api_dot_warren__pb2.ListCustomResourceDefinitionsRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.ListCustomResourceDefinitionsResponse.FromString,
+                _registered_method=True)
+        self.DeleteCustomResourceDefinition = channel.unary_unary(
+                '/warren.v1.Control/DeleteCustomResourceDefinition',
+                request_serializer=warren_dot_api_dot_warren__pb2.DeleteCustomResourceDefinitionRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.DeleteCustomResourceDefinitionResponse.FromString,
+                _registered_method=True)
+        self.ApplyCustomResource = channel.unary_unary(
+                '/warren.v1.Control/ApplyCustomResource',
+                request_serializer=warren_dot_api_dot_warren__pb2.ApplyCustomResourceRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.CustomResourceApplied.FromString,
+                _registered_method=True)
+        self.GetCustomResource = channel.unary_unary(
+                '/warren.v1.Control/GetCustomResource',
+                request_serializer=warren_dot_api_dot_warren__pb2.GetCustomResourceRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.CustomResource.FromString,
+                _registered_method=True)
+        self.ListCustomResources = channel.unary_unary(
+                '/warren.v1.Control/ListCustomResources',
+                request_serializer=warren_dot_api_dot_warren__pb2.ListCustomResourcesRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.ListCustomResourcesResponse.FromString,
+                _registered_method=True)
+        self.DeleteCustomResource = channel.unary_unary(
+                '/warren.v1.Control/DeleteCustomResource',
+                request_serializer=warren_dot_api_dot_warren__pb2.DeleteCustomResourceRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.CustomResourceDeleted.FromString,
+                _registered_method=True)
+        self.WatchCustomResources = channel.unary_stream(
+                '/warren.v1.Control/WatchCustomResources',
+                request_serializer=warren_dot_api_dot_warren__pb2.WatchCustomResourcesRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.CustomResourceChanges.FromString,
+                _registered_method=True)
+        self.SetCustomResourceStatus = channel.unary_unary(
+                '/warren.v1.Control/SetCustomResourceStatus',
+                request_serializer=warren_dot_api_dot_warren__pb2.SetCustomResourceStatusRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.CustomResourceStatusSet.FromString,
+                _registered_method=True)
+        self.FinishCustomResourceDeletion = channel.unary_unary(
+                '/warren.v1.Control/FinishCustomResourceDeletion',
+                request_serializer=warren_dot_api_dot_warren__pb2.FinishCustomResourceDeletionRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.FinishCustomResourceDeletionResponse.FromString,
+                _registered_method=True)
         self.ApplyAdmissionPolicy = channel.unary_unary(
                 '/warren.v1.Control/ApplyAdmissionPolicy',
                 request_serializer=warren_dot_api_dot_warren__pb2.ApplyAdmissionPolicyRequest.SerializeToString,
@@ -953,6 +1008,72 @@ class ControlServicer:
         raise NotImplementedError('Method not implemented!')
 
     def DeleteImport(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ApplyCustomResourceDefinition(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def GetCustomResourceDefinition(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ListCustomResourceDefinitions(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def DeleteCustomResourceDefinition(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ApplyCustomResource(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def GetCustomResource(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ListCustomResources(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def DeleteCustomResource(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def WatchCustomResources(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def SetCustomResourceStatus(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def FinishCustomResourceDeletion(self, request, context):
         """Missing associated documentation comment in .proto file."""
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -1591,6 +1712,61 @@ def add_ControlServicer_to_server(servicer, server):
                     servicer.DeleteImport,
                     request_deserializer=warren_dot_api_dot_warren__pb2.DeleteImportRequest.FromString,
                     response_serializer=warren_dot_api_dot_warren__pb2.DeleteImportResponse.SerializeToString,
+            ),
+            'ApplyCustomResourceDefinition': grpc.unary_unary_rpc_method_handler(
+                    servicer.ApplyCustomResourceDefinition,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.ApplyCustomResourceDefinitionRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.CustomResourceDefinitionApplied.SerializeToString,
+            ),
+            'GetCustomResourceDefinition': grpc.unary_unary_rpc_method_handler(
+                    servicer.GetCustomResourceDefinition,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.GetCustomResourceDefinitionRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.CustomResourceDefinitionView.SerializeToString,
+            ),
+            'ListCustomResourceDefinitions': grpc.unary_unary_rpc_method_handler(
+                    servicer.ListCustomResourceDefinitions,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.ListCustomResourceDefinitionsRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.ListCustomResourceDefinitionsResponse.SerializeToString,
+            ),
+            'DeleteCustomResourceDefinition': grpc.unary_unary_rpc_method_handler(
+                    servicer.DeleteCustomResourceDefinition,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.DeleteCustomResourceDefinitionRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.DeleteCustomResourceDefinitionResponse.SerializeToString,
+            ),
+            'ApplyCustomResource': grpc.unary_unary_rpc_method_handler(
+                    servicer.ApplyCustomResource,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.ApplyCustomResourceRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.CustomResourceApplied.SerializeToString,
+            ),
+            'GetCustomResource': grpc.unary_unary_rpc_method_handler(
+                    servicer.GetCustomResource,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.GetCustomResourceRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.CustomResource.SerializeToString,
+            ),
+            'ListCustomResources': grpc.unary_unary_rpc_method_handler(
+                    servicer.ListCustomResources,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.ListCustomResourcesRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.ListCustomResourcesResponse.SerializeToString,
+            ),
+            'DeleteCustomResource': grpc.unary_unary_rpc_method_handler(
+                    servicer.DeleteCustomResource,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.DeleteCustomResourceRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.CustomResourceDeleted.SerializeToString,
+            ),
+            'WatchCustomResources': grpc.unary_stream_rpc_method_handler(
+                    servicer.WatchCustomResources,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.WatchCustomResourcesRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.CustomResourceChanges.SerializeToString,
+            ),
+            'SetCustomResourceStatus': grpc.unary_unary_rpc_method_handler(
+                    servicer.SetCustomResourceStatus,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.SetCustomResourceStatusRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.CustomResourceStatusSet.SerializeToString,
+            ),
+            'FinishCustomResourceDeletion': grpc.unary_unary_rpc_method_handler(
+                    servicer.FinishCustomResourceDeletion,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.FinishCustomResourceDeletionRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.FinishCustomResourceDeletionResponse.SerializeToString,
             ),
             'ApplyAdmissionPolicy': grpc.unary_unary_rpc_method_handler(
                     servicer.ApplyAdmissionPolicy,
@@ -3434,6 +3610,303 @@ class Control:
             '/warren.v1.Control/DeleteImport',
             warren_dot_api_dot_warren__pb2.DeleteImportRequest.SerializeToString,
             warren_dot_api_dot_warren__pb2.DeleteImportResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ApplyCustomResourceDefinition(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/ApplyCustomResourceDefinition',
+            warren_dot_api_dot_warren__pb2.ApplyCustomResourceDefinitionRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.CustomResourceDefinitionApplied.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def GetCustomResourceDefinition(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/GetCustomResourceDefinition',
+            warren_dot_api_dot_warren__pb2.GetCustomResourceDefinitionRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.CustomResourceDefinitionView.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ListCustomResourceDefinitions(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/ListCustomResourceDefinitions',
+            warren_dot_api_dot_warren__pb2.ListCustomResourceDefinitionsRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.ListCustomResourceDefinitionsResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def DeleteCustomResourceDefinition(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/DeleteCustomResourceDefinition',
+            warren_dot_api_dot_warren__pb2.DeleteCustomResourceDefinitionRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.DeleteCustomResourceDefinitionResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ApplyCustomResource(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/ApplyCustomResource',
+            warren_dot_api_dot_warren__pb2.ApplyCustomResourceRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.CustomResourceApplied.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def GetCustomResource(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/GetCustomResource',
+            warren_dot_api_dot_warren__pb2.GetCustomResourceRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.CustomResource.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ListCustomResources(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/ListCustomResources',
+            warren_dot_api_dot_warren__pb2.ListCustomResourcesRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.ListCustomResourcesResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def DeleteCustomResource(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/DeleteCustomResource',
+            warren_dot_api_dot_warren__pb2.DeleteCustomResourceRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.CustomResourceDeleted.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def WatchCustomResources(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_stream(
+            request,
+            target,
+            '/warren.v1.Control/WatchCustomResources',
+            warren_dot_api_dot_warren__pb2.WatchCustomResourcesRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.CustomResourceChanges.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def SetCustomResourceStatus(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/SetCustomResourceStatus',
+            warren_dot_api_dot_warren__pb2.SetCustomResourceStatusRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.CustomResourceStatusSet.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def FinishCustomResourceDeletion(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/FinishCustomResourceDeletion',
+            warren_dot_api_dot_warren__pb2.FinishCustomResourceDeletionRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.FinishCustomResourceDeletionResponse.FromString,
             options,
             channel_credentials,
             insecure,

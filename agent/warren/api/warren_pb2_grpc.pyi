@@ -99,6 +99,17 @@ class ControlStub:
     GetImport: _grpc.UnaryUnaryMultiCallable[_warren_pb2.GetImportRequest, _warren_pb2.ImportView]
     ListImports: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ListImportsRequest, _warren_pb2.ListImportsResponse]
     DeleteImport: _grpc.UnaryUnaryMultiCallable[_warren_pb2.DeleteImportRequest, _warren_pb2.DeleteImportResponse]
+    ApplyCustomResourceDefinition: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ApplyCustomResourceDefinitionRequest, _warren_pb2.CustomResourceDefinitionApplied]
+    GetCustomResourceDefinition: _grpc.UnaryUnaryMultiCallable[_warren_pb2.GetCustomResourceDefinitionRequest, _warren_pb2.CustomResourceDefinitionView]
+    ListCustomResourceDefinitions: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ListCustomResourceDefinitionsRequest, _warren_pb2.ListCustomResourceDefinitionsResponse]
+    DeleteCustomResourceDefinition: _grpc.UnaryUnaryMultiCallable[_warren_pb2.DeleteCustomResourceDefinitionRequest, _warren_pb2.DeleteCustomResourceDefinitionResponse]
+    ApplyCustomResource: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ApplyCustomResourceRequest, _warren_pb2.CustomResourceApplied]
+    GetCustomResource: _grpc.UnaryUnaryMultiCallable[_warren_pb2.GetCustomResourceRequest, _warren_pb2.CustomResource]
+    ListCustomResources: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ListCustomResourcesRequest, _warren_pb2.ListCustomResourcesResponse]
+    DeleteCustomResource: _grpc.UnaryUnaryMultiCallable[_warren_pb2.DeleteCustomResourceRequest, _warren_pb2.CustomResourceDeleted]
+    WatchCustomResources: _grpc.UnaryStreamMultiCallable[_warren_pb2.WatchCustomResourcesRequest, _warren_pb2.CustomResourceChanges]
+    SetCustomResourceStatus: _grpc.UnaryUnaryMultiCallable[_warren_pb2.SetCustomResourceStatusRequest, _warren_pb2.CustomResourceStatusSet]
+    FinishCustomResourceDeletion: _grpc.UnaryUnaryMultiCallable[_warren_pb2.FinishCustomResourceDeletionRequest, _warren_pb2.FinishCustomResourceDeletionResponse]
     ApplyAdmissionPolicy: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ApplyAdmissionPolicyRequest, _warren_pb2.AdmissionPolicyApplied]
     GetAdmissionPolicy: _grpc.UnaryUnaryMultiCallable[_warren_pb2.GetAdmissionPolicyRequest, _warren_pb2.AdmissionPolicyView]
     ListAdmissionPolicies: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ListAdmissionPoliciesRequest, _warren_pb2.ListAdmissionPoliciesResponse]
@@ -237,6 +248,17 @@ class ControlAsyncStub(ControlStub):
     GetImport: _aio.UnaryUnaryMultiCallable[_warren_pb2.GetImportRequest, _warren_pb2.ImportView]  # type: ignore[assignment]
     ListImports: _aio.UnaryUnaryMultiCallable[_warren_pb2.ListImportsRequest, _warren_pb2.ListImportsResponse]  # type: ignore[assignment]
     DeleteImport: _aio.UnaryUnaryMultiCallable[_warren_pb2.DeleteImportRequest, _warren_pb2.DeleteImportResponse]  # type: ignore[assignment]
+    ApplyCustomResourceDefinition: _aio.UnaryUnaryMultiCallable[_warren_pb2.ApplyCustomResourceDefinitionRequest, _warren_pb2.CustomResourceDefinitionApplied]  # type: ignore[assignment]
+    GetCustomResourceDefinition: _aio.UnaryUnaryMultiCallable[_warren_pb2.GetCustomResourceDefinitionRequest, _warren_pb2.CustomResourceDefinitionView]  # type: ignore[assignment]
+    ListCustomResourceDefinitions: _aio.UnaryUnaryMultiCallable[_warren_pb2.ListCustomResourceDefinitionsRequest, _warren_pb2.ListCustomResourceDefinitionsResponse]  # type: ignore[assignment]
+    DeleteCustomResourceDefinition: _aio.UnaryUnaryMultiCallable[_warren_pb2.DeleteCustomResourceDefinitionRequest, _warren_pb2.DeleteCustomResourceDefinitionResponse]  # type: ignore[assignment]
+    ApplyCustomResource: _aio.UnaryUnaryMultiCallable[_warren_pb2.ApplyCustomResourceRequest, _warren_pb2.CustomResourceApplied]  # type: ignore[assignment]
+    GetCustomResource: _aio.UnaryUnaryMultiCallable[_warren_pb2.GetCustomResourceRequest, _warren_pb2.CustomResource]  # type: ignore[assignment]
+    ListCustomResources: _aio.UnaryUnaryMultiCallable[_warren_pb2.ListCustomResourcesRequest, _warren_pb2.ListCustomResourcesResponse]  # type: ignore[assignment]
+    DeleteCustomResource: _aio.UnaryUnaryMultiCallable[_warren_pb2.DeleteCustomResourceRequest, _warren_pb2.CustomResourceDeleted]  # type: ignore[assignment]
+    WatchCustomResources: _aio.UnaryStreamMultiCallable[_warren_pb2.WatchCustomResourcesRequest, _warren_pb2.CustomResourceChanges]  # type: ignore[assignment]
+    SetCustomResourceStatus: _aio.UnaryUnaryMultiCallable[_warren_pb2.SetCustomResourceStatusRequest, _warren_pb2.CustomResourceStatusSet]  # type: ignore[assignment]
+    FinishCustomResourceDeletion: _aio.UnaryUnaryMultiCallable[_warren_pb2.FinishCustomResourceDeletionRequest, _warren_pb2.FinishCustomResourceDeletionResponse]  # type: ignore[assignment]
     ApplyAdmissionPolicy: _aio.UnaryUnaryMultiCallable[_warren_pb2.ApplyAdmissionPolicyRequest, _warren_pb2.AdmissionPolicyApplied]  # type: ignore[assignment]
     GetAdmissionPolicy: _aio.UnaryUnaryMultiCallable[_warren_pb2.GetAdmissionPolicyRequest, _warren_pb2.AdmissionPolicyView]  # type: ignore[assignment]
     ListAdmissionPolicies: _aio.UnaryUnaryMultiCallable[_warren_pb2.ListAdmissionPoliciesRequest, _warren_pb2.ListAdmissionPoliciesResponse]  # type: ignore[assignment]
@@ -720,6 +742,83 @@ class ControlServicer(metaclass=_abc_1.ABCMeta):
         request: _warren_pb2.DeleteImportRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_warren_pb2.DeleteImportResponse, _abc.Awaitable[_warren_pb2.DeleteImportResponse]]: ...
+
+    @_abc_1.abstractmethod
+    def ApplyCustomResourceDefinition(
+        self,
+        request: _warren_pb2.ApplyCustomResourceDefinitionRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.CustomResourceDefinitionApplied, _abc.Awaitable[_warren_pb2.CustomResourceDefinitionApplied]]: ...
+
+    @_abc_1.abstractmethod
+    def GetCustomResourceDefinition(
+        self,
+        request: _warren_pb2.GetCustomResourceDefinitionRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.CustomResourceDefinitionView, _abc.Awaitable[_warren_pb2.CustomResourceDefinitionView]]: ...
+
+    @_abc_1.abstractmethod
+    def ListCustomResourceDefinitions(
+        self,
+        request: _warren_pb2.ListCustomResourceDefinitionsRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.ListCustomResourceDefinitionsResponse, _abc.Awaitable[_warren_pb2.ListCustomResourceDefinitionsResponse]]: ...
+
+    @_abc_1.abstractmethod
+    def DeleteCustomResourceDefinition(
+        self,
+        request: _warren_pb2.DeleteCustomResourceDefinitionRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.DeleteCustomResourceDefinitionResponse, _abc.Awaitable[_warren_pb2.DeleteCustomResourceDefinitionResponse]]: ...
+
+    @_abc_1.abstractmethod
+    def ApplyCustomResource(
+        self,
+        request: _warren_pb2.ApplyCustomResourceRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.CustomResourceApplied, _abc.Awaitable[_warren_pb2.CustomResourceApplied]]: ...
+
+    @_abc_1.abstractmethod
+    def GetCustomResource(
+        self,
+        request: _warren_pb2.GetCustomResourceRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.CustomResource, _abc.Awaitable[_warren_pb2.CustomResource]]: ...
+
+    @_abc_1.abstractmethod
+    def ListCustomResources(
+        self,
+        request: _warren_pb2.ListCustomResourcesRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.ListCustomResourcesResponse, _abc.Awaitable[_warren_pb2.ListCustomResourcesResponse]]: ...
+
+    @_abc_1.abstractmethod
+    def DeleteCustomResource(
+        self,
+        request: _warren_pb2.DeleteCustomResourceRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.CustomResourceDeleted, _abc.Awaitable[_warren_pb2.CustomResourceDeleted]]: ...
+
+    @_abc_1.abstractmethod
+    def WatchCustomResources(
+        self,
+        request: _warren_pb2.WatchCustomResourcesRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_abc.Iterator[_warren_pb2.CustomResourceChanges], _abc.AsyncIterator[_warren_pb2.CustomResourceChanges]]: ...
+
+    @_abc_1.abstractmethod
+    def SetCustomResourceStatus(
+        self,
+        request: _warren_pb2.SetCustomResourceStatusRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.CustomResourceStatusSet, _abc.Awaitable[_warren_pb2.CustomResourceStatusSet]]: ...
+
+    @_abc_1.abstractmethod
+    def FinishCustomResourceDeletion(
+        self,
+        request: _warren_pb2.FinishCustomResourceDeletionRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.FinishCustomResourceDeletionResponse, _abc.Awaitable[_warren_pb2.FinishCustomResourceDeletionResponse]]: ...
 
     @_abc_1.abstractmethod
     def ApplyAdmissionPolicy(

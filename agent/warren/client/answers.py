@@ -9,6 +9,7 @@ from datetime import datetime
 
 from warren.model.admission import AdmissionPolicyApplied
 from warren.model.clusters import ClusterSpec
+from warren.model.custom_resources import CustomResourceApplied, CustomResourceDefinitionApplied
 from warren.model.declarations import PrunedObject
 from warren.model.imports import ImportApplied
 from warren.model.leases import LeaseView
@@ -69,6 +70,8 @@ class DeclarationApplied:
     routes: tuple[RouteApplied, ...] = ()
     imports: tuple[ImportApplied, ...] = ()
     admission_policies: tuple[AdmissionPolicyApplied, ...] = ()
+    custom_resource_definitions: tuple[CustomResourceDefinitionApplied, ...] = ()
+    custom_resources: tuple[CustomResourceApplied, ...] = ()
     pruned: tuple[PrunedObject, ...] = ()
     provenances: Mapping[str, Provenance] = field(default_factory=dict)
     """The provenance of the objects that already existed, with keys such as `service web`."""

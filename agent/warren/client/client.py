@@ -23,6 +23,7 @@ from warren.client.attempts import Attempts, never_sent
 from warren.client.bookmarks import START, Bookmark
 from warren.client.commands import RunningCommand
 from warren.client.connection import Connection, ConnectionOptions, resolve
+from warren.client.custom_resource_calls import CustomResourceCalls
 from warren.client.declaration_calls import DeclarationCalls
 from warren.client.identity_calls import IdentityCalls
 from warren.client.image_calls import ImageCalls
@@ -99,6 +100,7 @@ class Client(
     RouteCalls,
     PeeringCalls,
     ImportCalls,
+    CustomResourceCalls,
     RankingCalls,
     AdmissionCalls,
     VolumeCalls,

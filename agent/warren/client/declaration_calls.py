@@ -21,7 +21,12 @@ APPLY_TIMEOUT = 60.0
 """The timeout for a large declaration, in seconds. It needs many registry lookups and plans."""
 OPTIONS_VERSION = 6
 """The command set version of imports, `update_override`, `prune_keys` and `forget_keys`."""
-_NEWER_SECTIONS = ("imports", "admission_policies")
+_NEWER_SECTIONS = (
+    "imports",
+    "admission_policies",
+    "custom_resource_definitions",
+    "custom_resources",
+)
 _STORED_OVERRIDE = (
     "the strategy is stored in the service's update and applies to later rollouts too, "
     "because not all managers are upgraded yet"
@@ -161,6 +166,14 @@ def request_of(
         admission_policies=[
             _request(warren_pb2.ApplyAdmissionPolicyRequest, d, foresee=foresee)
             for d in declaration.admission_policies
+        ],
+        custom_resource_definitions=[
+            _request(warren_pb2.ApplyCustomResourceDefinitionRequest, d)
+            for d in declaration.custom_resource_definitions
+        ],
+        custom_resources=[
+            _request(warren_pb2.ApplyCustomResourceRequest, d, foresee=foresee)
+            for d in declaration.custom_resources
         ],
         owner=ownership.owner,
         prune=ownership.prune,

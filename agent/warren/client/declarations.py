@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from warren.client import reports, volumes
 from warren.client.answers import DeclarationApplied
-from warren.model.declarations import PrunedObject
+from warren.model.declarations import PrunedObject, name_of
 from warren.model.errors import Conflict, FailedPrecondition, WarrenError
 from warren.model.provenance import ObjectKind, Provenance
 from warren.model.records import replace
@@ -49,12 +49,14 @@ def outcomes(applied: DeclarationApplied) -> Iterator[Outcome]:
         (ObjectKind.CONFIG, applied.configs),
         (ObjectKind.VOLUME, applied.volumes),
         (ObjectKind.ADMISSION_POLICY, applied.admission_policies),
+        (ObjectKind.CUSTOM_RESOURCE_DEFINITION, applied.custom_resource_definitions),
+        (ObjectKind.CUSTOM_RESOURCE, applied.custom_resources),
         (ObjectKind.NODE, applied.nodes),
         (ObjectKind.CLUSTER, () if applied.cluster is None else (applied.cluster,)),
     )
     for kind, found in answers:
         for answer in found:
-            name = answer.after.name
+            name = name_of(answer.after)
             made = Outcome(kind=kind, name=name, answer=answer, provenance=None)
             yield replace(made, provenance=applied.provenances.get(str(made)))
 
@@ -145,11 +147,19 @@ def pruned_line(each: PrunedObject, *, dry_run: bool = False) -> str:
     """Describes what happens to an object that is no longer declared."""
     if each.stays:
         return f"{each.key}: no longer declared, but kept: {each.stays}"
+    if each.removing:
+        return f"{each.key}: {deletion_start(dry_run=dry_run)}"
     if dry_run:
         return f"{each.key}: would be removed"
     if each.later:
         return f"{each.key}: will be removed by the next apply, once it is no longer in use"
     return f"{each.key}: removed"
+
+
+def deletion_start(*, dry_run: bool) -> str:
+    """Describes the removal of a custom resource that remains until its controller is done."""
+    started = "deletion would start" if dry_run else "deletion started"
+    return f"{started}; it remains until its controller has finished"
 
 
 def undeclared_keys_lines(applied: DeclarationApplied, advice: str) -> list[str]:
@@ -174,6 +184,7 @@ def remove_late(
         ObjectKind.SECRET: client.delete_secret,
         ObjectKind.CONFIG: client.delete_config,
         ObjectKind.VOLUME: client.delete_volume,
+        ObjectKind.CUSTOM_RESOURCE_DEFINITION: client.delete_custom_resource_definition,
     }
     done = []
     for each in pruned:

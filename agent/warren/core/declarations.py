@@ -11,6 +11,7 @@ from warren.model.errors import FailedPrecondition, InvalidInput
 from warren.model.provenance import OWNER_MAX, ObjectKey, ObjectKind
 from warren.model.secrets import FileKind
 from warren.state import mounts, provenances, references, routes
+from warren.state.apply import custom_resources as apply_custom_resources
 from warren.state.apply import secrets as apply_secrets
 from warren.state.apply import volumes as apply_volumes
 from warren.state.cluster import ClusterState
@@ -18,6 +19,8 @@ from warren.state.commands import (
     Command,
     RemoveAdmissionPolicy,
     RemoveConfig,
+    RemoveCustomResource,
+    RemoveCustomResourceDefinition,
     RemoveImport,
     RemoveRoute,
     RemoveSecret,
@@ -30,6 +33,8 @@ OWNED_KINDS = (
     ObjectKind.ROUTE,
     ObjectKind.IMPORT,
     ObjectKind.ADMISSION_POLICY,
+    ObjectKind.CUSTOM_RESOURCE,
+    ObjectKind.CUSTOM_RESOURCE_DEFINITION,
     ObjectKind.SECRET,
     ObjectKind.CONFIG,
     ObjectKind.VOLUME,
@@ -116,6 +121,16 @@ def plan_prune(state: ClusterState, key: ObjectKey, ownership: Ownership) -> Pru
         remaining = [each for each in users if _still_mounts(state, each, name)]
         stays = apply_volumes.in_use_message(name, tuple(remaining)) if remaining else ""
         return PrunedObject(key=key, version=version, later=bool(users) and not stays, stays=stays)
+    if key.kind is ObjectKind.CUSTOM_RESOURCE:
+        definition = state.custom_resource_definitions[state.custom_resources[name].spec.kind]
+        return PrunedObject(key=key, removing=definition.spec.controlled)
+    if key.kind is ObjectKind.CUSTOM_RESOURCE_DEFINITION:
+        resources = state.custom_resources_of(name).values()
+        kept = [each for each in resources if not each.removing]
+        stays = apply_custom_resources.in_use_message(name, kept) if kept else ""
+        return PrunedObject(
+            key=key, version=version, later=bool(resources) and not kept, stays=stays
+        )
     if key.kind in _FILES:
         kind = _FILES[key.kind]
         users = references.users(state, kind, name)
@@ -136,6 +151,10 @@ def removal_command(key: ObjectKey, now: datetime) -> Command:
             return RemoveImport(name=key.name, expected_version=0)
         case ObjectKind.ADMISSION_POLICY:
             return RemoveAdmissionPolicy(name=key.name, expected_version=0)
+        case ObjectKind.CUSTOM_RESOURCE:
+            return RemoveCustomResource(key=key.name, expected_version=0, now=now)
+        case ObjectKind.CUSTOM_RESOURCE_DEFINITION:
+            return RemoveCustomResourceDefinition(name=key.name, expected_version=0)
         case ObjectKind.SECRET:
             return RemoveSecret(name=key.name)
         case ObjectKind.CONFIG:

@@ -11,6 +11,7 @@ from datetime import datetime
 from warren.core import names, redaction
 from warren.core.autoscaling import events as autoscale_events
 from warren.core.certificates import views as certificate_views
+from warren.core.custom_resources import events as custom_resource_events
 from warren.core.federation import events as federation_events
 from warren.core.images import views as image_views
 from warren.core.jobs import views as job_views
@@ -52,6 +53,7 @@ def derive(before: ClusterState, after: ClusterState, now: datetime) -> tuple[Ev
         *_image_events(before, after, now),
         *_task_events(before, after, now),
         *federation_events.derive(before, after, now),
+        *custom_resource_events.derive(before, after, now),
     )
 
 

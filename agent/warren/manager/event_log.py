@@ -92,6 +92,8 @@ class EventLog:
 
 
 def _category(event: Event) -> str:
+    if event.resource_kind:
+        return "custom resources"
     if event.task:
         return "task problems" if event.kind in _TASK_PROBLEMS else "tasks"
     return "nodes" if event.node and event.kind is not EventKind.LEADER_CHANGED else "others"

@@ -23,6 +23,9 @@ from warren.manager.api.cluster import ClusterApi
 from warren.manager.api.command_streams import StreamRelays
 from warren.manager.api.conditional_writes import ConditionalWritesApi
 from warren.manager.api.configs import ConfigsApi
+from warren.manager.api.custom_resource_definitions import CustomResourceDefinitionsApi
+from warren.manager.api.custom_resource_statuses import CustomResourceStatusesApi
+from warren.manager.api.custom_resources import CustomResourcesApi
 from warren.manager.api.declarations import DeclarationsApi, ResourceApis
 from warren.manager.api.events import EventsApi
 from warren.manager.api.identities import IdentitiesApi
@@ -101,6 +104,8 @@ def api_handlers(
         ),
         routes=RoutesApi(context, sessions),
         imports=ImportsApi(context),
+        custom_resource_definitions=CustomResourceDefinitionsApi(context),
+        custom_resources=CustomResourcesApi(context),
         admission_policies=AdmissionPoliciesApi(context),
     )
     registry: dict[str, RpcHandler] = {}
@@ -114,12 +119,15 @@ def api_handlers(
         parts.routes,
         parts.imports,
         parts.admission_policies,
+        parts.custom_resource_definitions,
+        parts.custom_resources,
         AccessesApi(context),
         AuditApi(context),
         AutolockApi(context, query_member, unlock_member),
         BackupApi(context),
         CaApi(context, sessions),
         CertificatesApi(context),
+        CustomResourceStatusesApi(context),
         ConditionalWritesApi(context, registry),
         DeclarationsApi(context, parts),
         EventsApi(context, event_log or EventLog(context)),

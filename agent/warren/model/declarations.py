@@ -16,6 +16,7 @@ from warren.model.admission import AdmissionPolicySpec
 from warren.model.builds import DeclaredBuild
 from warren.model.clusters import ClusterSpec
 from warren.model.constraints import DNS_LABEL, ONE_LINE
+from warren.model.custom_resources import CustomResourceDefinitionSpec, CustomResourceSpec, key_of
 from warren.model.errors import InvalidInput
 from warren.model.imports import ImportSpec
 from warren.model.nodes import NodeSpec
@@ -40,6 +41,8 @@ LISTS = (
     "volumes",
     "nodes",
     "admission_policies",
+    "custom_resource_definitions",
+    "custom_resources",
 )
 """The fields of a `Declaration`, and of its API request, that are lists of objects."""
 
@@ -68,6 +71,8 @@ class Declaration:
     nodes: tuple[Declared[NodeSpec], ...] = ()
     imports: tuple[Declared[ImportSpec], ...] = ()
     admission_policies: tuple[Declared[AdmissionPolicySpec], ...] = ()
+    custom_resource_definitions: tuple[Declared[CustomResourceDefinitionSpec], ...] = ()
+    custom_resources: tuple[Declared[CustomResourceSpec], ...] = ()
     cluster: Declared[ClusterSpec] | None = None
     builds: tuple[DeclaredBuild, ...] = ()
     """The images that the client must build before it can apply the services."""
@@ -122,6 +127,8 @@ class PrunedObject:
     """True if a later request removes the object, once it is no longer in use."""
     stays: str = ""
     """The reason why the object is not removed."""
+    removing: bool = False
+    """True if the deletion only starts, and the object remains until its controller finishes it."""
     plan: tuple[str, ...] = ()
     """The effects of the removal on imports and on peers, one line each."""
 
@@ -168,6 +175,8 @@ MANIFESTS: Mapping[str, type] = {
     "certificates": _CertificateManifest,
     "registries": _RegistryManifest,
     "admission_policies": AdmissionPolicySpec,
+    "custom_resource_definitions": CustomResourceDefinitionSpec,
+    "custom_resources": CustomResourceSpec,
     "nodes": NodeSpec,
     "cluster": ClusterSpec,
 }
@@ -202,11 +211,21 @@ def parse(sections: Sections, read: Read) -> Declaration:
         admission_policies=_parse_each(
             found["admission_policies"], manifest.parse_admission_policy
         ),
+        custom_resource_definitions=_parse_each(
+            found["custom_resource_definitions"], manifest.parse_custom_resource_definition
+        ),
+        custom_resources=_parse_each(found["custom_resources"], manifest.parse_custom_resource),
         cluster=next(iter(_parse_each(found["cluster"], manifest.parse_cluster)), None),
     )
     for name in LISTS:
-        _require_unique(each.spec.name for each in getattr(declaration, name))
+        _require_unique(name_of(each.spec) for each in getattr(declaration, name))
     return declaration
+
+
+def name_of(named: Any) -> str:
+    """Returns the `ObjectKey.name` for a spec or a request, which includes a custom kind."""
+    name: str = named.name
+    return key_of(named.kind, name) if hasattr(named, "kind") else name
 
 
 def _require_unique(names: Iterable[str]) -> None:

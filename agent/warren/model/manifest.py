@@ -26,10 +26,11 @@ from typing import (
     get_type_hints,
 )
 
-from warren.model import dependencies, port_forms, typed, units
+from warren.model import dependencies, json_objects, port_forms, typed, units
 from warren.model.admission import AdmissionPolicySpec
 from warren.model.clusters import ClusterSpec
 from warren.model.constraints import ONE_OR_MORE, Constraint
+from warren.model.custom_resources import CustomResourceDefinitionSpec, CustomResourceSpec
 from warren.model.errors import InvalidInput
 from warren.model.field_docs import FieldDoc, bare_type, is_switch
 from warren.model.imports import ImportSpec
@@ -116,6 +117,27 @@ def parse_import(data: object) -> tuple[ImportSpec, tuple[str, ...]]:
 def parse_admission_policy(data: object) -> tuple[AdmissionPolicySpec, tuple[str, ...]]:
     """Returns the admission policy and the keys present in `data`."""
     return parse(AdmissionPolicySpec, data, "admission_policy", within=("admission_policies",))
+
+
+def parse_custom_resource_definition(
+    data: object,
+) -> tuple[CustomResourceDefinitionSpec, tuple[str, ...]]:
+    """Returns the definition and the keys present in `data`. The cluster checks its schema."""
+    return parse(CustomResourceDefinitionSpec, data, "custom_resource_definition")
+
+
+def parse_custom_resource(data: object) -> tuple[CustomResourceSpec, tuple[str, ...]]:
+    """Returns the object and the keys present in `data`. Its name may have the form `KIND/NAME`.
+
+    Error paths within the spec start with `KIND/NAME`, as those from the cluster do.
+    """
+    entries = _mapping(data, ("custom_resource",))
+    if isinstance(name := entries.get("name"), str) and "/" in name and "kind" not in entries:
+        entries["kind"], _, entries["name"] = name.partition("/")
+    if (spec := entries.get("spec")) is None:
+        return parse(CustomResourceSpec, entries, "custom_resource")
+    parsed, given = parse(CustomResourceSpec, {**entries, "spec": None}, "custom_resource")
+    return replace(parsed, spec=json_objects.encode(spec, f"{parsed.key}.spec")), given
 
 
 def key_of(field: str) -> str:
@@ -511,4 +533,8 @@ _SCALARS: dict[type, tuple[Reader, Writer]] = {
 _NEW_TYPES: dict[Any, tuple[Reader, Writer]] = {
     Bytes: (_size, _write_size),
     Secret: (_secret_text, _write_secret),
+    json_objects.JsonObject: (
+        lambda value, path: json_objects.encode(value, format_path(path)),
+        lambda value, _form: json_objects.decode(value),
+    ),
 }

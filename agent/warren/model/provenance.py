@@ -25,6 +25,8 @@ class ObjectKind(Enum):
     CLUSTER = "cluster"
     IMPORT = "import"
     ADMISSION_POLICY = "admission-policy"
+    CUSTOM_RESOURCE_DEFINITION = "custom-resource-definition"
+    CUSTOM_RESOURCE = "custom-resource"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -33,7 +35,9 @@ class ObjectKey:
 
     kind: ObjectKind
     name: str = ""
-    """The object's name. It is the ID for a node, and empty for the cluster."""
+    """The object's name. It is the ID for a node, `KIND/NAME` for a custom resource, and empty
+    for the cluster.
+    """
 
     def __str__(self) -> str:
         return f"{self.kind.value} {self.name}".strip()

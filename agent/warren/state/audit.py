@@ -34,6 +34,8 @@ _ACTIONS: Mapping[type, tuple[str, str, str]] = {
     c.RemoveImport: ("removed", "import", "name"),
     c.RemoveAdmissionPolicy: ("removed", "admission-policy", "name"),
     c.RemoveRanking: ("removed", "ranking", "name"),
+    c.RemoveCustomResourceDefinition: ("removed", "custom-resource-definition", "name"),
+    c.FinishCustomResourceDeletion: ("finished the deletion of", "custom-resource", "key"),
     c.AddNode: ("joined", "node", "node.spec.name"),
     c.RenameNode: ("renamed", "node", "node_id"),
     c.RemoveNode: ("removed", "node", "node_id"),
@@ -116,6 +118,10 @@ def _change(
         return {"object": f"peering {command.spec.name}", "did": did}
     if isinstance(command, c.PutRanking):
         return _ranking_change(before, command)
+    if isinstance(command, c.RemoveCustomResource):
+        did = "requested the deletion of" if command.key in after.custom_resources else "removed"
+        did = "forced the deletion of" if command.force else did
+        return {"object": f"custom-resource {command.key}", "did": did}
     if type(command) not in _ACTIONS:
         return None
     action, kind, place = _ACTIONS[type(command)]

@@ -8,6 +8,7 @@ from warren.model.admission import AdmissionPolicy
 from warren.model.audit import AuditLine
 from warren.model.certificates import Certificate
 from warren.model.clusters import Cluster, JoinToken
+from warren.model.custom_resources import CustomResource, CustomResourceDefinition
 from warren.model.errors import NotFound
 from warren.model.imports import Import
 from warren.model.leases import Lease
@@ -21,7 +22,7 @@ from warren.model.secrets import SecretKeys, VersionedConfig, VersionedSecret
 from warren.model.services import Service
 from warren.model.tasks import Task
 from warren.model.volumes import Volume
-from warren.state import mesh_index, node_index, service_index, task_index
+from warren.state import custom_resource_index, mesh_index, node_index, service_index, task_index
 from warren.state.cache import Cached
 
 
@@ -67,6 +68,12 @@ class ClusterState(Cached):
     """The imported services by name."""
     admission_policies: Mapping[str, AdmissionPolicy] = field(default_factory=dict)
     """The admission policies by name."""
+    custom_resource_definitions: Mapping[str, CustomResourceDefinition] = field(
+        default_factory=dict
+    )
+    """The custom resource definitions by kind."""
+    custom_resources: Mapping[str, CustomResource] = field(default_factory=dict)
+    """The custom resources by `KIND/NAME`."""
     rankings: Mapping[str, Ranking] = field(default_factory=dict)
     """The rankings of custom schedulers by name."""
     edge_problems: Mapping[str, str] = field(default_factory=dict)
@@ -156,6 +163,14 @@ class ClusterState(Cached):
         nodes = self.nodes.values()
         return tuple(n for n in nodes if first <= mesh_index.span_of(n.mesh.subnet)[0] <= last)
 
+    def custom_resources_of(self, kind: str) -> Mapping[str, CustomResource]:
+        """Returns the custom resources of one kind, by `KIND/NAME`."""
+        return self._custom_resource_index().by_kind.get(kind, {})
+
+    def custom_resource_bytes(self) -> int:
+        """Returns the size of all custom resources together."""
+        return self._custom_resource_index().size
+
     def fork(self) -> "ClusterState":
         """Returns an equal state with its own cache, for hypothetical states or another thread.
 
@@ -164,6 +179,10 @@ class ClusterState(Cached):
         result = replace(self)
         object.__setattr__(result, "cache", self.cache.copy())
         return result
+
+    def _custom_resource_index(self) -> custom_resource_index.CustomResourceIndex:
+        known = self.cache.newest(custom_resource_index.CustomResourceIndex)
+        return self.cache.keep(custom_resource_index.advance(known, self.custom_resources))
 
     def _node_index(self) -> node_index.NodeIndex:
         known = self.cache.newest(node_index.NodeIndex)

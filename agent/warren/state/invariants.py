@@ -24,7 +24,17 @@ _FINISHED_STATES = (TaskState.FAILED, TaskState.COMPLETE)
 
 def check(state: ClusterState) -> tuple[str, ...]:
     """Returns a message for each invariant that `state` violates."""
-    checks = (_keys, _nodes, _addresses, _tasks, _runs, _files, _volumes, _routes)
+    checks = (
+        _keys,
+        _nodes,
+        _addresses,
+        _tasks,
+        _runs,
+        _files,
+        _volumes,
+        _routes,
+        _custom_resources,
+    )
     return tuple(violated for invariant in checks for violated in invariant(state))
 
 
@@ -53,6 +63,19 @@ def _keys(state: ClusterState) -> Iterator[str]:
         for key, item in items.items():
             if item.id != key:
                 yield f"{stored} {item.id} is stored as {key}"
+
+
+def _custom_resources(state: ClusterState) -> Iterator[str]:
+    for key, resource in sorted(state.custom_resources.items()):
+        definition = state.custom_resource_definitions.get(resource.spec.kind)
+        if resource.spec.key != key:
+            yield f"custom resource {resource.spec.key} is stored as {key}"
+        if definition is None:
+            yield f"custom resource {key} has no definition"
+        elif resource.removing and not definition.spec.controlled:
+            yield f"custom resource {key} is being removed, but its kind is not controlled"
+        if not resource.status.observed_version <= resource.version <= state.index:
+            yield f"custom resource {key} has a version from the future"
 
 
 def _rollouts(service: Service, index: int) -> Iterator[str]:

@@ -24,6 +24,8 @@ STATE_FIELDS: Mapping[ObjectKind, str] = {
     ObjectKind.ROUTE: "routes",
     ObjectKind.IMPORT: "imports",
     ObjectKind.ADMISSION_POLICY: "admission_policies",
+    ObjectKind.CUSTOM_RESOURCE_DEFINITION: "custom_resource_definitions",
+    ObjectKind.CUSTOM_RESOURCE: "custom_resources",
     ObjectKind.NODE: "nodes",
 }
 """The `ClusterState` field that holds each kind of object. The cluster itself is in no mapping."""
@@ -33,7 +35,7 @@ SYSTEM_USER = "the cluster"
 """The user name that is recorded for automatic changes. It is stored, so it must not change."""
 
 
-def target_of(command: c.Command) -> ObjectKey | None:
+def target_of(command: c.Command) -> ObjectKey | None:  # noqa: C901 - one case per command
     """Returns the key of the object whose declaration the command may change."""
     match command:
         case c.PutService() | c.StartRollout():
@@ -54,6 +56,10 @@ def target_of(command: c.Command) -> ObjectKey | None:
             return ObjectKey(kind=ObjectKind.IMPORT, name=command.spec.name)
         case c.PutAdmissionPolicy():
             return ObjectKey(kind=ObjectKind.ADMISSION_POLICY, name=command.spec.name)
+        case c.PutCustomResourceDefinition():
+            return ObjectKey(kind=ObjectKind.CUSTOM_RESOURCE_DEFINITION, name=command.spec.name)
+        case c.PutCustomResource():
+            return ObjectKey(kind=ObjectKind.CUSTOM_RESOURCE, name=command.spec.key)
         case c.PutNodeSpec():
             return ObjectKey(kind=ObjectKind.NODE, name=command.node_id)
         case c.PutClusterSpec():

@@ -25,6 +25,7 @@ from warren.model.audit import AuditLine
 from warren.model.certificates import Certificate, CertificateOrder
 from warren.model.clusters import CaRotation, Cluster, ClusterSpec
 from warren.model.conditions import NodeCondition
+from warren.model.custom_resources import CustomResource, CustomResourceDefinition
 from warren.model.imports import Import
 from warren.model.jobs import Calendar, JobPolicy
 from warren.model.leases import Lease
@@ -87,6 +88,8 @@ SINCE: Mapping[type, int] = {
     Import: 6,
     Ranking: 6,
     AdmissionPolicy: 6,
+    CustomResourceDefinition: 6,
+    CustomResource: 6,
 }
 """The version of each command and model type that was added after version 1."""
 _ROUTE_FIELDS_V6 = (

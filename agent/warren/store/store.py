@@ -29,7 +29,15 @@ logger = logging.getLogger(__name__)
 CHUNK_OBJECTS = 50
 """The number of objects per snapshot chunk, which is about a millisecond of work."""
 CHUNK_VALUES = 2
-"""The number of secrets, configs, rankings or peerings per snapshot chunk. Each may be large."""
+"""The number of objects per snapshot chunk, for the `_LARGE_VALUES` that may be very large."""
+_LARGE_VALUES = (
+    "secrets",
+    "configs",
+    "rankings",
+    "peerings",
+    "custom_resource_definitions",
+    "custom_resources",
+)
 _MAPS = (
     "nodes",
     "services",
@@ -46,6 +54,8 @@ _MAPS = (
     "imports",
     "rankings",
     "admission_policies",
+    "custom_resource_definitions",
+    "custom_resources",
 )
 """The fields of a state that grow with the cluster."""
 PROPOSE_TIMEOUT = timedelta(seconds=10)
@@ -269,11 +279,7 @@ def snapshot_chunks(state: ClusterState) -> Iterator[bytes]:
     yield _bytes(replace(state, **none))  # This is everything except the large maps.
     for name in _MAPS:
         objects = maps.ordered(getattr(state, name))
-        count = (
-            CHUNK_VALUES
-            if name in ("secrets", "configs", "rankings", "peerings")
-            else CHUNK_OBJECTS
-        )
+        count = CHUNK_VALUES if name in _LARGE_VALUES else CHUNK_OBJECTS
         while some := dict(itertools.islice(objects, count)):
             yield _bytes(replace(ClusterState(), **{name: some}))  # type: ignore[arg-type]
 

@@ -17,6 +17,12 @@ from warren.manager.api import fan_out, writes
 from warren.manager.api.admission_policies import AdmissionPoliciesApi
 from warren.manager.api.cluster import ClusterApi
 from warren.manager.api.configs import ConfigsApi
+from warren.manager.api.custom_resource_definitions import (
+    CustomResourceDefinitionsApi,
+    load_validator,
+    validate_stored,
+)
+from warren.manager.api.custom_resources import CustomResourcesApi
 from warren.manager.api.declaration_draft import DeclarationDraft, DeclarationPart
 from warren.manager.api.imports import ImportsApi
 from warren.manager.api.nodes import NodesApi
@@ -29,7 +35,7 @@ from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext, cluster_of, ensure_secret_keys
 from warren.manager.time_slices import TimeSlicer, detached, map_sliced
 from warren.model import manifest
-from warren.model.declarations import LISTS, Ownership, PrunedObject
+from warren.model.declarations import LISTS, Ownership, PrunedObject, name_of
 from warren.model.errors import FailedPrecondition, InvalidInput
 from warren.model.provenance import ManifestKeys, ObjectKey, ObjectKind, Provenance
 from warren.state import provenances, versions
@@ -58,6 +64,8 @@ class ResourceApis:
     routes: RoutesApi
     imports: ImportsApi
     admission_policies: AdmissionPoliciesApi
+    custom_resource_definitions: CustomResourceDefinitionsApi
+    custom_resources: CustomResourcesApi
 
 
 class DeclarationsApi:
@@ -152,6 +160,16 @@ class DeclarationsApi:
         parts += await _parts_of(ObjectKind.SERVICE, request.services, lambda _: next(deciders))
         parts += await _parts_of(ObjectKind.IMPORT, request.imports, found.imports.decider)
         parts += await _parts_of(ObjectKind.ROUTE, request.routes, found.routes.decider)
+        if request.custom_resource_definitions or request.custom_resources:
+            await load_validator()
+        parts += await _parts_of(
+            ObjectKind.CUSTOM_RESOURCE_DEFINITION,
+            request.custom_resource_definitions,
+            found.custom_resource_definitions.decider,
+        )
+        parts += await _parts_of(
+            ObjectKind.CUSTOM_RESOURCE, request.custom_resources, found.custom_resources.decider
+        )
         parts += await _parts_of(
             ObjectKind.ADMISSION_POLICY,
             request.admission_policies,
@@ -193,6 +211,9 @@ class DeclarationsApi:
             pruned.append(found)
             if not found.later and not found.stays:
                 draft.add(declarations.removal_command(key, now))
+        for part in parts:
+            if part.kind is ObjectKind.CUSTOM_RESOURCE_DEFINITION:
+                await validate_stored(state, draft.state, part.name)
         pruned = [
             replace(each, plan=import_plans.prune_lines(state, draft.state, each.key))
             for each in pruned
@@ -319,7 +340,7 @@ def _owned(request: warren_pb2.ApplyDeclarationRequest) -> Iterator[tuple[Object
     """Yields the requests for objects that can have an owner."""
     for kind in declarations.OWNED_KINDS:
         for each in getattr(request, provenances.STATE_FIELDS[kind]):
-            yield ObjectKey(kind=kind, name=each.spec.name), each
+            yield ObjectKey(kind=kind, name=name_of(each.spec)), each
 
 
 async def _with_resets(
@@ -343,7 +364,7 @@ async def _parts_of(
     kind: ObjectKind, requests: Iterable[Any], decider: Callable[[Any], Decide[Any]]
 ) -> list[DeclarationPart]:
     return await map_sliced(
-        lambda each: DeclarationPart(kind, each.spec.name, each, decider(each)), requests
+        lambda each: DeclarationPart(kind, name_of(each.spec), each, decider(each)), requests
     )
 
 

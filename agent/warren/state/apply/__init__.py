@@ -22,6 +22,7 @@ from warren.state.apply import (
     catalogs,
     certificates,
     cluster,
+    custom_resources,
     images,
     imports,
     jobs,
@@ -177,6 +178,15 @@ def _apply(state: ClusterState, command: c.Command) -> ClusterState:  # noqa: C9
             return rankings.expire(state, command)
         case c.RemoveRanking():
             return rankings.remove(state, command)
+        case (
+            c.PutCustomResourceDefinition()
+            | c.RemoveCustomResourceDefinition()
+            | c.PutCustomResource()
+            | c.RemoveCustomResource()
+            | c.SetCustomResourceStatus()
+            | c.FinishCustomResourceDeletion()
+        ):
+            return custom_resources.change(state, command)
         case c.SetEdgeProblems():
             return replace(state, edge_problems=command.problems)
         case c.PutCertificate():

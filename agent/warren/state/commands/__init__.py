@@ -28,6 +28,20 @@ from warren.state.commands.cluster import RemoveAccess as RemoveAccess
 from warren.state.commands.cluster import RemoveJoinToken as RemoveJoinToken
 from warren.state.commands.cluster import SetCa as SetCa
 from warren.state.commands.cluster import SetIdentityCa as SetIdentityCa
+from warren.state.commands.custom_resources import (
+    FinishCustomResourceDeletion as FinishCustomResourceDeletion,
+)
+from warren.state.commands.custom_resources import PutCustomResource as PutCustomResource
+from warren.state.commands.custom_resources import (
+    PutCustomResourceDefinition as PutCustomResourceDefinition,
+)
+from warren.state.commands.custom_resources import RemoveCustomResource as RemoveCustomResource
+from warren.state.commands.custom_resources import (
+    RemoveCustomResourceDefinition as RemoveCustomResourceDefinition,
+)
+from warren.state.commands.custom_resources import (
+    SetCustomResourceStatus as SetCustomResourceStatus,
+)
 from warren.state.commands.images import PutImage as PutImage
 from warren.state.commands.images import RemoveImage as RemoveImage
 from warren.state.commands.images import SetImageCopies as SetImageCopies
@@ -228,6 +242,12 @@ Command = (
     | RemoveImport
     | PutAdmissionPolicy
     | RemoveAdmissionPolicy
+    | PutCustomResourceDefinition
+    | RemoveCustomResourceDefinition
+    | PutCustomResource
+    | RemoveCustomResource
+    | SetCustomResourceStatus
+    | FinishCustomResourceDeletion
     | PutCertificate
     | ForgetCertificate
     | RenameNode

@@ -5,6 +5,8 @@ from warren.api import convert, warren_pb2
 from warren.manager.api.admission_policies import AdmissionPoliciesApi
 from warren.manager.api.cluster import ClusterApi
 from warren.manager.api.configs import ConfigsApi
+from warren.manager.api.custom_resource_definitions import CustomResourceDefinitionsApi
+from warren.manager.api.custom_resources import CustomResourcesApi
 from warren.manager.api.declarations import DeclarationsApi, ResourceApis
 from warren.manager.api.imports import ImportsApi
 from warren.manager.api.nodes import NodesApi
@@ -34,6 +36,8 @@ def an_api(kit: Kit, services: ServicesApi | None = None) -> DeclarationsApi:
         services=services or ServicesApi(context),
         routes=RoutesApi(context, Sessions()),
         imports=ImportsApi(context),
+        custom_resource_definitions=CustomResourceDefinitionsApi(context),
+        custom_resources=CustomResourcesApi(context),
         admission_policies=AdmissionPoliciesApi(context),
     )
     return DeclarationsApi(context, parts)

@@ -1,0 +1,1 @@
+"""Validates custom resources against their definitions, and describes their changes."""
