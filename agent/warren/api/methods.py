@@ -186,6 +186,7 @@ METHODS: tuple[Method, ...] = (
     Method("Control", "ExecAsUser", USERS, changes=True, repeatable=False),
     Method("Control", "ExecStreamAsUser", USERS, changes=True, repeatable=False),
     Method("Control", "Copy", USERS, changes=True, repeatable=False),
+    Method("Control", "FillVolume", DEPLOYERS, changes=True, repeatable=False),
     Method("Control", "StopTask", DEPLOYERS, changes=True),
     Method("Control", "Backup", frozenset({OPERATOR, BACKUP})),
     Method("Control", "Events", READERS, leader=False),

@@ -629,6 +629,11 @@ class ControlStub:
                 request_serializer=warren_dot_api_dot_warren__pb2.ExecInput.SerializeToString,
                 response_deserializer=warren_dot_api_dot_warren__pb2.ExecOutput.FromString,
                 _registered_method=True)
+        self.FillVolume = channel.stream_stream(
+                '/warren.v1.Control/FillVolume',
+                request_serializer=warren_dot_api_dot_warren__pb2.ExecInput.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.ExecOutput.FromString,
+                _registered_method=True)
         self.Copy = channel.stream_stream(
                 '/warren.v1.Control/Copy',
                 request_serializer=warren_dot_api_dot_warren__pb2.ExecInput.SerializeToString,
@@ -1386,6 +1391,13 @@ class ControlServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def FillVolume(self, request_iterator, context):
+        """Like Copy, but only gives an empty, unused volume its first contents. Deployers may call it.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def Copy(self, request_iterator, context):
         """Missing associated documentation comment in .proto file."""
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
@@ -2015,6 +2027,11 @@ def add_ControlServicer_to_server(servicer, server):
             ),
             'ExecStreamAsUser': grpc.stream_stream_rpc_method_handler(
                     servicer.ExecStreamAsUser,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.ExecInput.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.ExecOutput.SerializeToString,
+            ),
+            'FillVolume': grpc.stream_stream_rpc_method_handler(
+                    servicer.FillVolume,
                     request_deserializer=warren_dot_api_dot_warren__pb2.ExecInput.FromString,
                     response_serializer=warren_dot_api_dot_warren__pb2.ExecOutput.SerializeToString,
             ),
@@ -5255,6 +5272,33 @@ class Control:
             request_iterator,
             target,
             '/warren.v1.Control/ExecStreamAsUser',
+            warren_dot_api_dot_warren__pb2.ExecInput.SerializeToString,
+            warren_dot_api_dot_warren__pb2.ExecOutput.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def FillVolume(request_iterator,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.stream_stream(
+            request_iterator,
+            target,
+            '/warren.v1.Control/FillVolume',
             warren_dot_api_dot_warren__pb2.ExecInput.SerializeToString,
             warren_dot_api_dot_warren__pb2.ExecOutput.FromString,
             options,

@@ -169,6 +169,8 @@ class ControlStub:
     it rejects an unknown method.
     """
     ExecStreamAsUser: _grpc.StreamStreamMultiCallable[_warren_pb2.ExecInput, _warren_pb2.ExecOutput]
+    FillVolume: _grpc.StreamStreamMultiCallable[_warren_pb2.ExecInput, _warren_pb2.ExecOutput]
+    """Like Copy, but only gives an empty, unused volume its first contents. Deployers may call it."""
     Copy: _grpc.StreamStreamMultiCallable[_warren_pb2.ExecInput, _warren_pb2.ExecOutput]
     StopTask: _grpc.UnaryUnaryMultiCallable[_warren_pb2.StopTaskRequest, _warren_pb2.StopTaskResponse]
     Backup: _grpc.UnaryStreamMultiCallable[_warren_pb2.BackupRequest, _warren_pb2.BackupPart]
@@ -318,6 +320,8 @@ class ControlAsyncStub(ControlStub):
     it rejects an unknown method.
     """
     ExecStreamAsUser: _aio.StreamStreamMultiCallable[_warren_pb2.ExecInput, _warren_pb2.ExecOutput]  # type: ignore[assignment]
+    FillVolume: _aio.StreamStreamMultiCallable[_warren_pb2.ExecInput, _warren_pb2.ExecOutput]  # type: ignore[assignment]
+    """Like Copy, but only gives an empty, unused volume its first contents. Deployers may call it."""
     Copy: _aio.StreamStreamMultiCallable[_warren_pb2.ExecInput, _warren_pb2.ExecOutput]  # type: ignore[assignment]
     StopTask: _aio.UnaryUnaryMultiCallable[_warren_pb2.StopTaskRequest, _warren_pb2.StopTaskResponse]  # type: ignore[assignment]
     Backup: _aio.UnaryStreamMultiCallable[_warren_pb2.BackupRequest, _warren_pb2.BackupPart]  # type: ignore[assignment]
@@ -1178,6 +1182,14 @@ class ControlServicer(metaclass=_abc_1.ABCMeta):
         request_iterator: _MaybeAsyncIterator[_warren_pb2.ExecInput],
         context: _ServicerContext,
     ) -> _typing.Union[_abc.Iterator[_warren_pb2.ExecOutput], _abc.AsyncIterator[_warren_pb2.ExecOutput]]: ...
+
+    @_abc_1.abstractmethod
+    def FillVolume(
+        self,
+        request_iterator: _MaybeAsyncIterator[_warren_pb2.ExecInput],
+        context: _ServicerContext,
+    ) -> _typing.Union[_abc.Iterator[_warren_pb2.ExecOutput], _abc.AsyncIterator[_warren_pb2.ExecOutput]]:
+        """Like Copy, but only gives an empty, unused volume its first contents. Deployers may call it."""
 
     @_abc_1.abstractmethod
     def Copy(

@@ -69,6 +69,7 @@ from warren.manager.workers.sessions import Sessions
 SHARED_HANDLERS = {
     "ExecStreamAsUser": "ExecStream",
     "Copy": "ExecStream",
+    "FillVolume": "ExecStream",
     "UploadBlob": "ExecStream",
 }
 """The RPC methods that are served by the handler of another method."""

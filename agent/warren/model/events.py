@@ -70,6 +70,8 @@ class EventKind(Enum):
     FILE_IMPORTED = "file_imported"
     FILE_IMPORT_FAILING = "file_import_failing"
     EXPORT_WITHDRAWN = "export_withdrawn"
+    WEBHOOK_FAILING = "webhook_failing"
+    WEBHOOK_RECOVERED = "webhook_recovered"
     CUSTOM_RESOURCE_CREATED = "custom_resource_created"
     CUSTOM_RESOURCE_CHANGED = "custom_resource_changed"
     CUSTOM_RESOURCE_REMOVING = "custom_resource_removing"

@@ -184,6 +184,7 @@ EXCLUDED_METHODS: Mapping[str, str] = {
     "ExecAsUser": "/tasks/{task}/exec calls it if the request has a user",
     "ExecStreamAsUser": "it streams in both directions",
     "Copy": "it streams in both directions",
+    "FillVolume": "it streams in both directions",
     "UploadBlob": "it streams in both directions",
     "PushImage": "it needs UploadBlob; `warren image push` calls both",
     "ReadAudit": "each manager has it in a file for log collectors; `warren audit` reads it",

@@ -38,6 +38,7 @@ from warren.state.apply import (
     tasks,
     volume_moves,
     volumes,
+    webhooks,
 )
 from warren.state.cluster import ClusterState
 from warren.state.rejections import Rejection, existing
@@ -170,6 +171,8 @@ def _apply(state: ClusterState, command: c.Command) -> ClusterState:  # noqa: C9
             return imports.remove(state, command)
         case c.PutAdmissionPolicy():
             return admission.put(state, command)
+        case c.SetWebhookProblem():
+            return webhooks.set_problem(state, command)
         case c.RemoveAdmissionPolicy():
             return admission.remove(state, command)
         case c.PutRanking():

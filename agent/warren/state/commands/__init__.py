@@ -116,6 +116,7 @@ from warren.state.commands.volumes import ForgetVolume as ForgetVolume
 from warren.state.commands.volumes import PutVolume as PutVolume
 from warren.state.commands.volumes import ReleaseVolume as ReleaseVolume
 from warren.state.commands.volumes import RemoveVolume as RemoveVolume
+from warren.state.commands.webhooks import SetWebhookProblem as SetWebhookProblem
 from warren.state.outcomes import Applied as Applied
 from warren.state.outcomes import Outcome as Outcome
 from warren.state.outcomes import Rejected as Rejected
@@ -242,6 +243,7 @@ Command = (
     | RemoveImport
     | PutAdmissionPolicy
     | RemoveAdmissionPolicy
+    | SetWebhookProblem
     | PutCustomResourceDefinition
     | RemoveCustomResourceDefinition
     | PutCustomResource
