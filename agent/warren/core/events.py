@@ -8,7 +8,7 @@ events.
 from collections.abc import Iterator
 from datetime import datetime
 
-from warren.core import names, redaction
+from warren.core import names, rankings, redaction
 from warren.core.autoscaling import events as autoscale_events
 from warren.core.certificates import views as certificate_views
 from warren.core.custom_resources import events as custom_resource_events
@@ -51,6 +51,7 @@ def derive(before: ClusterState, after: ClusterState, now: datetime) -> tuple[Ev
         *_edge_events(before, after, now),
         *_volume_events(before, after, now),
         *_image_events(before, after, now),
+        *rankings.events(before, after, now),
         *_task_events(before, after, now),
         *federation_events.derive(before, after, now),
         *custom_resource_events.derive(before, after, now),
@@ -314,7 +315,8 @@ def _task_changes(
         yield EventKind.TASK_ASSIGNED, "was assigned", now
     entered = was is None or was.state is not status.state
     change = status.message and (entered or (was is not None and was.message != status.message))
-    if status.state is TaskState.PENDING and change:
+    is_repeat = was is not None and rankings.is_same_reason(was.message, status.message)
+    if status.state is TaskState.PENDING and change and not is_repeat:
         yield EventKind.TASK_PENDING, f"is pending: {status.message}", now
     if status.state is TaskState.RUNNING and entered:
         yield EventKind.TASK_RUNNING, _running_message(status.address), status.since

@@ -84,6 +84,14 @@ def events(before: ClusterState, after: ClusterState, now: datetime) -> Iterator
         yield Event(index=after.index, at=now, kind=kind, message=f"ranking {name} {what}")
 
 
+def is_same_reason(one: str, other: str) -> bool:
+    """Returns whether both messages of a pending task blame a ranking's exclusions.
+
+    Their details come from the ranking's writer, and may change every second.
+    """
+    return ranking_filters.EXCLUDED_BY in one and ranking_filters.EXCLUDED_BY in other
+
+
 def _warnings(state: ClusterState, ranking: Ranking) -> Iterator[str]:
     spec = ranking.spec
     listed = {*spec.scores, *spec.exclude}

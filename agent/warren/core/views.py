@@ -11,7 +11,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 
-from warren.core import drain_status, names, redaction
+from warren.core import drain_status, names, rankings, redaction
 from warren.core.jobs import views as job_views
 from warren.core.placement import device_filters, eligibility, slots
 from warren.core.plans import imports as import_plans
@@ -134,6 +134,7 @@ def service_status(
             *service_mesh.status_warnings(state, service.spec),
             *import_plans.status_warnings(state, service.spec),
             *_autoscale_warnings(service),
+            *rankings.service_warnings(state, service.spec),
             *_global_warnings(state, service, desired, _sort_tasks(held)),
         ),
     )

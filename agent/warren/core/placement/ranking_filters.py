@@ -13,6 +13,7 @@ from warren.model.nodes import Node
 from warren.model.services import TaskTemplate
 from warren.state.cluster import ClusterState
 
+EXCLUDED_BY = "excluded by ranking"
 _REASONS_SHOWN = 3
 _NO_SCORES: Mapping[str, float] = {}
 
@@ -38,7 +39,7 @@ class NotExcluded:
         if len(reasons) > _REASONS_SHOWN:
             reasons[_REASONS_SHOWN:] = ["and other reasons"]
         why = f" ({'; '.join(reasons)})" if reasons else ""
-        what = f"excluded by ranking {self.ranking}{why}"
+        what = f"{EXCLUDED_BY} {self.ranking}{why}"
         return format_rejections(
             count, total, f"every node is {what}", (f"is {what}", f"are {what}")
         )

@@ -8,10 +8,11 @@ from functools import partial
 from typing import Any
 
 from warren.api import convert, warren_pb2
-from warren.core import redaction, views
+from warren.core import rankings, redaction, views
 from warren.core import routes as route_views
 from warren.core.plans import dependencies, service_mesh, services
 from warren.core.plans import imports as import_plans
+from warren.core.plans import rankings as ranking_plans
 from warren.core.rollouts import starts
 from warren.core.specs import (
     assumptions,
@@ -251,6 +252,8 @@ class ServicesApi:
             warnings += service_mesh.warnings(after, edit.after.name, edit.before)
         if edit.needed:
             plan += import_plans.service_lines(after or state, edit.before, edit.after)
+            plan += ranking_plans.service_lines(state, edit.after, self._context.now())
+        warnings += rankings.service_warnings(state, edit.after)
         if edit.needed and edit.after.routes and state.peerings:
             after = after or apply(state.fork(), applied.change)[0]
         warnings += route_views.service_warnings(after or state, edit.after)
