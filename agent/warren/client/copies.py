@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING
 from warren.api import convert, warren_pb2
 from warren.client.commands import RunningCommand
 from warren.copying import accounts, archives, packing, roots, unpacking
+from warren.model.accesses import DEPLOYER_VERSION
 from warren.model.copies import NOT_EMPTY, ChangeKind, CopyOrder, FileChange
 from warren.model.errors import InvalidInput
 from warren.model.services import ServiceSpec
@@ -161,7 +162,8 @@ def _start(client: "Client", remote: Remote, order: CopyOrder) -> RunningCommand
         planned=map(convert.to_message, remote.planned),
     )
     start = warren_pb2.ExecStart(task=remote.task, input=order.unpack, copy=copy)
-    return client.open_stream("Copy", start)
+    is_fill = order.fill and client.get_cluster().commands_version >= DEPLOYER_VERSION
+    return client.open_stream("FillVolume" if is_fill else "Copy", start)
 
 
 def _absolute(path: str) -> str:

@@ -54,6 +54,7 @@ def derive(before: ClusterState, after: ClusterState, now: datetime) -> tuple[Ev
         *rankings.events(before, after, now),
         *_task_events(before, after, now),
         *federation_events.derive(before, after, now),
+        *_webhook_events(before, after, now),
         *custom_resource_events.derive(before, after, now),
     )
 
@@ -107,6 +108,18 @@ def _certificate_events(
         old = before.certificates.get(name)
         for kind, message in certificate_views.events(old, new, now) if new is not None else ():
             yield Event(index=after.index, at=now, kind=kind, message=message)
+
+
+def _webhook_events(before: ClusterState, after: ClusterState, now: datetime) -> Iterator[Event]:
+    for name in sorted(maps.changed_keys(before.admission_policies, after.admission_policies)):
+        old, new = before.admission_policies.get(name), after.admission_policies.get(name)
+        if new is None or bool(new.webhook_problem) == bool(old and old.webhook_problem):
+            continue
+        kind, text = EventKind.WEBHOOK_RECOVERED, "the webhook no longer fails"
+        if new.webhook_problem:
+            kind, text = EventKind.WEBHOOK_FAILING, f"the webhook failed: {new.webhook_problem}"
+        message = f"admission policy {name}: {text}"
+        yield Event(index=after.index, at=now, kind=kind, message=message)
 
 
 def _edge_events(before: ClusterState, after: ClusterState, now: datetime) -> Iterator[Event]:

@@ -16,6 +16,7 @@ import grpc
 
 from warren.api import convert, status, warren_pb2
 from warren.api.methods import DEPLOYER
+from warren.core import permissions
 from warren.core.placement import volume_nodes
 from warren.manager.api import writes
 from warren.manager.api.tasks import exec_target, exec_timeout, running_container
@@ -60,8 +61,7 @@ class StreamRelays:
         """Serves the client's end of a stream."""
         start = await _read_start(requests)
         if DEPLOYER in caller.roles and not start.HasField("upload"):
-            # Several methods share this handler, so the method table alone does not prevent it.
-            raise PermissionDenied(f"{caller.name} is a deployer, and cannot exec or copy")
+            await self._require_fill(start.copy, caller)
         if start.HasField("upload"):
             session = self._prepare_upload(start)
         elif start.copy.volume:
@@ -110,6 +110,12 @@ class StreamRelays:
                 response.exit_code = output.exit_code
         response.stdout, response.stderr = bytes(stdout), bytes(stderr)
         return response
+
+    async def _require_fill(self, copy: warren_pb2.CopyStart, caller: ApiCaller) -> None:
+        """Limits a deployer, whose methods share their handler with those for exec and copy."""
+        if not (copy.volume and copy.order.fill and copy.order.unpack):
+            raise PermissionDenied(f"{caller.name} is a deployer, and cannot exec or copy")
+        permissions.require_fillable(await self._context.store.barrier(), copy.volume, caller.name)
 
     async def _prepare_task(self, start: warren_pb2.ExecStart, caller: ApiCaller) -> Session:
         task, container = running_container(await self._context.store.barrier(), start.task)
