@@ -21,9 +21,17 @@ from warren.state import mounts, provenances, references
 from warren.state.cluster import ClusterState
 
 DEPLOYER_KINDS = frozenset(
-    {"service", "route", "import", "secret", "config", "volume", "custom-resource"}
+    {
+        ObjectKind.SERVICE,
+        ObjectKind.ROUTE,
+        ObjectKind.IMPORT,
+        ObjectKind.SECRET,
+        ObjectKind.CONFIG,
+        ObjectKind.VOLUME,
+        ObjectKind.CUSTOM_RESOURCE,
+    }
 )
-"""The values of the `ObjectKind`s that a deployer may change."""
+"""The kinds of declared objects that a deployer may change."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -46,7 +54,7 @@ def check_deployer(state: ClusterState, command: c.Command, user: str) -> None:
     commands = list(_flatten(command))
     keys = [key for each in commands for key in changed_keys(state, each)]
     for key in keys:
-        if key.kind.value not in DEPLOYER_KINDS:
+        if key.kind not in DEPLOYER_KINDS:
             node = state.nodes.get(key.name) if key.kind is ObjectKind.NODE else None
             what = f"node {node.spec.name}" if node is not None else str(key)
             what = "the cluster" if key.kind is ObjectKind.CLUSTER else what
@@ -89,6 +97,8 @@ def changed_keys(state: ClusterState, command: c.Command) -> tuple[ObjectKey, ..
             kind, name = ObjectKind.VOLUME, command.name
         case c.BeginVolumeMove():
             return tuple(ObjectKey(kind=ObjectKind.VOLUME, name=each) for each in command.copy_ids)
+        case c.RemoveCustomResourceDefinition():
+            kind, name = ObjectKind.CUSTOM_RESOURCE_DEFINITION, command.name
         case c.RemoveAdmissionPolicy():
             kind, name = ObjectKind.ADMISSION_POLICY, command.name
         case _:
