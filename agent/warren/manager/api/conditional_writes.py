@@ -18,7 +18,7 @@ from warren.manager.api.writes import WriteIntent, WriteOptions
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext, cluster_of
 from warren.manager.rpc.router import RpcHandler
-from warren.model.declarations import Ownership
+from warren.model.declarations import Ownership, name_of
 from warren.model.errors import AlreadyExists, FailedPrecondition, InvalidInput
 from warren.model.provenance import ObjectKey, ObjectKind, Provenance
 from warren.state import provenances, versions
@@ -59,7 +59,8 @@ class ConditionalWritesApi:
     def _guard(self, request: warren_pb2.ConditionalWriteRequest, write: Any) -> "_Guard":
         """Returns the request's conditions, or raises an error if they cannot be met."""
         is_removal = request.method.startswith("Delete")
-        key = _key_of(KINDS[request.method], write if is_removal else write.spec)
+        name = name_of(write if is_removal else write.spec)
+        key = ObjectKey(kind=KINDS[request.method], name=name)
         ownership = Ownership(owner=request.owner, take_over=request.take_over)
         declarations.check(ownership, (key,))
         if request.create_only and is_removal:
@@ -75,11 +76,6 @@ class ConditionalWritesApi:
             create_only=request.create_only,
             is_removal=is_removal,
         )
-
-
-def _key_of(kind: ObjectKind, named: Any) -> ObjectKey:
-    within = f"{named.kind}/" if "kind" in named.DESCRIPTOR.fields_by_name else ""
-    return ObjectKey(kind=kind, name=within + named.name)
 
 
 @dataclass(slots=True, kw_only=True)

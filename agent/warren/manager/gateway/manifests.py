@@ -14,6 +14,7 @@ from warren.api import convert
 from warren.manager.gateway import serialization
 from warren.manager.gateway.endpoints import ENDPOINTS, RestEndpoint
 from warren.model import containers, manifest
+from warren.model.admission import AdmissionPolicyView
 from warren.model.errors import InvalidInput
 from warren.model.route_views import RouteView
 from warren.model.services import ServiceMode, ServiceSpec
@@ -39,6 +40,8 @@ def of_view(message: Message) -> dict[str, Any]:
             return {**_written(view.spec), **_content(view.versions[-1].data)}
         case VolumeView():
             return _written(view.volume.spec)
+        case AdmissionPolicyView():
+            return _written(view.policy.spec)
         case NodeView():
             return _written(view.node.spec)
         case RouteView() if not view.spec.name:

@@ -81,6 +81,7 @@ class RestHandlers:
         )
         message = await self._convert(body, lambda: _message(endpoint, request, body, known))
         required = conditions.read(endpoint, request, message)
+        is_manifest = manifests.put_of(endpoint) and requests.flag(request, manifests.PARAMETER)
         response_type = message_factory.GetMessageClass(schema.output_type)
         if not schema.server_streaming:
             timeout = LONG_TIMEOUTS.get(endpoint.method, TIMEOUT)
@@ -96,7 +97,6 @@ class RestHandlers:
                 response = response_type.FromString(found)
                 items = getattr(response, schema.output_type.fields[0].name)
                 return json_response(await lists.page_of(items, query, serialization.to_plain))
-            is_manifest = manifests.put_of(endpoint) and requests.flag(request, manifests.PARAMETER)
             write = manifests.of_view if is_manifest else serialization.to_plain
             return json_response(
                 await self._convert(found, lambda: write(response_type.FromString(found)))
