@@ -15,6 +15,9 @@ action_groups:
     - warren_config
     - warren_config_info
     - warren_copy
+    - warren_custom_resource
+    - warren_custom_resource_definition
+    - warren_custom_resource_info
     - warren_exec
     - warren_lease
     - warren_identity_ca

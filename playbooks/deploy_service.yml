@@ -13,6 +13,8 @@
 #   routes               standalone routes, with the options of warren.core.warren_route
 #   imports              services of peered clusters, with the options of warren.core.warren_import
 #   admission_policies   admission policies, with the options of warren.core.warren_admission_policy
+#   custom_resource_definitions  kinds, with the options of warren.core.warren_custom_resource_definition
+#   custom_resources     objects of such kinds, each with kind, name and spec
 #   compose              Compose files of one application; resources that they no longer define are removed
 #   without_docker_socket  leave out the services in `compose` that only watch Docker, and run the others without
 #                        its socket (default: false)
@@ -43,7 +45,8 @@
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
     deploy_answers: >-
       {{ lookup('warren.core.answers', service={}, services=[], routes=[], imports=[], compose=[],
-                admission_policies=[], deploy_src=[], without_docker_socket=false,
+                admission_policies=[], custom_resource_definitions=[], custom_resources=[],
+                deploy_src=[], without_docker_socket=false,
                 deploy_prune=false, deploy_prune_keys=false, deploy_forget_keys=false,
                 deploy_build_force=false, deploy_build_pull=false,
                 deploy_update={}, deploy_wait=true, deploy_wait_timeout=300) }}
@@ -64,6 +67,8 @@
             routes: "{{ deploy_answers.routes }}"
             imports: "{{ deploy_answers.imports }}"
             admission_policies: "{{ deploy_answers.admission_policies }}"
+            custom_resource_definitions: "{{ deploy_answers.custom_resource_definitions }}"
+            custom_resources: "{{ deploy_answers.custom_resources }}"
             compose: "{{ deploy_answers.compose }}"
             without_docker_socket: "{{ deploy_answers.without_docker_socket }}"
             owner: "{{ deploy_owner | default(omit, true) }}"

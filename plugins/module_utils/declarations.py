@@ -47,6 +47,8 @@ SECTIONS = (
     "certificates",
     "registries",
     "admission_policies",
+    "custom_resource_definitions",
+    "custom_resources",
     "nodes",
     "cluster",
 )
@@ -148,6 +150,7 @@ def results_of(
         "objects": [_object(each) for each in others],
         "pruned": [
             {"object": str(each.key), "removed": not each.stays, "stays": each.stays}
+            | ({"removed": False, "removing": True} if each.removing else {})
             for each in pruned
         ],
         "undeclared_keys": [
@@ -167,7 +170,7 @@ def results_of(
         "diff": [
             *(result.pop("diff") for result in (*found, *route_results, *imported)),
             *(_diff(each) for each in others),
-            *(_removal(each) for each in pruned if not each.stays),
+            *(_removal(module, each) for each in pruned if not each.stays),
             *(_adoption(what, before, owner) for what, before in adopted.items()),
         ],
     }
@@ -175,6 +178,8 @@ def results_of(
 
 def _pruned_line(module: WarrenModule, each: PrunedObject) -> str:
     verb = "would be removed" if module.check_mode else "removed"
+    if each.removing:
+        verb = ends.deletion_start(dry_run=module.check_mode)
     outcome = f"kept: {each.stays}" if each.stays else verb
     return "; ".join((f"{each.key}: not declared, {outcome}", *each.plan))
 
@@ -254,11 +259,12 @@ def _diff(each: Outcome) -> dict[str, str]:
     return {"before_header": str(each), "after_header": str(each), **diff}
 
 
-def _removal(each: PrunedObject) -> dict[str, str]:
+def _removal(module: WarrenModule, each: PrunedObject) -> dict[str, str]:
     what = str(each.key)
     before = f"name: {each.key.name}\n"
     diff = {"before_header": what, "after_header": what, "before": before, "after": ""}
-    return {**diff, "prepared": "".join(f"{line}\n" for line in each.plan)} if each.plan else diff
+    lines = [_pruned_line(module, each)] if each.removing else each.plan
+    return {**diff, "prepared": "".join(f"{line}\n" for line in lines)} if lines else diff
 
 
 def _adoption(what: str, before: str, after: str) -> dict[str, str]:

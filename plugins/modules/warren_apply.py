@@ -63,6 +63,20 @@ options:
       - The other changes of the same task must already pass them.
     type: raw
     version_added: 0.2.0
+  custom_resource_definitions:
+    description:
+      - Custom resource definitions, as a list or a dictionary by name. The keys are the options of
+        M(warren.core.warren_custom_resource_definition).
+    type: raw
+    version_added: 0.2.0
+  custom_resources:
+    description:
+      - Custom resources, as a list or a dictionary by C(KIND/NAME). The keys are C(kind), C(name)
+        and C(spec). They are validated against the definitions of the same task.
+      - The module does not wait for their controllers. Pruning an object of a controlled kind only
+        starts its deletion, and RV(pruned) then has C(removing).
+    type: raw
+    version_added: 0.2.0
   imports:
     description:
       - Services that are imported from peered clusters, as a list or a dictionary by name. The keys
@@ -348,6 +362,8 @@ def main() -> None:
             "certificates": {"type": "raw"},
             "registries": {"type": "raw"},
             "admission_policies": {"type": "raw"},
+            "custom_resource_definitions": {"type": "raw"},
+            "custom_resources": {"type": "raw"},
             "nodes": {"type": "raw"},
             "cluster": {"type": "dict"},
             "owner": {"type": "str"},

@@ -12,7 +12,7 @@ import re
 from typing import Any
 
 import yaml
-from ansible_collections.warren.core.plugins.plugin_utils.typed import MISREAD, TEXT
+from ansible_collections.warren.core.plugins.plugin_utils.typed import DATA, MISREAD, TEXT
 
 _COMMENTS = r"\s*(?:#.*\n\s*)*"
 _YAML_LIST = re.compile(r"\s*(?:\[|-\s)")
@@ -84,15 +84,16 @@ def _load(text: str, *, verbatim: bool) -> Any:
     return loader.construct_document(root)
 
 
-def _keep_text(node: yaml.Node, *, verbatim: bool) -> None:
+def _keep_text(node: yaml.Node, text_keys: tuple[str, ...] = TEXT, *, verbatim: bool) -> None:
     """Tags scalars as strings by the rules that `typed.py` applies to the arguments of a task."""
     if isinstance(node, yaml.SequenceNode):
         for element in node.value:
-            _keep_text(element, verbatim=verbatim)
+            _keep_text(element, text_keys, verbatim=verbatim)
     elif isinstance(node, yaml.MappingNode):
         for key, value in node.value:
             _keep_text(key, verbatim=key.tag != f"{_TAG}merge")
-            holds_text = key.value in TEXT and value.tag != f"{_TAG}null"
-            _keep_text(value, verbatim=verbatim or holds_text)
+            holds_text = key.value in text_keys and value.tag != f"{_TAG}null"
+            inner_keys = () if key.value in DATA else text_keys
+            _keep_text(value, inner_keys, verbatim=verbatim or holds_text)
     elif verbatim or MISREAD.fullmatch(node.value):
         node.tag = f"{_TAG}str"

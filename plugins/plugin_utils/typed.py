@@ -29,23 +29,34 @@ strings.
 """
 TEXT = ("env", "labels", "user", "command", "args")
 """The service keys whose values are strings, so that `1.10` is not parsed as 1.1."""
+DATA = ("spec", "schema", "status")
+"""The keys that hold the data of a custom resource, in which `env` is a key like any other."""
 
 
 def as_typed(arguments: dict[str, Any]) -> dict[str, Any]:
     """Returns the task arguments with misparsed numbers replaced by their source text."""
-    return _typed(arguments, cache(_lines), wants_text=False)
+    return _typed(arguments, cache(_lines), TEXT, wants_text=False)
 
 
-def _typed(value: Any, lines: Callable[[str], tuple[str, ...]], *, wants_text: bool) -> Any:
+def _typed(
+    value: Any,
+    lines: Callable[[str], tuple[str, ...]],
+    text_keys: tuple[str, ...],
+    *,
+    wants_text: bool,
+) -> Any:
     if isinstance(value, dict):
         return {
-            _typed(key, lines, wants_text=True): _typed(
-                item, lines, wants_text=wants_text or key in TEXT
+            _typed(key, lines, (), wants_text=True): _typed(
+                item,
+                lines,
+                () if key in DATA else text_keys,
+                wants_text=wants_text or key in text_keys,
             )
             for key, item in value.items()
         }
     if isinstance(value, list):
-        return [_typed(item, lines, wants_text=wants_text) for item in value]
+        return [_typed(item, lines, text_keys, wants_text=wants_text) for item in value]
     if isinstance(value, bool) or not isinstance(value, int | float | date):
         return value
     text = _source(value, lines)

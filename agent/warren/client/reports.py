@@ -441,8 +441,14 @@ def log_line(line: LogLine, task: str) -> dict[str, Any]:
 
 
 def event(value: Event) -> dict[str, Any]:
-    """Returns an event, omitting the service, task and node if they are empty."""
-    subjects = {"service": value.service, "task": value.task, "node": value.node}
+    """Returns an event, omitting the subjects that it does not have."""
+    subjects = {
+        "service": value.service,
+        "task": value.task,
+        "node": value.node,
+        "resource_kind": value.resource_kind,
+        "resource_name": value.resource_name,
+    }
     return {
         "at": time_text(value.at),
         "kind": value.kind.value,

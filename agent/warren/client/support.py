@@ -19,7 +19,14 @@ from typing import Any
 
 import warren
 from warren import config
-from warren.client import daemon_pages, import_reports, peering_reports, redaction, reports
+from warren.client import (
+    custom_resource_reports,
+    daemon_pages,
+    import_reports,
+    peering_reports,
+    redaction,
+    reports,
+)
 from warren.client.client import Client
 from warren.model.errors import AlreadyExists, FailedPrecondition, WarrenError
 
@@ -155,6 +162,22 @@ PARTS = (
         make=lambda source: list(
             map(import_reports.report, source.client.list_imports(stale=True))
         ),
+    ),
+    Part(
+        name="cluster/custom-resource-definitions.json",
+        about="custom resource definitions",
+        make=lambda source: [
+            custom_resource_reports.definition(view)
+            for view in source.client.list_custom_resource_definitions(stale=True)
+        ],
+    ),
+    Part(
+        name="cluster/custom-resources.json",
+        about="names and states of custom resources, without their specs and data",
+        make=lambda source: [
+            custom_resource_reports.without_data(each)
+            for each in source.client.list_custom_resources(stale=True)
+        ],
     ),
     Part(
         name="cluster/secrets.json",

@@ -63,6 +63,14 @@ def typed_float(text: str) -> float:
     return typed.TypedFloat(float(text), text)
 
 
+def is_exact(text: str, number: float) -> bool:
+    """Returns whether the float that was parsed from `text` is written back as the same number."""
+    try:
+        return Decimal(text.replace("_", "")) == Decimal(repr(float(number)))
+    except InvalidOperation:
+        return False
+
+
 def differences(before: str, after: str, path: str) -> Iterator[tuple[str, str, str]]:
     """Yields the path and both values, as JSON, of each difference. An absent value is empty."""
     return _differences(decode(before), decode(after), path)
@@ -104,6 +112,8 @@ class _Converter:
         if value is None or isinstance(value, str | bool):
             return value
         if isinstance(value, int | float):
+            if (text := typed.text_of(value)) and typed.is_misread(text):
+                return text  # Nobody means 420 by 0644, or 1342 by 22:22.
             if problem := _number_problem(value):
                 raise self._error(f"{brief(value)} {problem}; put it in quotes", steps)
             return value
@@ -142,17 +152,15 @@ class _Converter:
 
 def _number_problem(value: float) -> str:
     text = typed.text_of(value)
-    if text is not None and typed.is_misread(text):
-        return f"is {value + 0} in YAML"
     if isinstance(value, int):
         return "" if _INTEGERS.start <= value < _INTEGERS.stop else "does not fit in 64 bits"
     if not math.isfinite(value):
         return "is not a finite number"
-    try:
-        is_exact = text is None or Decimal(text.replace("_", "")) == Decimal(repr(float(value)))
-    except InvalidOperation:
-        is_exact = False
-    return "" if is_exact else "has more digits than a 64-bit float can hold"
+    return (
+        ""
+        if text is None or is_exact(text, value)
+        else "has more digits than a 64-bit float can hold"
+    )
 
 
 def _differences(before: Any, after: Any, path: str) -> Iterator[tuple[str, str, str]]:

@@ -6,13 +6,15 @@ which fields are strings.
 """
 
 import codecs
+import json
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from difflib import get_close_matches
 from typing import Any
 
 import yaml
 
-from warren.model import manifest, yaml_errors
+from warren.model import json_objects, manifest, yaml_errors
 from warren.model.declarations import SECTIONS
 from warren.model.errors import InvalidInput
 from warren.model.typed import TypedFloat, TypedInt
@@ -42,21 +44,35 @@ def sections_in(data: bytes, path: str) -> dict[str, list[Any]]:
 
     A manifest without a section is a service. Other keys are playbook variables and are ignored.
     """
+    found: dict[str, list[Any]] = {}
+    for document in filter(None, _documents(decode(data, path), path)):
+        for section, manifests in _sections_of(document):
+            found.setdefault(section, []).extend(manifests)
+    return found
+
+
+def document_in(data: bytes, path: str) -> object:
+    """Returns the only document in a YAML or JSON file."""
     text = decode(data, path)
+    with suppress(ValueError, RecursionError):  # YAML would read JSON's 1e5 as a string.
+        if isinstance(found := json.loads(text, parse_float=json_objects.typed_float), dict):
+            return found
+    documents = [each for each in _documents(text, path) if each is not None]
+    if len(documents) != 1:
+        raise InvalidInput(f"must have one document, but has {len(documents)}", path=path)
+    return documents[0]
+
+
+def _documents(text: str, path: str) -> list[Any]:
     try:
         with yaml_errors.explained(text, path):
-            documents = list(yaml.load_all(text, _Loader))
+            return list(yaml.load_all(text, _Loader))
     except _VaultValueError as error:
         message = (
             f"line {error.args[0]} is encrypted with ansible-vault; pass such values in the "
             "options of the warren_apply module"
         )
         raise InvalidInput(message, path=path) from None
-    found: dict[str, list[Any]] = {}
-    for document in filter(None, documents):
-        for section, manifests in _sections_of(document):
-            found.setdefault(section, []).extend(manifests)
-    return found
 
 
 def decode(data: bytes, path: str) -> str:

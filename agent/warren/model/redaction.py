@@ -11,6 +11,7 @@ from warren.model.services import HIDDEN
 from warren.model.views import Change
 
 _SENSITIVE = re.compile(
+    r"^spec($|[.\[])|"  # The spec of a custom resource can hold anything.
     r"(^|\.)(env|args|command|labels|options|\w*headers|cookies|url|http\.path)($|[.\[])"
 )
 

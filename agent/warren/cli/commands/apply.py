@@ -113,6 +113,7 @@ def show_plan(options: Options, applied: "DeclarationApplied", *, redact: bool =
         data += [
             {"removed": str(each.key), "stays": each.stays, "last_change": last}
             | ({"plan": list(each.plan)} if each.plan else {})
+            | ({"removing": True} if each.removing else {})
             for each in applied.pruned
             for last in [declarations.provenance(applied.provenances.get(str(each.key)))]
         ]

@@ -184,6 +184,20 @@ def _import_names() -> list[str]:
         return [view.spec.name for view in client.list_imports()]
 
 
+def _custom_kinds() -> list[str]:
+    from warren.client import connect
+
+    with connect(timeout=1.0) as client:
+        return [view.spec.name for view in client.list_custom_resource_definitions()]
+
+
+def _custom_resource_keys() -> list[str]:
+    from warren.client import connect
+
+    with connect(timeout=1.0) as client:
+        return [each.spec.key for each in client.list_custom_resources()]
+
+
 def _secret_names() -> list[str]:
     from warren.client import connect
 
@@ -223,6 +237,8 @@ _NAMES: dict[str, Callable[[], list[str]]] = {
     "route": _route_names,
     "route_name": _standalone_route_names,
     "import_name": _import_names,
+    "custom_kind": _custom_kinds,
+    "custom_resource": _custom_resource_keys,
     "peering": _peering_names,
     "from_peering": _peering_names,
     "export_to": _peering_names,

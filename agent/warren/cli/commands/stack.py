@@ -118,6 +118,7 @@ def rm(options: Options) -> int:
     if options.output != "table":
         data = [
             {"removed": str(each.key), "stays": _retention_reason(each, options)}
+            | ({"removing": True} if each.removing else {})
             for each in removed
         ]
         return common.show_data(options, data)
@@ -134,6 +135,10 @@ def _retention_reason(each: "PrunedObject", options: Options) -> str:
 
 
 def _line(each: "PrunedObject", options: Options) -> str:
+    from warren.client import declarations
+
+    if each.removing:
+        return declarations.pruned_line(each, dry_run=options.dry_run)
     if each.stays:
         return f"{each.key}: retained: {_retention_reason(each, options)}"
     if each.later and not options.dry_run:

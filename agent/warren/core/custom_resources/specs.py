@@ -4,7 +4,7 @@ Error paths start with the kind for a definition (`database.schema.type`), and w
 object (`database/orders.spec.engine`).
 """
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace
 
 from warren.core.custom_resources import schemas, validators
@@ -12,6 +12,7 @@ from warren.core.specs import merging
 from warren.model import json_objects, manifest
 from warren.model.custom_resources import (
     MESSAGE_MAX,
+    CustomResource,
     CustomResourceDefinition,
     CustomResourceDefinitionSpec,
     CustomResourceSpec,
@@ -74,6 +75,14 @@ def definition_of(state: ClusterState, kind: str) -> CustomResourceDefinition:
         else ""
     )
     raise NotFound(f"there is no custom resource definition {kind[:100]}{hint}")
+
+
+def resources_of(state: ClusterState, kind: str) -> Mapping[str, CustomResource]:
+    """Returns the objects of a kind by key, or all if `kind` is empty. Raises NotFound."""
+    if not kind:
+        return state.custom_resources
+    definition_of(state, kind)
+    return state.custom_resources_of(kind)
 
 
 def validate(spec: CustomResourceSpec, definition: CustomResourceDefinitionSpec) -> None:

@@ -130,7 +130,7 @@ class CustomResourcesApi:
         self, request: warren_pb2.ListCustomResourcesRequest, caller: ApiCaller
     ) -> warren_pb2.ListCustomResourcesResponse:
         state = await self._context.read(stale=request.stale)
-        found = _of_kind(state, request.kind) if request.kind else state.custom_resources
+        found = specs.resources_of(state, request.kind)
         keys, token = pages.select(
             found,
             min(request.page_size or PAGE_SIZE_MAX, PAGE_SIZE_MAX),
@@ -177,7 +177,8 @@ class CustomResourcesApi:
         sent, is_first = self._sent.get(kind, {}).get(request.after), True
         while True:
             count, state = store.changes.count, store.state
-            current = _of_kind(state, kind)
+            specs.definition_of(state, kind)
+            current = state.custom_resources_of(kind)
             if request.name:
                 key = key_of(kind, request.name)
                 current = {key: current[key]} if key in current else {}
@@ -208,11 +209,6 @@ class CustomResourcesApi:
             if len(known) > CURSORS_PER_KIND:
                 del known[next(iter(known))]
         return cursor
-
-
-def _of_kind(state: ClusterState, kind: str) -> Resources:
-    specs.definition_of(state, kind)
-    return state.custom_resources_of(kind)
 
 
 def _differences(before: Resources, after: Resources) -> tuple[list[str], list[CustomResource]]:

@@ -15,7 +15,7 @@ from typing import Any
 from starlette.exceptions import HTTPException
 from starlette.requests import ClientDisconnect, Request
 
-from warren.model import units
+from warren.model import json_objects, units
 from warren.model.errors import InvalidInput
 
 
@@ -138,7 +138,8 @@ def _float(text: str) -> float:
     _require_short_number(text)
     if not math.isfinite(number := float(text)):
         raise ValueError(f"{text} is not a finite number")
-    return number
+    # The text lets a custom resource refuse a number that would be stored with other digits.
+    return number if json_objects.is_exact(text, number) else json_objects.typed_float(text)
 
 
 def _require_short_number(text: str) -> None:

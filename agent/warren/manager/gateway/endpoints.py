@@ -47,7 +47,10 @@ class RestEndpoint:
         hidden = ("name", "spec", "fields", "value", "foresee", "foreseen") if self.noun else ()
         # REST lists have their own parameters for these.
         paging = ("summary", "page_size", "page_token") if self.is_list else ()
-        left = (*hidden, *paging, *self.path_fields())
+        # A status is the request's body, and a REST client cannot take a lease.
+        is_controller = self.method in ("SetCustomResourceStatus", "FinishCustomResourceDeletion")
+        controller = ("status", "lease") if is_controller else ()
+        left = (*hidden, *paging, *controller, *self.path_fields())
         return tuple(field for field in self.schema.fields if field.name not in left)
 
     @property
@@ -80,6 +83,24 @@ def _resource_endpoints(noun: str) -> Iterator[RestEndpoint]:
     yield RestEndpoint(verb="DELETE", path=one, method=f"Delete{name}")
 
 
+def _custom_resource_endpoints() -> Iterator[RestEndpoint]:
+    for noun, method, one in (
+        ("custom_resource_definition", "CustomResourceDefinition", "{name}"),
+        ("custom_resource", "CustomResource", "{kind}/{name}"),
+    ):
+        every = f"/{noun.replace('_', '-')}s"
+        yield _get(every, f"List{method}s")
+        yield _get(f"{every}/{one}", f"Get{method}")
+        for verb in ("PUT", "PATCH"):
+            yield RestEndpoint(verb=verb, path=f"{every}/{one}", method=f"Apply{method}", noun=noun)
+        yield _delete(f"{every}/{one}", f"Delete{method}")
+    one = "/custom-resources/{kind}/{name}"
+    yield _get("/custom-resources/{kind}", "ListCustomResources")
+    yield _get("/watch/custom-resources/{kind}", "WatchCustomResources")
+    yield RestEndpoint(verb="PUT", path=f"{one}/status", method="SetCustomResourceStatus")
+    yield _post(f"{one}/finish-deletion", "FinishCustomResourceDeletion")
+
+
 def _get(path: str, method: str) -> RestEndpoint:
     return RestEndpoint(verb="GET", path=path, method=method)
 
@@ -104,6 +125,7 @@ def _availability(action: str, availability: str) -> RestEndpoint:
 
 ENDPOINTS: tuple[RestEndpoint, ...] = (
     *(endpoint for noun in RESOURCES for endpoint in _resource_endpoints(noun)),
+    *_custom_resource_endpoints(),
     _get("/rollouts", "ListRollouts"),
     _get("/services/{service}/rollout", "GetRollout"),
     _get("/services/{service}/history", "GetHistory"),

@@ -29,7 +29,18 @@ HEARTBEAT = 15.0
 NAMES_MAX = 200
 """The maximum number of names per kind in a transition. Above it, all count as changed."""
 
-_KINDS = ("services", "secrets", "configs", "volumes", "routes", "leases", "peerings", "imports")
+_KINDS = (
+    "services",
+    "secrets",
+    "configs",
+    "volumes",
+    "routes",
+    "leases",
+    "peerings",
+    "imports",
+    "custom_resource_definitions",
+    "custom_resources",
+)
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -21,14 +21,17 @@ from warren.manager.gateway import (
     manifests,
     schema_inference,
     serialization,
+    streams,
 )
 from warren.manager.gateway.endpoints import CONTROL, ENDPOINTS, PREFIX, RestEndpoint
 from warren.manager.gateway.lists import TaskRow
 from warren.model import declarations, port_forms
 from warren.model.constraints import Pattern, Range
+from warren.model.custom_resources import CustomResourceStatus
 from warren.model.declarations import Ownership
 from warren.model.events import Event
 from warren.model.field_docs import FieldDoc, is_switch
+from warren.model.json_objects import JsonObject
 from warren.model.services import Bytes, Protocol, Secret
 from warren.model.views import ServiceView
 
@@ -40,6 +43,7 @@ _SCALARS: Mapping[object, Schema] = {
     float: {"type": "number"},
     bool: {"type": "boolean"},
     timedelta: {"type": "string", "description": "a duration such as 30s", "examples": ["30s"]},
+    JsonObject: {"type": "object", "description": "any JSON object of at most 64 KiB"},
     Secret: {"type": "string", "writeOnly": True},
     Bytes: {"type": "string", "description": "a size such as 512MiB", "examples": ["512MiB"]},
 }
@@ -128,11 +132,12 @@ def _operation(endpoint: RestEndpoint, schemas: dict[str, Schema]) -> Schema:
         parameters.append(_MANIFEST)
         response = {"anyOf": [response, _manifest_schema(put, schemas)]}
     roles = " or ".join(sorted(endpoint.method_info.callers))
+    is_watch = endpoint.method == "WatchCustomResources"
     operation: Schema = {
         "operationId": _operation_id(endpoint),
         "summary": f"{endpoint.method} (requires the role {roles})",
         "parameters": parameters,
-        "responses": _responses(response),
+        "responses": _responses(response, streams.LINES) if is_watch else _responses(response),
     }
     if endpoint.verb in ("POST", "PUT", "PATCH"):
         body = (
@@ -162,6 +167,8 @@ def _condition_parameters(endpoint: RestEndpoint) -> list[Schema]:
 def _operation_id(endpoint: RestEndpoint) -> str:
     """Returns the operation ID. The verb and path distinguish endpoints that share a method."""
     words = [word for word in endpoint.path.split("/") if word and "{" not in word]
+    if endpoint.path.endswith("{kind}"):
+        words.append("of_kind")
     return "_".join((endpoint.verb.lower(), endpoint.method, *words)).replace("-", "_")
 
 
@@ -178,6 +185,8 @@ def _response_schema(endpoint: RestEndpoint, message: Any, schemas: dict[str, Sc
         schemas["ShortService"] = schema_inference.schema_of(ServiceView, lists.short)
         named = ("ServiceInList", "ShortService")
         return _page({"anyOf": [{"$ref": f"#/components/schemas/{name}"} for name in named]})
+    if endpoint.method == "WatchCustomResources":
+        return {**_message(message, schemas), "description": "each line of the stream"}
     if endpoint.is_list or CONTROL.methods_by_name[endpoint.method].server_streaming:
         repeated = [field for field in message.fields if field.is_repeated and endpoint.is_list]
         others = [field for field in message.fields if field.name != "next_page_token"]
@@ -264,6 +273,8 @@ def _list_parameters() -> list[Schema]:
 
 def _manifest_schema(endpoint: RestEndpoint, schemas: dict[str, Schema]) -> Schema:
     """Returns the schema of the endpoint's manifests, derived from their dataclasses."""
+    if endpoint.method == "SetCustomResourceStatus":
+        return _type_schema(CustomResourceStatus, schemas)
     if endpoint.noun:
         return _type_schema(declarations.MANIFESTS[endpoint.section], schemas)
     sections = {name: _type_schema(kind, schemas) for name, kind in declarations.MANIFESTS.items()}
@@ -304,7 +315,9 @@ def _dataclass_schema(hint: Any, schemas: dict[str, Schema]) -> Schema:
         needed = [
             f.name.rstrip("_")
             for f in fields(hint)
-            if f.default is MISSING and f.default_factory is MISSING and f.name != "name"
+            if f.default is MISSING
+            and f.default_factory is MISSING
+            and f.name not in ("name", "kind")
         ]
         schemas[name] = {
             "type": "object",

@@ -19,6 +19,7 @@ from warren.manager.gateway import field_types
 from warren.manager.gateway.endpoints import RestEndpoint
 from warren.manager.gateway.field_types import FieldType
 from warren.model import declarations, manifest, units
+from warren.model.custom_resources import CustomResourceStatus
 from warren.model.declarations import Declaration, Declared, Ownership
 from warren.model.errors import InvalidInput
 from warren.model.services import ServiceMode
@@ -77,6 +78,19 @@ def declare(
         message.value = found.value
     if found.update_override:
         message.update_override = found.update_override
+
+
+def with_kind(data: object, kind: str) -> object:
+    """Returns the manifest of a custom resource with the kind that the URL names."""
+    if isinstance(data, dict) and data.setdefault("kind", kind) != kind:
+        raise InvalidInput(f"must be {kind}, as in the request URL", path="custom_resource.kind")
+    return data
+
+
+def set_status(message: Any, data: object) -> None:
+    """Sets the status of a custom resource in a request."""
+    status, _ = manifest.parse(CustomResourceStatus, data, "status")
+    message.status.CopyFrom(convert.to_message(status))
 
 
 def _all_fields(found: Declared[Any]) -> tuple[str, ...]:

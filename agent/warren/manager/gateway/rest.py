@@ -11,9 +11,10 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from warren.api import convert, methods, warren_pb2
-from warren.client import reports
+from warren.client import custom_resource_reports, reports
 from warren.client.answers import LogLine
 from warren.client.store_calls import MOVE_TIMEOUT
+from warren.core.custom_resources import specs as custom_resource_specs
 from warren.manager import planning, time_slices
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
@@ -32,6 +33,7 @@ from warren.manager.gateway.error_responses import json_response
 from warren.manager.rpc.router import Router
 from warren.model import containers
 from warren.model.errors import InvalidInput
+from warren.model.records import replace
 from warren.model.service_graph import MAX_WINDOW
 from warren.state.cluster import ClusterState
 
@@ -63,6 +65,8 @@ class RestHandlers:
         caller = await self.callers.of(request)
         if endpoint.method == "ListServices":
             return await self._services(request, caller)
+        if endpoint.method == "ListCustomResources":
+            return await self._custom_resources(endpoint, request, caller)
         if endpoint.verb not in ("POST", "PUT", "PATCH"):
             return await self._call(endpoint, request, caller, b"")
         await self.router.authorize(endpoint.method_info, caller)
@@ -103,6 +107,15 @@ class RestHandlers:
             )
         if endpoint.method == "Logs":
             return await self._logs(message, caller, request)
+        if endpoint.method == "WatchCustomResources":
+            updates = self.router.handle_stream(
+                endpoint.method_info, message.SerializeToString(), caller
+            )
+            return await streams.items(
+                request,
+                updates,
+                lambda part: serialization.to_plain(response_type.FromString(part)),
+            )
         stream = self.router.handle_stream(
             endpoint.method_info, message.SerializeToString(), caller, TIMEOUT
         )
@@ -132,6 +145,23 @@ class RestHandlers:
         return await self._list_response(
             state, lambda: lists.services(state, query, is_short=is_short)
         )
+
+    async def _custom_resources(
+        self, endpoint: RestEndpoint, request: Request, caller: ApiCaller
+    ) -> Response:
+        """Lists objects from this manager's own state, so that only one page is serialized."""
+        query = lists.parse_query(request.query_params, ("stale", "kind"))
+        stale = requests.flag(request, "stale")
+        state = await self.router.read(endpoint.method_info, caller, stale=stale)
+        kind = request.path_params.get("kind") or request.query_params.get("kind", "")
+        found = custom_resource_specs.resources_of(state, kind)
+
+        def write(key: str) -> dict[str, Any]:
+            definition = state.custom_resource_definitions[found[key].spec.kind]
+            shown = replace(found[key], controlled=definition.spec.controlled)
+            return custom_resource_reports.resource(shown)
+
+        return json_response(await lists.page_of(sorted(found), query, write))
 
     async def _list_response(
         self, state: ClusterState, make: Callable[[], dict[str, Any]]
@@ -173,7 +203,11 @@ def _message(endpoint: RestEndpoint, request: Request, data: bytes, known: Colle
     name = request.path_params.get("name", "")
     if endpoint.method == "ApplyDeclaration":
         message = requests.declaration(body)
+    elif endpoint.method == "SetCustomResourceStatus":
+        requests.set_status(message, body)
     elif endpoint.noun and not endpoint.fixed:
+        if kind := request.path_params.get("kind"):
+            body = requests.with_kind(body, kind)
         requests.declare(message, endpoint, name, body, replace_all=endpoint.verb == "PUT")
     else:
         if not isinstance(body, dict | None):

@@ -12,6 +12,7 @@ from itertools import product
 from types import UnionType
 from typing import Annotated, Any, NewType, Union, get_args, get_origin, get_type_hints
 
+from warren.model import json_objects
 from warren.model.jobs import RunState
 
 Schema = dict[str, Any]
@@ -50,6 +51,8 @@ def _sample(hint: Any, depth: int, form: int) -> Any:
 
     Form 1 has empty values and the last member of each enum. Form 2 is form 0 with successful runs.
     """
+    if hint is json_objects.JsonObject:
+        return json_objects.EMPTY
     if isinstance(hint, NewType):
         return _sample(hint.__supertype__, depth, form)
     if hint in _SCALARS:

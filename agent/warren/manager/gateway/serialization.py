@@ -8,6 +8,7 @@ from google.protobuf.message import Message
 
 from warren.api import convert
 from warren.client import (
+    custom_resource_reports,
     identities,
     import_reports,
     peering_reports,
@@ -21,6 +22,13 @@ from warren.model import manifest, units
 from warren.model.accesses import Access
 from warren.model.certificates import CertificateView
 from warren.model.clusters import ClusterSpec
+from warren.model.custom_resources import (
+    CustomResource,
+    CustomResourceDefinitionSpec,
+    CustomResourceDefinitionView,
+    CustomResourceSpec,
+    CustomResourceStatus,
+)
 from warren.model.events import Event
 from warren.model.identity_ca import IdentityCaView, IdentityView
 from warren.model.imports import ImportSpec, ImportView
@@ -71,6 +79,11 @@ _REPORT_BY_TYPE: Mapping[type, Report] = {
     ClusterView: reports.cluster,
     ConfigSpec: manifest.to_dict,
     ConfigView: reports.config,
+    CustomResource: custom_resource_reports.resource,
+    CustomResourceDefinitionSpec: manifest.to_dict,
+    CustomResourceDefinitionView: custom_resource_reports.definition,
+    CustomResourceSpec: manifest.to_dict,
+    CustomResourceStatus: manifest.to_dict,
     Event: reports.event,
     IdentityCaView: identities.ca_report,
     IdentityView: identities.report,

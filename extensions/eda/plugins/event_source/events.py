@@ -37,8 +37,8 @@ DOCUMENTATION = r"""
 ---
 short_description: Receive the events of a Warren cluster
 description:
-  - Each event has C(kind), C(message) and C(at) and, if applicable, C(service), C(task) and
-    C(node), as printed by C(warren events -o json).
+  - Each event has C(kind), C(message) and C(at) and, if applicable, C(service), C(task),
+    C(node), C(resource_kind) and C(resource_name), as printed by C(warren events -o json).
   - Sequences that Ansible would evaluate get a space after their first character, so a log line
     with C({{ a }}) arrives as C({ { a }}).
   - If a manager becomes unavailable, the source fails over to another one. An event may then be
