@@ -6,7 +6,7 @@ commit, also in a dry run. A request that changes nothing has no command, so a d
 file that also declares policies or nodes, as long as they stay the same.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
 from warren.model import containers
@@ -32,6 +32,19 @@ DEPLOYER_KINDS = frozenset(
     }
 )
 """The kinds of declared objects that a deployer may change."""
+_NAMED_OBJECTS: Mapping[type, tuple[ObjectKind, str]] = {
+    c.RemoveService: (ObjectKind.SERVICE, "name"),
+    c.RemoveRoute: (ObjectKind.ROUTE, "name"),
+    c.RemoveImport: (ObjectKind.IMPORT, "name"),
+    c.RemoveSecret: (ObjectKind.SECRET, "name"),
+    c.RemoveConfig: (ObjectKind.CONFIG, "name"),
+    c.RemoveVolume: (ObjectKind.VOLUME, "name"),
+    c.CancelVolumeMove: (ObjectKind.VOLUME, "name"),
+    c.RemoveCustomResource: (ObjectKind.CUSTOM_RESOURCE, "key"),
+    c.RemoveCustomResourceDefinition: (ObjectKind.CUSTOM_RESOURCE_DEFINITION, "name"),
+    c.RemoveAdmissionPolicy: (ObjectKind.ADMISSION_POLICY, "name"),
+}
+"""The kind and the field with the name, for commands that `provenances.target_of` omits."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -82,28 +95,14 @@ def changed_keys(state: ClusterState, command: c.Command) -> tuple[ObjectKey, ..
         case c.Transaction():
             return (*command.owned, *(each.object for each in command.declared))
         case c.ReplaceTask() if command.task_id in state.tasks:
-            kind, name = ObjectKind.SERVICE, state.tasks[command.task_id].service
-        case c.RemoveService():
-            kind, name = ObjectKind.SERVICE, command.name
-        case c.RemoveRoute():
-            kind, name = ObjectKind.ROUTE, command.name
-        case c.RemoveImport():
-            kind, name = ObjectKind.IMPORT, command.name
-        case c.RemoveSecret():
-            kind, name = ObjectKind.SECRET, command.name
-        case c.RemoveConfig():
-            kind, name = ObjectKind.CONFIG, command.name
-        case c.RemoveVolume() | c.CancelVolumeMove():
-            kind, name = ObjectKind.VOLUME, command.name
+            return (ObjectKey(kind=ObjectKind.SERVICE, name=state.tasks[command.task_id].service),)
         case c.BeginVolumeMove():
             return tuple(ObjectKey(kind=ObjectKind.VOLUME, name=each) for each in command.copy_ids)
-        case c.RemoveCustomResourceDefinition():
-            kind, name = ObjectKind.CUSTOM_RESOURCE_DEFINITION, command.name
-        case c.RemoveAdmissionPolicy():
-            kind, name = ObjectKind.ADMISSION_POLICY, command.name
+        case _ if type(command) in _NAMED_OBJECTS:
+            kind, field = _NAMED_OBJECTS[type(command)]
+            return (ObjectKey(kind=kind, name=getattr(command, field)),)
         case _:
             return tuple(filter(None, (provenances.target_of(command),)))
-    return (ObjectKey(kind=kind, name=name),)
 
 
 def _flatten(command: c.Command) -> Iterator[c.Command]:
