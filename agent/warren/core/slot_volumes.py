@@ -22,16 +22,23 @@ def creations(
     state: ClusterState, template: TaskTemplate, slot: int, now: datetime, new_id: Callable[[], str]
 ) -> tuple[PutVolume, ...]:
     """Returns the commands that create those of the slot's volumes that do not exist."""
-    specs: dict[str, VolumeSpec] = {}
+    return tuple(
+        PutVolume(spec=spec, id=new_id(), expected_version=0, now=now)
+        for spec in specs(template, slot)
+        if spec.name not in state.volumes
+    )
+
+
+def specs(template: TaskTemplate, slot: int) -> tuple[VolumeSpec, ...]:
+    """Returns the specs that the slot's volumes are created with."""
+    found: dict[str, VolumeSpec] = {}
     for mount in slot_templates.per_slot_mounts(template):
         name = slot_templates.volume_name(mount, slot)
-        if name not in state.volumes and (name not in specs or mount.has_volume_settings):
-            specs[name] = VolumeSpec(
+        if name not in found or mount.has_volume_settings:
+            found[name] = VolumeSpec(
                 name=name, uid=mount.uid, gid=mount.gid, mode=mount.mode or "0755"
             )
-    return tuple(
-        PutVolume(spec=spec, id=new_id(), expected_version=0, now=now) for spec in specs.values()
-    )
+    return tuple(found.values())
 
 
 def being_removed(state: ClusterState, template: TaskTemplate, slot: int) -> str:

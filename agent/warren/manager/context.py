@@ -15,6 +15,7 @@ from warren.bootstrap.node_files import Membership
 from warren.config import Config
 from warren.core import assignment
 from warren.core.cluster.managers import ManagerSet
+from warren.manager.admission import AdmissionCounts
 from warren.manager.federation.peers import PeerClusters
 from warren.manager.planning import PlanExecutor
 from warren.manager.webhooks import WebhookCaller
@@ -68,6 +69,7 @@ class ManagerContext:
     """The time of the last complete backup that this manager has sent since it started."""
     peers: PeerClusters = field(default_factory=PeerClusters)
     """The leader's contact with peer clusters."""
+    admission_counts: AdmissionCounts = field(default_factory=AdmissionCounts)
     webhooks: WebhookCaller = field(default_factory=WebhookCaller)
 
     def managers(self) -> tuple[ManagerAddress, ...]:

@@ -218,9 +218,10 @@ class Manager:
             federation = await asyncio.to_thread(
                 federation_metrics.of_cluster, store.state.fork(), peerings
             )
-        webhooks = self._context.webhooks.metrics(store.state)
+        admission = self._context.admission_counts.metrics(store.state)
+        admission += self._context.webhooks.metrics(store.state)
         # The metrics go over all tasks, which takes too long for the event loop of a large cluster.
-        return sessions + identity + federation + webhooks + await asyncio.to_thread(measure)
+        return sessions + identity + federation + admission + await asyncio.to_thread(measure)
 
     async def _wait_first_leader(self, stop: asyncio.Event) -> None:
         """Waits for a leader before reporting ready, which rolling restarts of managers rely on.

@@ -1,10 +1,13 @@
-"""Applies, gets, lists and deletes admission policies. `admission.py` enforces them."""
+"""Applies, gets, lists and deletes admission policies. `writes.py` enforces them."""
 
+from collections.abc import Sequence
 from functools import partial
 
 from warren.api import convert, warren_pb2
+from warren.core.admission import findings
 from warren.core.specs import admission_specs
 from warren.core.specs.merging import SpecEdit
+from warren.manager import admission, time_slices
 from warren.manager.api.writes import (
     Decide,
     WriteIntent,
@@ -14,11 +17,14 @@ from warren.manager.api.writes import (
 )
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
-from warren.model.admission import AdmissionPolicySpec, AdmissionPolicyView
+from warren.model.admission import AdmissionPolicy, AdmissionPolicySpec, AdmissionPolicyView
 from warren.model.errors import FailedPrecondition, NotFound
 from warren.state import versions
 from warren.state.cluster import ClusterState
 from warren.state.commands import PutAdmissionPolicy, RemoveAdmissionPolicy
+
+VIOLATIONS_MAX = 100
+"""The number of violations that a view lists for one policy."""
 
 
 class AdmissionPoliciesApi:
@@ -30,13 +36,21 @@ class AdmissionPoliciesApi:
     async def apply_admission_policy(
         self, request: warren_pb2.ApplyAdmissionPolicyRequest, caller: ApiCaller
     ) -> warren_pb2.AdmissionPolicyApplied:
+        await admission.load()
         options = WriteOptions.of(request, caller)
-        return await execute_write(self._context, options, self.decider(request))
+        applied = await execute_write(self._context, options, self.decider(request))
+        await add_plans(self._context.store.state, [applied])
+        return applied
 
     def decider(
         self, request: warren_pb2.ApplyAdmissionPolicyRequest
     ) -> Decide[warren_pb2.AdmissionPolicyApplied]:
-        """Returns the function that decides the request on a given state."""
+        """Returns the function that decides the request on a given state.
+
+        The caller must have awaited `admission.load`.
+        """
+        from warren.core.admission import rules
+
         given = convert.from_message(request.spec, AdmissionPolicySpec)
 
         def decide(
@@ -51,13 +65,16 @@ class AdmissionPoliciesApi:
             before = stored.spec if stored is not None else None
             after = admission_specs.merge(before, given, request.fields)
             admission_specs.check(after, state)
+            foresee = options.dry_run and request.foresee
+            warnings = admission_specs.check_references(before, after, state, foresee=foresee)
+            rules.check(after)
             edit = SpecEdit(before=before, after=after, version=version)
             command = PutAdmissionPolicy(
                 spec=after,
                 expected_version=options.expected_version or version,
                 now=self._context.now(),
             )
-            respond = partial(warren_pb2.AdmissionPolicyApplied)
+            respond = partial(warren_pb2.AdmissionPolicyApplied, warnings=warnings)
             return apply_intent(edit, command, "admission-policy", respond)
 
         return decide
@@ -68,13 +85,15 @@ class AdmissionPoliciesApi:
         state = await self._context.read(stale=request.stale)
         if request.name not in state.admission_policies:
             raise NotFound(f"there is no admission policy {request.name}")
-        return self._view(state, request.name)
+        policy = state.admission_policies[request.name]
+        return (await _views(state, [policy], violations=request.violations))[0]
 
     async def list_admission_policies(
         self, request: warren_pb2.ListAdmissionPoliciesRequest, caller: ApiCaller
     ) -> warren_pb2.ListAdmissionPoliciesResponse:
         state = await self._context.read(stale=request.stale)
-        views = [self._view(state, name) for name in sorted(state.admission_policies)]
+        policies = [each for _, each in sorted(state.admission_policies.items())]
+        views = await _views(state, policies, violations=request.violations)
         return warren_pb2.ListAdmissionPoliciesResponse(admission_policies=views)
 
     async def delete_admission_policy(
@@ -98,7 +117,28 @@ class AdmissionPoliciesApi:
 
         return await execute_write(self._context, WriteOptions.of(request, caller), decide)
 
-    def _view(self, state: ClusterState, name: str) -> warren_pb2.AdmissionPolicyView:
-        view = AdmissionPolicyView(policy=state.admission_policies[name])
-        message: warren_pb2.AdmissionPolicyView = convert.to_message(view)
+
+async def add_plans(
+    state: ClusterState, applied: Sequence[warren_pb2.AdmissionPolicyApplied]
+) -> None:
+    """Lists the objects that violate each new or changed policy in its response."""
+    changed = [each for each in applied if each.changed]
+    specs = [convert.from_message(each.after, AdmissionPolicySpec) for each in changed]
+    found = await admission.violations(state, specs)
+    for each in changed:
+        each.plan.extend(findings.plan_lines(found[each.after.name]))
+
+
+async def _views(
+    state: ClusterState, policies: Sequence[AdmissionPolicy], *, violations: bool
+) -> list[warren_pb2.AdmissionPolicyView]:
+    found = await admission.violations(state, [each.spec for each in policies if violations])
+
+    def view(policy: AdmissionPolicy) -> warren_pb2.AdmissionPolicyView:
+        listed = tuple(found.get(policy.spec.name, ())[:VIOLATIONS_MAX])
+        message: warren_pb2.AdmissionPolicyView = convert.to_message(
+            AdmissionPolicyView(policy=policy, violations=listed)
+        )
         return message
+
+    return await time_slices.map_sliced(view, policies)

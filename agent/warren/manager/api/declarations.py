@@ -6,14 +6,16 @@ result is one transaction, and a dry run reports one diff.
 
 import copy
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from warren.api import convert, warren_pb2
 from warren.core import declarations, declared_keys, handovers
+from warren.core.admission.findings import Warnings
 from warren.core.plans import imports as import_plans
 from warren.core.plans import service_mesh
-from warren.manager.api import fan_out, writes
+from warren.manager import admission
+from warren.manager.api import admission_policies, fan_out, writes
 from warren.manager.api.admission_policies import AdmissionPoliciesApi
 from warren.manager.api.cluster import ClusterApi
 from warren.manager.api.configs import ConfigsApi
@@ -170,6 +172,8 @@ class DeclarationsApi:
         parts += await _parts_of(
             ObjectKind.CUSTOM_RESOURCE, request.custom_resources, found.custom_resources.decider
         )
+        if request.admission_policies:
+            await admission.load()
         parts += await _parts_of(
             ObjectKind.ADMISSION_POLICY,
             request.admission_policies,
@@ -246,6 +250,7 @@ class DeclarationsApi:
             ),
             summary=_summary(command),
             during_commit=lambda: _during_commit(intents),
+            add_warnings=lambda result, warnings: replace(result, warnings=warnings),
         )
 
     def _tracks_keys(self) -> bool:
@@ -297,6 +302,7 @@ class DeclarationsApi:
                     )
                 case _:
                     getattr(made, provenances.STATE_FIELDS[part.kind]).append(response)
+        await admission_policies.add_plans(result.after, made.admission_policies)
         return made
 
 
@@ -381,6 +387,7 @@ class _DeclarationResult:
     undeclared_keys: tuple[ManifestKeys, ...]
     after: ClusterState
     dry_run: bool
+    warnings: Warnings = field(default_factory=dict)
 
     def each(self) -> Iterator[tuple[DeclarationPart, Any]]:
         """Yields each part with its own response."""
@@ -389,7 +396,10 @@ class _DeclarationResult:
             # means that the newest log entry wrote the object.
             was_made = not self.dry_run and intent.version == self.version
             made = self.changed and (intent.needed or was_made)
-            yield part, intent.respond(made, self.version if made else intent.version)
+            response = intent.respond(made, self.version if made else intent.version)
+            if (key := ObjectKey(kind=part.kind, name=part.name)) in self.warnings:
+                response = intent.add_warnings(response, {key: self.warnings[key]})
+            yield part, response
 
 
 def _check_unique(keys: Iterable[ObjectKey]) -> None:

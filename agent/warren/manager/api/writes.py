@@ -10,25 +10,33 @@ and is then decided again. The barrier before that covers the writes of an earli
 
 If an earlier attempt of the call already made the change, `decide` gets the state that the change
 was applied to. The log returns the first outcome for the call's key, so the response is the same.
+
+Admission policies evaluate the command of every decision, in dry runs too. A write that needs a
+webhook gives up its locks, waits for the verdict, and is then decided again.
 """
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, replace
-from typing import Any, Generic, TypeVar
+from dataclasses import dataclass, is_dataclass, replace
+from typing import Any, Generic, TypeVar, cast
 
 from warren.api import convert
 from warren.api.methods import DEPLOYER
 from warren.core import claims, permissions
+from warren.core.admission import findings, subjects
+from warren.core.admission.findings import Finding, Warnings
 from warren.core.specs.merging import SpecEdit
 from warren.manager import log_entries
+from warren.manager.admission import Admission, WebhooksPending
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
-from warren.model.errors import Conflict, NotFound, WarrenError
+from warren.model.errors import Conflict, FailedPrecondition, NotFound, WarrenError
 from warren.model.leases import LeaseClaim
 from warren.state import versions
+from warren.state.apply import apply
+from warren.state.apply.admission import POLICIES_CHANGED
 from warren.state.cluster import ClusterState
 from warren.state.commands import Applied, Batch, Command, Transaction
 from warren.state.rejections import HasVersion
@@ -44,6 +52,17 @@ _EMPTY_BATCH = Batch(commands=())
 
 async def _noop() -> None:
     return
+
+
+def with_warnings(response: A, warnings: Warnings) -> A:
+    """Returns the response, a message or a dataclass, with these added to its `warnings`."""
+    found: Any = response
+    lines = [line for each in warnings.values() for line in each]
+    if is_dataclass(type(found)):
+        found = replace(found, warnings=(*found.warnings, *lines))
+    else:
+        found.warnings.extend(lines)
+    return cast(A, found)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -62,6 +81,8 @@ class WriteIntent(Generic[A]):
     """The work that must finish before the command is committed."""
     during_commit: Callable[[], Awaitable[object]] = _noop
     """The work for the response that runs while the command is being replicated."""
+    add_warnings: Callable[[A, Warnings], A] = with_warnings
+    """Adds the warnings of admission policies to the response."""
 
     @property
     def needed(self) -> bool:
@@ -122,6 +143,26 @@ SlicedDecide = Callable[[ClusterState, WriteOptions], Awaitable[WriteIntent[A]]]
 """A decision that takes long enough to yield to the event loop."""
 
 
+@dataclass(slots=True, kw_only=True)
+class _Write(Generic[A]):
+    """A write in progress."""
+
+    context: ManagerContext
+    options: WriteOptions
+    decide: Decide[A] | SlicedDecide[A]
+    admission: Admission
+    attempt: int = 1
+    """The number of the attempt, which grows with each version conflict."""
+    admitted_at: int = 0
+    """The index of the state whose policies admitted the latest decision, or 0 if it is exempt."""
+    findings: Sequence[Finding] = ()
+    """The denials and warnings for the latest decision."""
+
+    def respond(self, intent: WriteIntent[A], changed: bool, version: int) -> A:
+        response, warnings = intent.respond(changed, version), findings.warnings_of(self.findings)
+        return intent.add_warnings(response, warnings) if warnings else response
+
+
 async def execute_write(
     context: ManagerContext,
     options: WriteOptions,
@@ -135,54 +176,55 @@ async def execute_write(
     """
     if options.caller.guard is not None:
         decide = options.caller.guard(decide)
-    if not options.dry_run:
-        async with context.exclusive_write:
+    admission = Admission(options.caller.name)
+    write = _Write(context=context, options=options, decide=decide, admission=admission)
+    for remaining in reversed(range(ATTEMPTS + 1)):
+        try:
+            return await _queued_write(write, exclusive=exclusive)
+        except WebhooksPending as pending:
+            if remaining:
+                await _call_webhooks(write, pending)
+    raise Conflict("the objects kept changing while admission webhooks evaluated them; try again")
+
+
+async def _queued_write(write: _Write[A], *, exclusive: bool) -> A:
+    if not write.options.dry_run:
+        async with write.context.exclusive_write:
             if exclusive:
-                return await _claiming_write(context, options, decide, 1)
-    return await _attempt_write(context, options, decide)
+                return await _claiming_write(write)
+    return await _attempt_write(write)
 
 
-async def _claiming_write(
-    context: ManagerContext,
-    options: WriteOptions,
-    decide: Decide[A] | SlicedDecide[A],
-    attempt: int,
-) -> A:
-    async with context.claiming_write:
-        await context.store.barrier()
-        return await _attempt_write(context, options, decide, attempt, may_claim=True)
+async def _claiming_write(write: _Write[A]) -> A:
+    async with write.context.claiming_write:
+        await write.context.store.barrier()
+        return await _attempt_write(write, may_claim=True)
 
 
-async def _attempt_write(
-    context: ManagerContext,
-    options: WriteOptions,
-    decide: Decide[A] | SlicedDecide[A],
-    first_attempt: int = 1,
-    *,
-    may_claim: bool = False,
-) -> A:
-    for attempt in range(first_attempt, ATTEMPTS + 1):
-        intent = await _decide(context, options, decide, attempt)
-        if intent.command is not None:
-            log_entries.require_fits(intent.command)
-            if DEPLOYER in options.caller.roles:
-                permissions.check_deployer(context.store.state, intent.command, options.caller.name)
+async def _attempt_write(write: _Write[A], *, may_claim: bool = False) -> A:
+    context, options = write.context, write.options
+    while True:
+        intent = await _decide(write)
+        if denial := findings.denial_message(write.findings):
+            await _deny(write, denial)
         if options.dry_run:
-            return intent.respond(intent.needed, intent.version)
+            return write.respond(intent, intent.needed, intent.version)
         if not may_claim and claims.takes_any(context.store.state, intent.command):
-            return await _claiming_write(context, options, decide, attempt)
+            return await _claiming_write(write)
         try:
             if intent.command is not None:
-                return await _execute(context, options, intent, intent.command, attempt)
-            if index := await _committed_index(context, options, intent, attempt):
+                return await _execute(write, intent, intent.command)
+            if index := await _committed_index(context, options, intent, write.attempt):
                 return intent.respond(True, index)
             if options.caller.attempt != 1:
-                intent = await _intent(decide(context.store.state, options.as_first_attempt()))
+                decided = write.decide(context.store.state, options.as_first_attempt())
+                intent = await _intent(decided)
             return intent.respond(False, intent.version)
-        except Conflict:
-            if options.expected_version or attempt == ATTEMPTS:
+        except Conflict as error:
+            is_final = options.expected_version and error.message != POLICIES_CHANGED
+            if is_final or write.attempt == ATTEMPTS:
                 raise
-    raise AssertionError("the last attempt returns or raises")
+            write.attempt += 1
 
 
 async def state_for(context: ManagerContext, options: WriteOptions) -> ClusterState:
@@ -199,48 +241,103 @@ def _earlier_state(
     return context.store.state_before(options.caller.key(attempt))
 
 
-async def _decide(
-    context: ManagerContext,
-    options: WriteOptions,
-    decide: Decide[A] | SlicedDecide[A],
-    attempt: int,
-) -> WriteIntent[A]:
-    async def decide_on(state: ClusterState) -> WriteIntent[A]:
-        earlier = _earlier_state(context, options, attempt)
-        if earlier is None:
-            return await _intent(decide(state, options))
-        return replace(await _intent(decide(earlier, options)), prepare=_noop)
-
-    if attempt == 1 and not options.dry_run:
+async def _decide(write: _Write[A]) -> WriteIntent[A]:
+    store = write.context.store
+    if write.attempt == 1 and not write.options.dry_run:
         # The local state may be stale, so an error is checked again after the barrier below.
         with suppress(WarrenError):
-            intent = await decide_on(context.store.state)
-            if intent.needed:
+            intent = await _decide_on(write, store.state)
+            if intent.needed and not any(each.denies for each in write.findings):
                 return intent
-    return await decide_on(await context.store.barrier())
+    return await _decide_on(write, await store.barrier())
+
+
+async def _decide_on(write: _Write[A], state: ClusterState) -> WriteIntent[A]:
+    """Decides the request, and evaluates the admission policies for its command."""
+    context, options = write.context, write.options
+    earlier = _earlier_state(context, options, write.attempt)
+    state = earlier or state
+    write.admitted_at, write.findings = 0, ()
+    intent = await _intent(write.decide(state, options))
+    if (command := intent.command) is not None:
+        log_entries.require_fits(command)
+        if DEPLOYER in options.caller.roles:
+            permissions.check_deployer(context.store.state, command, options.caller.name)
+        if subjects.is_evaluated(command):
+            found = await write.admission.evaluate(state, command, webhooks=earlier is None)
+            # The log already has the outcome of an earlier attempt, so nothing can deny it.
+            write.findings = [each for each in found if earlier is None or not each.denies]
+            write.admitted_at = state.index
+    return intent if earlier is None else replace(intent, prepare=_noop)
+
+
+async def _call_webhooks(write: _Write[A], pending: WebhooksPending) -> None:
+    """Waits for the webhooks' verdicts. The caller must not hold a lock."""
+    context, state, command = write.context, pending.state, pending.command
+    if any(call.webhook.ca_config for call in pending.calls):
+        state = apply(state.fork(), command)[0]  # The same declaration may store the config.
+    write.admission.verdicts = await context.webhooks.evaluate(
+        context.store,
+        state,
+        pending.calls,
+        user=write.options.caller.name,
+        owner=pending.owner,
+        dry_run=write.options.dry_run,
+    )
+    write.admission.calls = pending.calls
+
+
+async def _deny(write: _Write[A], message: str) -> None:
+    """Raises FailedPrecondition, unless an earlier attempt of the call has made the change."""
+    if not write.options.dry_run:
+        if write.options.caller.attempt != 1 and await _was_committed(write):
+            return
+        write.context.admission_counts.denials.update(
+            {f.policy for f in write.findings if f.denies}
+        )
+    raise FailedPrecondition(message)
+
+
+async def _was_committed(write: _Write[A]) -> bool:
+    """Returns whether the log has applied one of the call's attempts.
+
+    The log returns the first outcome for a key. For a new key, it rejects the probe as older than
+    the policies, so that no later retry can mistake the probe for the change.
+    """
+    store, caller = write.context.store, write.options.caller
+    if not store.state.admission_policies:
+        return False
+    probe, index = transaction(write.context, caller, (), admitted_at=1), store.state.index
+    for attempt in range(write.attempt, ATTEMPTS + 1):
+        outcome = await store.propose(probe, key=caller.key(attempt))
+        if outcome.index > index:
+            break
+        if isinstance(outcome, Applied):
+            return True
+    return False
 
 
 async def _intent(decided: WriteIntent[A] | Awaitable[WriteIntent[A]]) -> WriteIntent[A]:
     return decided if isinstance(decided, WriteIntent) else await decided
 
 
-async def _execute(
-    context: ManagerContext,
-    options: WriteOptions,
-    intent: WriteIntent[A],
-    command: Command,
-    attempt: int,
-) -> A:
+async def _execute(write: _Write[A], intent: WriteIntent[A], command: Command) -> A:
+    context, caller = write.context, write.options.caller
     await intent.prepare()
-    if options.lease is not None:
-        if not isinstance(command, Transaction):
-            command = transaction(context, options.caller, (command,))
-        command = replace(command, lease=options.lease)
+    conditions: dict[str, Any] = {"lease": write.options.lease} if write.options.lease else {}
+    if write.admitted_at and context.store.knows(versions.FIELDS_SINCE[Transaction, "admitted_at"]):
+        warnings = findings.audited(findings.warnings_of(write.findings))
+        conditions |= {"admitted_at": write.admitted_at, "warnings": warnings}
+    if conditions and isinstance(command, Transaction):
+        command = replace(command, **conditions)
+    elif conditions:
+        command = transaction(context, caller, (command,), **conditions)
     applied, _ = await asyncio.gather(
-        _commit(context, options.caller, command, attempt), intent.during_commit()
+        _commit(context, caller, command, write.attempt), intent.during_commit()
     )
-    logger.info("%s by %s", intent.summary, options.caller.name)
-    return intent.respond(True, applied.index)
+    logger.info("%s by %s", intent.summary, caller.name)
+    context.admission_counts.warnings.update({f.policy for f in write.findings if not f.denies})
+    return write.respond(intent, True, applied.index)
 
 
 async def _commit(

@@ -1,0 +1,1 @@
+"""Decides whether admission policies admit a change. Only `expressions.py` imports CEL."""

@@ -1,0 +1,262 @@
+"""Compiles and evaluates CEL expressions. This is the only module that imports the library.
+
+Import it only when a cluster has a policy. An expression is checked against the type of its kind
+when it is compiled, and against the cost limit each time before it runs.
+"""
+
+import re
+from collections.abc import Mapping
+from dataclasses import dataclass
+from difflib import get_close_matches
+from functools import cached_property, lru_cache
+from typing import Any
+
+from cel_expr_python import cel
+from cel_expr_python.ext import ext_strings
+
+from warren.core.admission import costs, documents, syntax
+from warren.core.admission.subjects import BUILT_IN_KINDS, Subject
+from warren.model import units
+from warren.model.sidecars import Sidecar
+
+_TOO_MANY_ITERATIONS = f"its loops exceed {costs.ITERATIONS_MAX:,} iterations"
+_TOO_COSTLY = "it exceeds the cost limit; use fewer nested loops, or simpler regular expressions"
+_JINJA_WORDS = {"and": "&&", "or": "||", "not": "!", "True": "true", "False": "false"}
+_STRING = re.compile(r"""'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*\"""")
+
+
+class ExpressionError(Exception):
+    """Raised with the reason why an expression is invalid, or has no result for an object."""
+
+
+class Inputs:
+    """The variables for one object. Each is built when an expression first reads it."""
+
+    def __init__(self, kind: str, subject: Subject | None, user: str = "") -> None:
+        """Takes the change to evaluate, or None for an object without any values."""
+        self.kind = kind
+        self._subject = subject
+        self._user = user
+        self._sizes: dict[str, costs.Size] = {}
+        self._values: dict[str, Any] = {}
+        self._activations: dict[tuple[str, ...], cel.Activation] = {}
+
+    def size(self, name: str) -> costs.Size:
+        """Returns the size of a variable other than `params`."""
+        if name not in self._sizes:
+            self._sizes[name] = costs.Measured([self._plain(name)])
+        return self._sizes[name]
+
+    def activation(self, names: frozenset[str], params: tuple[str, ...]) -> cel.Activation:
+        """Returns an activation with these variables.
+
+        Expressions share it where they can, because it caches the library's copy of each value.
+        """
+        for name in names - self._values.keys() - {"params"}:
+            self._values[name] = self._value(name)
+            self._activations.clear()
+        if params not in self._activations:
+            values = {**self._values, "params": list(params)}
+            self._activations[params] = _environment(self.kind).Activation(values)
+        return self._activations[params]
+
+    def _value(self, name: str) -> Any:
+        plain = self._plain(name)
+        if name == "containers":
+            return [documents.message_class(Sidecar)(**each) for each in plain]
+        if isinstance(plain, dict) and self.kind in BUILT_IN_KINDS:
+            return documents.message_class(BUILT_IN_KINDS[self.kind])(**plain)
+        return plain
+
+    def _plain(self, name: str) -> Any:
+        subject = self._subject
+        before = subject.before if subject is not None else None
+        match name:
+            case "before":
+                return documents.of_spec(before) if before is not None else {}
+            case "creates":
+                return before is None
+            case "containers":
+                return documents.containers_of(self._document)
+            case "user":
+                return self._user
+            case "owner":
+                return subject.owner if subject is not None else ""
+            case _:
+                return self._document
+
+    @cached_property
+    def _document(self) -> documents.Document:
+        return documents.of_spec(self._subject.after) if self._subject is not None else {}
+
+
+@dataclass(frozen=True, slots=True, kw_only=True, eq=False)
+class Expression:
+    """A compiled expression for objects of one kind."""
+
+    program: cel.Expression
+    tree: syntax.Node
+    variables: frozenset[str]
+    fields: frozenset[str]
+    """The names of all fields that the expression reads."""
+
+    def evaluate(self, inputs: Inputs, params: tuple[str, ...]) -> bool:
+        """Returns the result, or raises ExpressionError."""
+        result = self._run(inputs, params).value()
+        if not isinstance(result, bool):
+            raise ExpressionError(_runtime_problem(result))
+        return result
+
+    def check_cost(self, kind: str, params: tuple[str, ...]) -> None:
+        """Raises ExpressionError if the expression is too costly even for an empty object."""
+        self._run(Inputs(kind, None), params)
+
+    def _run(self, inputs: Inputs, params: tuple[str, ...]) -> cel.Value:
+        params = params if "params" in self.variables else ()
+        sizes = {n: _size_of(params) if n == "params" else inputs.size(n) for n in self.variables}
+        # A cached bound for all objects of about this size spares most of them the estimate.
+        bits = max((each.weight for each in sizes.values()), default=0).bit_length()
+        if not _is_cheap(self, bits) and costs.estimate(self.tree, sizes) > costs.COST_MAX:
+            raise ExpressionError(_TOO_COSTLY)
+        try:
+            return self.program.eval(inputs.activation(self.variables, params))
+        except RuntimeError as error:
+            is_long = "budget" in str(error)
+            raise ExpressionError(_TOO_MANY_ITERATIONS if is_long else _line(error)) from None
+
+
+@lru_cache(2048)
+def compiled(text: str, kind: str) -> Expression:
+    """Returns the expression for objects of the kind, or raises ExpressionError."""
+    try:
+        program = _environment(kind).compile(text)
+    except RuntimeError as error:
+        raise ExpressionError(_compile_problem(text, kind, error)) from None
+    # A field of a custom resource has no type until it is read.
+    if program.return_type() not in (cel.Type.BOOL, cel.Type.DYN):
+        actual = program.return_type().name().lower().removeprefix(f"{documents.PACKAGE}.")
+        raise ExpressionError(f"must be true or false, but is of type {actual}")
+    tree = syntax.parse(program.serialize())
+    nodes = list(syntax.walk(tree))
+    for node in nodes:
+        if isinstance(node, syntax.Call):
+            _check_call(node)
+    names = {node.name for node in nodes if isinstance(node, syntax.Name)}
+    return Expression(
+        program=program,
+        tree=tree,
+        variables=frozenset(names & _variables(kind).keys()),
+        fields=frozenset(node.field for node in nodes if isinstance(node, syntax.Select)),
+    )
+
+
+def prepare() -> None:
+    """Does the work of the first compilation and evaluation."""
+    for kind in BUILT_IN_KINDS:
+        compiled("object.name == ''", kind).evaluate(Inputs(kind, None), ())
+
+
+def _check_call(call: syntax.Call) -> None:
+    name, last = call.function, call.arguments[-1]
+    if name not in costs.FUNCTIONS:
+        raise ExpressionError(f"the function {name} is not supported")
+    if name == "matches" and not isinstance(last, syntax.Constant):
+        raise ExpressionError("the pattern of matches must be a string literal")
+    if name in ("matches", "quantity", "duration") and isinstance(last, syntax.Constant):
+        if costs.estimate(call, {}) > costs.COST_MAX:
+            raise ExpressionError(_TOO_COSTLY)
+        probe = _probe(name).eval(data={"user": last.text.decode()})
+        if probe.type() == cel.Type.ERROR:
+            raise ExpressionError(f"{name}: {_line(probe.value())}")
+
+
+@lru_cache
+def _probe(function: str) -> cel.Expression:
+    """Returns a call that fails if the literal, which is passed as `user`, is invalid."""
+    receiver = "''." if function == "matches" else ""
+    return _environment("service").compile(f"{receiver}{function}(user)")
+
+
+@lru_cache(8192)
+def _is_cheap(expression: Expression, bits: int) -> bool:
+    """Returns whether the expression is within the limit for any values of up to 2**bits bytes."""
+    sizes = dict.fromkeys(expression.variables, costs.Size(2**bits, 2**bits))
+    return costs.estimate(expression.tree, sizes) <= costs.COST_MAX
+
+
+@lru_cache(256)
+def _size_of(params: tuple[str, ...]) -> costs.Size:
+    return costs.Measured([list(params)])
+
+
+@lru_cache(256)
+def _environment(kind: str) -> cel.Env:
+    overload = cel.Overload("quantity", cel.Type.INT, [cel.Type.STRING], impl=units.parse_bytes)
+    return cel.NewEnv(
+        descriptor_pool=documents.pool(),
+        variables=_variables(kind),
+        extensions=[ext_strings.ExtStrings()],
+        functions=[cel.FunctionDecl("quantity", [overload])],
+    )
+
+
+def _variables(kind: str) -> Mapping[str, cel.Type]:
+    types = cel.Type
+    whole = types.Map(types.STRING, types.DYN)
+    if kind in BUILT_IN_KINDS:
+        whole = types(documents.type_name(BUILT_IN_KINDS[kind]))
+    variables = {
+        kind.replace("-", "_"): whole,
+        "object": whole,
+        "before": whole,
+        "creates": types.BOOL,
+        "user": types.STRING,
+        "owner": types.STRING,
+        "params": types.List(types.STRING),
+    }
+    if kind == "service":
+        variables["containers"] = types.List(types(documents.type_name(Sidecar)))
+    return variables
+
+
+def _compile_problem(text: str, kind: str, error: RuntimeError) -> str:
+    """Returns the library's first error, with a hint for the common mistakes."""
+    code, problem = _STRING.sub("''", text), _line(error)
+    if "{{" in code or "{%" in code:
+        return "is a Jinja template; write a CEL expression without {{ }}"
+    if "recursion limit" in problem:
+        return "is nested too deeply"
+    place = re.match(r"ERROR: <input>:(\d+):(\d+): (.*)", problem)
+    if place is None:
+        return problem
+    line, column, problem = place.groups()
+    where = f"column {column}" if line == "1" else f"line {line}, column {column}"
+    problem = re.sub(r" \(in container ''\)", "", problem)
+    if field := re.match(r"undefined field '(\w+)' not found in struct '([\w.]+)'", problem):
+        known = documents.pool().FindMessageTypeByName(field[2]).fields_by_name
+        close = get_close_matches(field[1], list(known), n=1)
+        problem = f"unknown field {field[1]}" + (f"; did you mean {close[0]}?" if close else "")
+    elif word := next((each for each in re.findall(r"\w+", code) if each in _JINJA_WORDS), ""):
+        problem = f"CEL has no word {word}; write {_JINJA_WORDS[word]}"
+    elif name := re.match(r"undeclared reference to '(\w+)", problem):
+        variables = ", ".join(_variables(kind))
+        problem = f"unknown variable or function {name[1]}; a {kind} has {variables}"
+    elif call := re.match(r"found no matching overload for '(.*)' applied to '(.*)'", problem):
+        problem = f"{call[1].strip('_@')} cannot be applied to {call[2]}"
+        if call[2] in ("(double, int)", "(int, double)"):
+            problem += "; write a decimal number such as cpus with a point: 1.0"
+    return f"{where}: {problem.replace(f'{documents.PACKAGE}.', '')}"
+
+
+def _runtime_problem(result: object) -> str:
+    if not isinstance(result, str) or not re.match(r"[A-Z_]+: ", result):
+        return "its result is neither true nor false"
+    if key := re.search(r'Key not found in map : "?(.{1,60}?)"?$', _line(result)):
+        return f"there is no key {key[1]!r}; test for it first, with {key[1]!r} in the map"
+    return _line(result)
+
+
+def _line(error: object) -> str:
+    """Returns the first line of a library error, without its status code."""
+    line = re.sub(r"^[A-Z_]+: | \[[A-Z_]+\]$", "", str(error).partition("\n")[0])
+    return "".join(each for each in line if each.isprintable())[:200]
