@@ -34,6 +34,8 @@ action_groups:
     - warren_peering
     - warren_peering_info
     - warren_prune
+    - warren_ranking
+    - warren_ranking_info
     - warren_rebalance
     - warren_rollout
     - warren_rollout_info

@@ -302,6 +302,14 @@ groups:
           summary: "The imported {{ $labels.kind }} {{ $labels.name }} gets no new versions."
           description: "Export it again in the peer, or clear its from to manage it in this cluster."
           runbook_url: https://github.com/cuemby/warren-ansible/blob/HEAD/docs/federation.md
+      - alert: WarrenRankingUnavailable
+        expr: max by (ranking) (warren_ranking_valid) == 0 and max by (ranking) (warren_ranking_services) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Services follow the ranking {{ $labels.ranking }}, which has expired or does not exist."
+          description: "Check the program that writes it. To see its latest write, run: warren ranking ls."
+          runbook_url: https://github.com/cuemby/warren-ansible/blob/HEAD/docs/custom-schedulers.md
       - alert: WarrenBackupOld
         expr: time() - max(max_over_time(warren_backup_timestamp_seconds[7d])) > 26 * 3600
         labels: {severity: warning}

@@ -355,6 +355,18 @@ options:
         type: list
         elements: str
         version_added: 0.2.0
+      ranking:
+        description:
+          Name of the ranking whose scores and exclusions new tasks follow. See
+          M(warren.core.warren_ranking).
+        type: str
+        version_added: 0.2.0
+      ranking_required:
+        description:
+          Whether new tasks stay pending while the ranking is missing or has expired. By default,
+          they are placed without it.
+        type: bool
+        version_added: 0.2.0
   pull:
     description: Pull policy, which determines whether the image is pulled before a task starts.
     type: str

@@ -178,6 +178,7 @@ class Client(
         the steps that would create them are dry runs too. Its warnings list them. `foreseen` holds
         the services that a dry run should treat as already applied.
         """
+        self._require_rankings([spec])
         return self._rpc(
             "ApplyService",
             ServiceApplied,

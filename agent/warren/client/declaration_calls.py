@@ -10,7 +10,7 @@ from warren.api import convert, warren_pb2
 from warren.client.answers import DeclarationApplied
 from warren.client.dry_run import dry_runs
 from warren.client.rpc import RpcCalls
-from warren.model import update_overrides
+from warren.model import rankings, update_overrides
 from warren.model.declarations import Declaration, Declared, Ownership
 from warren.model.errors import FailedPrecondition, NotFound, Unsupported
 from warren.model.leases import LeaseClaim
@@ -78,6 +78,7 @@ class DeclarationCalls(RpcCalls):
         newer = [name.replace("_", " ") for name in _NEWER_SECTIONS if getattr(declaration, name)]
         if newer and self.get_cluster().commands_version < OPTIONS_VERSION:
             raise FailedPrecondition(f"{newer[0]} require that all managers are upgraded")
+        self._require_rankings([each.spec for each in declaration.services])
         has_overrides = any(each.update_override for each in declaration.services)
         needs_upgrade = has_overrides or ownership.prune_keys or ownership.forget_keys
         # An older leader would ignore these options without an error.
@@ -96,6 +97,12 @@ class DeclarationCalls(RpcCalls):
                 raise
             return self._apply_one_by_one(declaration.services, dry_run=dry_run, foresee=foresee)
         return convert.from_message(response, DeclarationApplied)
+
+    def _require_rankings(self, specs: Sequence[ServiceSpec]) -> None:
+        """Raises FailedPrecondition if an older leader could drop a `placement.ranking`."""
+        is_ranked = any(spec.placement.ranking for spec in specs)
+        if is_ranked and self.get_cluster().commands_version < OPTIONS_VERSION:
+            raise FailedPrecondition(rankings.UPGRADE_NEEDED)
 
     def _apply_with_stored_overrides(
         self, declaration: Declaration, ownership: Ownership, *, dry_run: bool, foresee: bool

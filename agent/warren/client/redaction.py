@@ -61,6 +61,7 @@ autoscale cpu_percent from_replicas last_step max memory_percent metrics min pro
 requests_per_second scale_down_window scale_up_window to_replicas tolerance
 export_to fails_over_to from has_local_service heard_at local_tasks peer_percent peering served_by
 share sources
+ranking ranking_required written_at written_by
 """
 SHOWN = frozenset(_SHOWN.split())
 """The allowlist of keys whose values are shown. Nested keys are checked again."""

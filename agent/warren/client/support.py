@@ -24,6 +24,7 @@ from warren.client import (
     daemon_pages,
     import_reports,
     peering_reports,
+    ranking_reports,
     redaction,
     reports,
 )
@@ -178,6 +179,13 @@ PARTS = (
             custom_resource_reports.without_data(each)
             for each in source.client.list_custom_resources(stale=True)
         ],
+    ),
+    Part(
+        name="cluster/rankings.json",
+        about="node rankings of custom schedulers",
+        make=lambda source: list(
+            map(ranking_reports.report, source.client.list_rankings(stale=True))
+        ),
     ),
     Part(
         name="cluster/secrets.json",

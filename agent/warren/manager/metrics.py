@@ -13,7 +13,7 @@ from warren.core.certificates import renewal
 from warren.core.cluster import capacity
 from warren.core.images import views as image_views
 from warren.core.placement import eligibility
-from warren.manager import autoscale_metrics
+from warren.manager import autoscale_metrics, ranking_metrics
 from warren.model.autoscaling import AutoscaleStatus
 from warren.model.conditions import ConditionState
 from warren.model.jobs import RunState
@@ -115,6 +115,7 @@ def manager_metrics(
         _runtimes(state),
         *service_metrics(state),
         *autoscale_metrics.of_services(state, autoscale or {}),
+        *ranking_metrics.of_cluster(state),
     )
 
 

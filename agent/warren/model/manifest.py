@@ -6,7 +6,6 @@ types and constraint violations before any connection is made, and reports each 
 or a duplicate port, run on the server in `core/plans/services.py`.
 """
 
-import math
 import re
 import types
 from collections.abc import Callable, Container, Mapping
@@ -439,7 +438,8 @@ def _number(value: object, path: Path) -> float:
     value = _undo_yaml_misread(value)
     if isinstance(value, str) and re.fullmatch(r"\s*[+-]?[0-9]+(\.[0-9]+)?\s*", value):
         value = float(value)
-    if not isinstance(value, int | float) or isinstance(value, bool) or not math.isfinite(value):
+    # The comparison also rejects NaN, and integers that no float can hold.
+    if not isinstance(value, int | float) or isinstance(value, bool) or not abs(value) < 1e308:
         raise InvalidInput(f"{_format_value(value)} is not a number", path=format_path(path))
     return float(value)
 

@@ -33,6 +33,7 @@ def check(state: ClusterState) -> tuple[str, ...]:
         _files,
         _volumes,
         _routes,
+        _rankings,
         _custom_resources,
     )
     return tuple(violated for invariant in checks for violated in invariant(state))
@@ -76,6 +77,14 @@ def _custom_resources(state: ClusterState) -> Iterator[str]:
             yield f"custom resource {key} is being removed, but its kind is not controlled"
         if not resource.status.observed_version <= resource.version <= state.index:
             yield f"custom resource {key} has a version from the future"
+
+
+def _rankings(state: ClusterState) -> Iterator[str]:
+    for name, ranking in sorted(state.rankings.items()):
+        if ranking.spec.name != name:
+            yield f"ranking {ranking.spec.name} is stored as {name}"
+        if not 0 < ranking.version <= state.index:
+            yield f"ranking {name} has version {ranking.version}"
 
 
 def _rollouts(service: Service, index: int) -> Iterator[str]:

@@ -30,6 +30,7 @@ from warren.model.nodes import (
     NodeState,
     NodeStatus,
 )
+from warren.model.rankings import Ranking, RankingSpec
 from warren.model.rollouts import Rollout, UpdatePolicy
 from warren.model.routes import NamedRoute, StoredRoute
 from warren.model.secrets import (
@@ -408,6 +409,11 @@ def a_lease(name: str = "maintenance", **values: Any) -> Lease:
     return Lease(name=name, **{**defaults, **values})
 
 
+def a_ranking(name: str = "power", *, expired: bool = False, **spec: Any) -> Ranking:
+    """Builds a ranking that was written at `NOON`."""
+    return Ranking(spec=RankingSpec(name=name, **spec), version=1, written_at=NOON, expired=expired)
+
+
 def a_state(
     *,
     nodes: Iterable[Node] = (),
@@ -421,6 +427,7 @@ def a_state(
     leases: Iterable[Lease] = (),
     routes: Iterable[NamedRoute] = (),
     certificates: Iterable[Certificate] = (),
+    rankings: Iterable[Ranking] = (),
     **settings: Any,
 ) -> ClusterState:
     """Builds a cluster state. Tasks of a service's current revision get its template."""
@@ -442,6 +449,7 @@ def a_state(
             for spec in routes
         },
         certificates={each.secret: each for each in certificates},
+        rankings={each.spec.name: each for each in rankings},
     )
 
 

@@ -86,6 +86,7 @@ def all_manager_metrics() -> tuple[Metric, ...]:
         ],
         tasks=[builders.a_task(1, state=TaskState.PENDING)],
         certificates=[builders.a_certificate(facts=builders.certificate_facts())],
+        rankings=[builders.a_ranking()],
     )
     status = LogStatus(leader="10.86.0.1:7445", is_leader=True, term=3)
     return (

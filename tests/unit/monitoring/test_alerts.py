@@ -231,6 +231,18 @@ CASES: list[tuple[str, dict[str, str], int, int, dict[str, str]]] = [
         25,
         FILE,
     ),
+    (
+        "WarrenRankingUnavailable",
+        {
+            'warren_ranking_valid{ranking="power"}': "1 0x9",
+            'warren_ranking_services{ranking="power"}': "1x10",
+            'warren_ranking_valid{ranking="unused"}': "0x10",
+            'warren_ranking_services{ranking="unused"}': "0x10",
+        },
+        5,
+        6,
+        {"ranking": "power"},
+    ),
     ("WarrenBackupOld", {"warren_backup_timestamp_seconds": "0x200 _x2000"}, DAY, DAY + 121, {}),
 ]
 """The test cases: the alert, the values per minute, a minute in which it does not fire, a minute in

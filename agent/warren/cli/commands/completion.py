@@ -198,6 +198,13 @@ def _custom_resource_keys() -> list[str]:
         return [each.spec.key for each in client.list_custom_resources()]
 
 
+def _ranking_names() -> list[str]:
+    from warren.client import connect
+
+    with connect(timeout=1.0) as client:
+        return [view.spec.name for view in client.list_rankings()]
+
+
 def _secret_names() -> list[str]:
     from warren.client import connect
 
@@ -239,6 +246,8 @@ _NAMES: dict[str, Callable[[], list[str]]] = {
     "import_name": _import_names,
     "custom_kind": _custom_kinds,
     "custom_resource": _custom_resource_keys,
+    "ranking": _ranking_names,
+    "ranking_name": _ranking_names,
     "peering": _peering_names,
     "from_peering": _peering_names,
     "export_to": _peering_names,

@@ -1,9 +1,6 @@
 """`warren ranking`: manages the node scores and exclusions of custom schedulers."""
 
 import argparse
-import json
-import sys
-from contextlib import suppress
 from datetime import UTC, datetime
 from typing import Any
 
@@ -145,13 +142,7 @@ def _read(path: str) -> dict[str, Any]:
     from warren.client import declaration_files
     from warren.model import manifest_text
 
-    data = sys.stdin.buffer.read() if path == "-" else declaration_files.read(path)
-    documents = None
-    with suppress(ValueError, RecursionError):  # YAML reads a JSON number like 1e-05 as a string.
-        documents = [json.loads(data)]
-    if documents is None:
-        documents = manifest_text.documents_in(data, path)
-    # The output of a scheduler that has crashed is empty, and must not clear the ranking.
-    if len(documents) != 1 or not isinstance(documents[0], dict):
-        raise InvalidInput("must contain one mapping with scores, exclude or valid", path="--file")
-    return documents[0]
+    document = manifest_text.document_in(declaration_files.read(path), path)
+    if not isinstance(document, dict):
+        raise InvalidInput("must contain a mapping with scores, exclude or valid", path=path)
+    return document

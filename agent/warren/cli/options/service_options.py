@@ -237,6 +237,12 @@ def _add_shared(parser: argparse.ArgumentParser) -> None:
     for flag, has in (("--with", "run a task"), ("--apart-from", "run no task")):
         about = f"only use nodes that {has} of this service (repeatable)"
         where.add_argument(flag, action="append", default=[], metavar="SERVICE", help=about)
+    where.add_argument("--ranking", metavar="RANKING", help="place new tasks by this ranking")
+    where.add_argument(
+        "--ranking-required",
+        action=argparse.BooleanOptionalAction,
+        help="keep new tasks pending while the ranking is missing or has expired",
+    )
     where.add_argument(
         "--restart-condition",
         metavar="any|on_failure|none",
@@ -367,6 +373,8 @@ def _manifest(options: Options, name: str) -> dict[str, Any]:
             "pack": options.pack,
             "with": getattr(options, "with"),
             "apart_from": options.apart_from,
+            "ranking": options.ranking,
+            "ranking_required": options.ranking_required,
         },
         "restart": {
             "condition": options.restart_condition,

@@ -20,7 +20,7 @@ from warren.manager.api.writes import WriteIntent, WriteOptions, execute_write, 
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
 from warren.model.errors import FailedPrecondition
-from warren.model.rankings import WRITE_INTERVAL, RankingApplied, RankingSpec
+from warren.model.rankings import UPGRADE_NEEDED, WRITE_INTERVAL, RankingApplied, RankingSpec
 from warren.model.views import Change
 from warren.state import versions
 from warren.state.apply import apply
@@ -51,7 +51,7 @@ class RankingsApi:
 
         def decide(state: ClusterState, options: WriteOptions) -> WriteIntent[_Written]:
             if not self._context.store.knows(versions.SINCE[PutRanking]):
-                raise FailedPrecondition("rankings require that all managers are upgraded")
+                raise FailedPrecondition(UPGRADE_NEEDED)
             version = options.require_stored(
                 state.rankings.get(given.name), f"ranking {given.name}"
             )

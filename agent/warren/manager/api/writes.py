@@ -76,7 +76,7 @@ class WriteIntent(Generic[A]):
     respond: Callable[[bool, int], A]
     """Builds the response from whether the call changed anything, and the resulting version."""
     summary: str
-    """The description of the change for the manager's log, such as `service web created`."""
+    """The line for the manager's log, such as `service web created`, or empty for none."""
     prepare: Callable[[], Awaitable[None]] = _noop
     """The work that must finish before the command is committed."""
     during_commit: Callable[[], Awaitable[object]] = _noop
@@ -335,7 +335,8 @@ async def _execute(write: _Write[A], intent: WriteIntent[A], command: Command) -
     applied, _ = await asyncio.gather(
         _commit(context, caller, command, write.attempt), intent.during_commit()
     )
-    logger.info("%s by %s", intent.summary, caller.name)
+    if intent.summary:
+        logger.info("%s by %s", intent.summary, caller.name)
     context.admission_counts.warnings.update({f.policy for f in write.findings if not f.denies})
     return write.respond(intent, True, applied.index)
 

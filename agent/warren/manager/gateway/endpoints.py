@@ -49,7 +49,7 @@ class RestEndpoint:
         paging = ("summary", "page_size", "page_token") if self.is_list else ()
         # A status is the request's body, and a REST client cannot take a lease.
         is_controller = self.method in ("SetCustomResourceStatus", "FinishCustomResourceDeletion")
-        controller = ("status", "lease") if is_controller else ()
+        controller = ("status", "lease") if is_controller or self.noun == "ranking" else ()
         left = (*hidden, *paging, *controller, *self.path_fields())
         return tuple(field for field in self.schema.fields if field.name not in left)
 
@@ -126,6 +126,7 @@ def _availability(action: str, availability: str) -> RestEndpoint:
 ENDPOINTS: tuple[RestEndpoint, ...] = (
     *(endpoint for noun in RESOURCES for endpoint in _resource_endpoints(noun)),
     *_custom_resource_endpoints(),
+    *_resource_endpoints("ranking"),
     _get("/rollouts", "ListRollouts"),
     _get("/services/{service}/rollout", "GetRollout"),
     _get("/services/{service}/history", "GetHistory"),

@@ -13,6 +13,7 @@ from functools import cached_property
 from typing import Any
 
 from warren.client import reports
+from warren.core import rankings
 from warren.manager.context import ManagerContext
 from warren.manager.gateway import streams
 from warren.model.errors import WarrenError
@@ -145,6 +146,8 @@ def _changed(before: ClusterState, after: ClusterState) -> dict[str, Any]:
     if before.tasks is not after.tasks:
         of_tasks = set(_services_of(before, after))
         found["services"] = found.get("services", set()) | of_tasks
+    if before.rankings is not after.rankings:
+        found["rankings"] = rankings.changed_names(before, after)
     if before.nodes is not after.nodes:
         found["nodes"] = set(_nodes(before, after))
     if before.cluster is not after.cluster:

@@ -32,6 +32,7 @@ from warren.model.declarations import Ownership
 from warren.model.events import Event
 from warren.model.field_docs import FieldDoc, is_switch
 from warren.model.json_objects import JsonObject
+from warren.model.rankings import RankingSpec
 from warren.model.services import Bytes, Protocol, Secret
 from warren.model.views import ServiceView
 
@@ -275,6 +276,8 @@ def _manifest_schema(endpoint: RestEndpoint, schemas: dict[str, Schema]) -> Sche
     """Returns the schema of the endpoint's manifests, derived from their dataclasses."""
     if endpoint.method == "SetCustomResourceStatus":
         return _type_schema(CustomResourceStatus, schemas)
+    if endpoint.noun == "ranking":
+        return _type_schema(RankingSpec, schemas)
     if endpoint.noun:
         return _type_schema(declarations.MANIFESTS[endpoint.section], schemas)
     sections = {name: _type_schema(kind, schemas) for name, kind in declarations.MANIFESTS.items()}

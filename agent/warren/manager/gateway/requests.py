@@ -22,6 +22,7 @@ from warren.model import declarations, manifest, units
 from warren.model.custom_resources import CustomResourceStatus
 from warren.model.declarations import Declaration, Declared, Ownership
 from warren.model.errors import InvalidInput
+from warren.model.rankings import RankingSpec
 from warren.model.services import ServiceMode
 
 SECTION_ITEMS_MAX = 1000
@@ -65,10 +66,7 @@ def declare(
         raise InvalidInput(f"must be {name}, as in the request URL", path=f"{noun}.name")
     if noun == "cluster":
         data.pop("name")
-    declaration = declarations.parse({section: [data]}, _no_file)
-    declaration.require_built()
-    parsed: Any = getattr(declaration, section)
-    found: Declared[Any] = parsed if noun == "cluster" else parsed[0]
+    found = _parse(noun, section, data)
     message.spec.CopyFrom(convert.to_message(found.spec))
     given = _all_fields(found) if replace_all else found.fields
     if noun == "node":  # The URL may hold the node's ID, which must not rename it.
@@ -91,6 +89,17 @@ def set_status(message: Any, data: object) -> None:
     """Sets the status of a custom resource in a request."""
     status, _ = manifest.parse(CustomResourceStatus, data, "status")
     message.status.CopyFrom(convert.to_message(status))
+
+
+def _parse(noun: str, section: str, data: object) -> Declared[Any]:
+    if noun == "ranking":  # It changes too often to be a section of a declaration.
+        spec, given = manifest.parse(RankingSpec, data, noun)
+        return Declared(spec=spec, fields=given)
+    declaration = declarations.parse({section: [data]}, _no_file)
+    declaration.require_built()
+    parsed: Any = getattr(declaration, section)
+    found: Declared[Any] = parsed if noun == "cluster" else parsed[0]
+    return found
 
 
 def _all_fields(found: Declared[Any]) -> tuple[str, ...]:

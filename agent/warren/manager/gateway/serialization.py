@@ -12,6 +12,7 @@ from warren.client import (
     identities,
     import_reports,
     peering_reports,
+    ranking_reports,
     reports,
     runs,
     traffic_reports,
@@ -35,6 +36,7 @@ from warren.model.imports import ImportSpec, ImportView
 from warren.model.leases import LeaseView
 from warren.model.nodes import NodeSpec
 from warren.model.peerings import PeeringView
+from warren.model.rankings import RankingSpec, RankingView
 from warren.model.rollouts import Rollout
 from warren.model.route_views import RouteView
 from warren.model.routes import NamedRoute
@@ -98,6 +100,8 @@ _REPORT_BY_TYPE: Mapping[type, Report] = {
     NodeSpec: manifest.to_dict,
     NodeView: reports.node,
     PeeringView: peering_reports.peering,
+    RankingSpec: manifest.to_dict,
+    RankingView: ranking_reports.report,
     Rebalanced: reports.rebalanced,
     Rollout: reports.rollout_record,
     RolloutPlan: reports.rollout_plan,
