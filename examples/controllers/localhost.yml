@@ -1,0 +1,5 @@
+---
+# The inventory that ansible-rulebook requires.
+all:
+  hosts:
+    localhost:
