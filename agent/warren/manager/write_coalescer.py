@@ -17,6 +17,7 @@ class WriteCoalescer:
 
     def __init__(self) -> None:
         self._in_flight = 0
+        self._stalled = 0
         self._idle = asyncio.Event()
 
     @contextmanager
@@ -27,13 +28,26 @@ class WriteCoalescer:
             yield
         finally:
             self._in_flight -= 1
-            if not self._in_flight:
-                self._idle.set()
-                self._idle = asyncio.Event()
+            self._wake_if_idle()
+
+    @contextmanager
+    def stalled(self) -> Iterator[None]:
+        """Keeps the loops from waiting for a write in flight while it waits for a webhook."""
+        self._stalled += 1
+        self._wake_if_idle()
+        try:
+            yield
+        finally:
+            self._stalled -= 1
 
     async def wait(self) -> None:
         """Waits a bounded time for in-flight writes to finish."""
-        if self._in_flight:
+        if self._in_flight > self._stalled:
             with suppress(TimeoutError):
                 async with asyncio.timeout(RESPONSE_WAIT):
                     await self._idle.wait()
+
+    def _wake_if_idle(self) -> None:
+        if self._in_flight <= self._stalled:
+            self._idle.set()
+            self._idle = asyncio.Event()

@@ -42,3 +42,14 @@ async def test_loops_do_not_wait_between_consecutive_writes() -> None:
     await coalescer.wait()
 
     assert clock() == began
+
+
+@in_virtual_time
+async def test_no_loop_waits_for_a_write_that_waits_for_a_webhook() -> None:
+    coalescer, clock = WriteCoalescer(), asyncio.get_running_loop().time
+    began = clock()
+
+    with coalescer.writing(), coalescer.stalled():
+        await coalescer.wait()
+
+    assert clock() == began

@@ -183,7 +183,8 @@ async def execute_write(
             return await _queued_write(write, exclusive=exclusive)
         except WebhooksPending as pending:
             if remaining:
-                await _call_webhooks(write, pending)
+                with context.write_coalescer.stalled():
+                    await _call_webhooks(write, pending)
     raise Conflict("the objects kept changing while admission webhooks evaluated them; try again")
 
 

@@ -10,6 +10,8 @@ from collections.abc import Callable, Coroutine, Hashable
 from dataclasses import dataclass
 from typing import Any
 
+from warren.model.errors import FailedPrecondition
+
 RETRY_GRACE = 2.0
 """The seconds that an execution continues while no attempt waits for it. This must be short, or the
 change of a user who gave up could overwrite that user's next change.
@@ -47,7 +49,9 @@ class CallResults:
             return await asyncio.shield(execution.task)
         finally:
             execution.waiters -= 1
-            if not execution.waiters and not execution.task.done():
+            if execution.task.done():
+                self._forget(key, execution)
+            elif not execution.waiters:
                 loop = asyncio.get_running_loop()
                 execution.cancellation = loop.call_later(RETRY_GRACE, self._cancel, key, execution)
 
@@ -57,12 +61,21 @@ class CallResults:
         return execution
 
     def _cancel(self, key: Hashable, execution: _Execution) -> None:
-        if execution.task.cancel():
+        execution.task.cancel()
+        self._forget(key, execution)
+
+    def _forget(self, key: Hashable, execution: _Execution) -> None:
+        if self._running.get(key) is execution and not _has_succeeded(execution.task):
             del self._running[key]
 
     def _finish(self, key: Hashable, execution: _Execution) -> None:
         task = execution.task
-        succeeded = not task.cancelled() and task.exception() is None
+        succeeded = _has_succeeded(task)
+        # A denial between two attempts is kept for the next one, which would otherwise wait for
+        # the same webhook again.
+        is_denied = not task.cancelled() and isinstance(task.exception(), FailedPrecondition)
+        if is_denied and not execution.waiters:
+            return
         if self._running.get(key) is execution:
             del self._running[key]
             if succeeded:
@@ -79,3 +92,7 @@ class CallResults:
         result, expiry = self._results.pop(key)
         expiry.cancel()
         self._bytes -= len(result)
+
+
+def _has_succeeded(task: asyncio.Task[bytes]) -> bool:
+    return task.done() and not task.cancelled() and task.exception() is None

@@ -14,7 +14,7 @@ from warren.manager.authorization import ROOT
 from warren.manager.rpc.call_results import CallResults
 from warren.manager.workers.sessions import Sessions
 from warren.model import declarations
-from warren.model.errors import Unavailable
+from warren.model.errors import FailedPrecondition, Unavailable
 from warren.testing.builders import a_job, a_node, a_service, a_task
 
 from tests.unit.manager.manager_kit import M1, a_cluster_state, a_kit
@@ -212,3 +212,22 @@ async def test_results_are_dropped_when_they_are_old_or_too_large(monkeypatch):
 
     assert (first, again) == ([b"1", b"2", b"3"], [b"3", b"2", b"4"])
     assert await results.once("a", work) == b"5"
+
+
+@pytest.mark.parametrize(("pause", "executions"), [(0.1, 1), (3, 2)])
+@in_virtual_time
+async def test_a_denial_between_two_attempts_is_returned_to_a_prompt_retry(pause, executions):
+    results, started = CallResults(), []
+
+    async def work():
+        started.append(True)
+        await asyncio.sleep(1.01)
+        raise FailedPrecondition("the webhook failed")
+
+    with pytest.raises(TimeoutError):
+        await asyncio.wait_for(results.once("call", work), 1)
+    await asyncio.sleep(pause)
+    with pytest.raises(FailedPrecondition):
+        await results.once("call", work)
+
+    assert (len(started), results._running) == (executions, {})
