@@ -73,6 +73,7 @@ nav:
       - Event-Driven Ansible: event-driven.md
   - Extending:
       - Extending Warren: extending.md
+      - Volume drivers: volume-drivers.md
       - Python SDK: sdk.md
   - Operations:
       - Production checklist: production.md

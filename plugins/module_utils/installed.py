@@ -44,7 +44,17 @@ def describe(packages: list[dpkg.InstalledPackage]) -> dict[str, Any]:
         "enabled": sorted(enabled),
         "running": sorted(enabled & _units("ActiveState", "active")),
         "paths": {name: _path(Path(name)) for name in PATHS if os.access(name, os.F_OK)},
+        "volume_drivers": _volume_drivers(),
     }
+
+
+def _volume_drivers() -> dict[str, list[str]]:
+    """Returns the driver programs that the agent role installed, and those of them in use."""
+    markers = Path("/etc/warren/volume-drivers").glob(".*.managed")
+    managed = sorted(path.stem[1:] for path in markers)
+    table = Path("/proc/self/mounts").read_text("utf-8", "replace") if managed else ""
+    mounted = [name for name in managed if f" /run/warren-mounts/drivers/{name}/" in table]
+    return {"managed": managed, "mounted": mounted}
 
 
 def _units(key: str, value: str) -> set[str]:

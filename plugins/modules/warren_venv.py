@@ -32,6 +32,23 @@ options:
       - The agent's package was called C(warren) in version 0.1.0. Either name installs the agent.
     type: str
     default: warren-cluster[daemon]
+  extra_packages:
+    description:
+      - Packages to install together with O(package), such as volume drivers. Each is a pip
+        requirement specifier, or the absolute path of a wheel on the host.
+      - If the current environment has a volume driver that was installed by hand, the module does
+        not replace the environment unless its package is listed here or in O(discard_packages).
+    type: list
+    elements: str
+    default: []
+    version_added: 0.2.0
+  discard_packages:
+    description:
+      - Names of packages that were installed by hand, and that the new environment may lack.
+    type: list
+    elements: str
+    default: []
+    version_added: 0.2.0
   python:
     description: Interpreter of the environment. Defaults to the one that runs the module.
     type: path
@@ -90,6 +107,7 @@ from pathlib import Path
 
 from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.warren.core.plugins.module_utils import (
+    agent_packages,
     bundle_files,
     selinux,
     versioned_directories,
@@ -112,6 +130,7 @@ class Recipe:
     python: str = ""
     use_index: bool = False
     imports: tuple[str, ...] = ()
+    extra_packages: tuple[str, ...] = ()
 
 
 def main() -> None:
@@ -120,6 +139,8 @@ def main() -> None:
             "path": {"type": "path", "default": "/opt/warren/venv"},
             "wheels": {"type": "path"},
             "package": {"type": "str", "default": "warren-cluster[daemon]"},
+            "extra_packages": {"type": "list", "elements": "str", "default": []},
+            "discard_packages": {"type": "list", "elements": "str", "default": []},
             "python": {"type": "path"},
             "imports": {"type": "list", "elements": "str", "default": []},
             "use_index": {"type": "bool", "default": False},
@@ -136,10 +157,13 @@ def main() -> None:
         python=module.params["python"] or "",
         use_index=module.params["use_index"],
         imports=tuple(module.params["imports"]),
+        extra_packages=tuple(module.params["extra_packages"]),
     )
     environment = link.with_name(f"{link.name}-{content_digest(recipe)}")
     current = is_current(link, environment)
     try:
+        if not current:
+            check_extra_packages(link, recipe, module.params["discard_packages"])
         if not current and not module.check_mode:
             with bundle_files.locked(versioned_directories.LOCK):
                 if not (environment / COMPLETE).exists():
@@ -163,6 +187,26 @@ def resolve_package_name(package: str, wheels: Path | None) -> str:
     return re.sub(r"^warren(-cluster)?(?=\s*([\[<>=~!;]|$))", name, package)
 
 
+def check_extra_packages(link: Path, recipe: Recipe, discarded: list[str]) -> None:
+    """Raises InstallError if a package cannot be found offline, or a driver would be lost."""
+    for package in recipe.extra_packages:
+        name = agent_packages.name_of(package)
+        if not re.match(r"[a-z0-9]", name):
+            raise InstallError(f"warren_agent_packages: {package!r} is not a package or a wheel")
+        if recipe.wheels and not recipe.use_index and not agent_packages.is_wheel(package):
+            raise InstallError(
+                f"warren_agent_packages: {package} cannot be downloaded when installing from a "
+                "bundle: list the paths of its wheel and of the wheels that it needs"
+            )
+    kept = (*recipe.extra_packages, *discarded)
+    if lost := ", ".join(agent_packages.installed_by_hand(link, besides=kept)):
+        raise InstallError(
+            f"the new environment would lack the volume drivers of {lost}, which was installed "
+            f"by hand in {link}: add it to warren_agent_packages, or to "
+            "warren_agent_discard_packages if it is no longer needed"
+        )
+
+
 def is_current(link: Path, environment: Path) -> bool:
     """Returns True if the link points to this environment and the environment is complete."""
     return (environment / COMPLETE).exists() and link.resolve() == environment.resolve()
@@ -174,6 +218,11 @@ def content_digest(recipe: Recipe) -> str:
     digest = hashlib.sha256(f"{python} {recipe.package} {recipe.pinned}".encode())
     for wheel in sorted(recipe.wheels.glob("*.whl")) if recipe.wheels else ():
         digest.update(wheel.name.encode() + hashlib.sha256(wheel.read_bytes()).digest())
+    for package in sorted(recipe.extra_packages):
+        digest.update(f" {package}".encode())
+        # In check mode, a new wheel has not been copied yet.
+        if agent_packages.is_wheel(package) and Path(package).exists():
+            digest.update(hashlib.sha256(Path(package).read_bytes()).digest())
     return digest.hexdigest()[:12]
 
 
@@ -183,6 +232,8 @@ def create_environment(environment: Path, recipe: Recipe) -> None:
     versioned_directories.prepare(environment)
     venv = [recipe.python or sys.executable, "-m", "venv"]
     python = str(environment / "bin" / "python")
+    # One command installs them all, so that no extra package can replace what the agent needs.
+    packages = [recipe.package, *recipe.extra_packages]
     if recipe.wheels:
         # Debian's minimal Python does not include pip, so pip runs from its own wheel.
         pip = next(iter(sorted(recipe.wheels.glob("pip-*.whl"))), None)
@@ -190,7 +241,7 @@ def create_environment(environment: Path, recipe: Recipe) -> None:
             raise InstallError(f"{recipe.wheels} does not contain a wheel of pip")
         _run([*venv, "--without-pip", str(environment)])
         index = [] if recipe.use_index else ["--no-index"]
-        install = [*index, f"--find-links={recipe.wheels}", recipe.package]
+        install = [*index, f"--find-links={recipe.wheels}", *packages]
         with tempfile.TemporaryDirectory(dir=environment) as unpacked:
             # Running pip from the ZIP file would compile all its modules twice.
             shutil.unpack_archive(pip, unpacked, "zip")
@@ -202,9 +253,10 @@ def create_environment(environment: Path, recipe: Recipe) -> None:
             hashes.write_text(recipe.pinned, encoding="utf-8")
             install = ["--no-deps", "--require-hashes", "-r", str(hashes)]
             _run([python, "-m", "pip", "install", *install])
-        _run([python, "-m", "pip", "install", recipe.package])
+        _run([python, "-m", "pip", "install", *packages])
     if recipe.imports:
         _run([python, "-c", f"import {', '.join(recipe.imports)}"])
+    agent_packages.record(environment)
     (environment / COMPLETE).touch()
 
 

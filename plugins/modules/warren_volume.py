@@ -43,7 +43,7 @@ options:
   options:
     description:
       - Options of the driver. The V(nfs) driver accepts C(server), C(path) and C(options).
-        Immutable.
+      - Immutable, except that the C(size) of a resizable driver, such as V(loop), can be increased.
     type: dict
   node:
     description:

@@ -73,6 +73,8 @@ volumes:
       tasks: [pg.1]
       path: /var/lib/warren-volumes/pg-data.5k2ha
       size: 41943040
+      capacity: null
+      local: true
       trouble: ""
       expected_version: 1204
 duration:

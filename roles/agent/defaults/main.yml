@@ -2,6 +2,14 @@
 # The package that pip installs when there is no bundle. If empty, a wheel is built from warren_agent_sources.
 # In both cases, dependencies come from the host's package index.
 warren_agent_package: ""
+# Python packages to install with the agent, such as volume drivers: pip requirements, or paths of wheels on the
+# control node. With a bundle, only wheels can be installed.
+warren_agent_packages: []
+# The packages with volume drivers that were installed by hand, and that a new environment may lack.
+warren_agent_discard_packages: []
+# The volume driver programs to install, by name: {src: PATH} for a file on the control node, or {} for the driver
+# loop, which ships with Warren.
+warren_volume_drivers: {}
 # The agent's source directory, and the directory in which its wheel is built. Both are on the control node.
 warren_agent_sources: "{{ role_path | realpath | dirname | dirname }}/agent"
 warren_agent_cache: "{{ 'agent' | warren.core.cache_directory }}"

@@ -13,6 +13,19 @@ argument_specs:
           The package that pip installs when there is no bundle. If empty, a wheel is built from the sources.
         type: str
         default: ""
+      warren_agent_packages:
+        description: >-
+          Python packages to install with the agent, as pip requirements or as paths of wheels on the control node.
+        type: raw
+        default: []
+      warren_agent_discard_packages:
+        description: The packages with volume drivers that were installed by hand, and that an upgrade may drop.
+        type: raw
+        default: []
+      warren_volume_drivers:
+        description: The volume driver programs to install, by name. Each has the key src, unless it ships with Warren.
+        type: raw
+        default: {}
       warren_agent_sources:
         description: The agent's source directory on the control node.
         type: path

@@ -35,6 +35,14 @@
   ansible.builtin.include_tasks: wheel.yml
   when: not __agent_has_wheels and not warren_agent_package
 
+- name: Copy the wheels of additional packages
+  ansible.builtin.copy:
+    src: "{{ item | expanduser | realpath }}"
+    dest: "{{ __agent_extra_wheels_dir }}/"
+    mode: "0644"
+  loop: "{{ __agent_extra_wheels }}"
+  register: __agent_copied_wheels
+
 # The interpreter's path contains the runtime's ID, so a new runtime gets a new environment and restarts the daemons.
 - name: Install the agent package
   warren.core.warren_venv:
@@ -42,7 +50,13 @@
     wheels: >-
       {{ warren_bundle_host_dir ~ '/wheels/' ~ __agent_runtime.bundle_release if __agent_has_wheels else omit }}
     imports: "{{ ['warren.manager.main', 'warren.worker.main'] if __agent_is_portable else [] }}"
-    use_index: "{{ not warren_bundle and (warren_agent_package | length > 0 or __agent_extras != 'daemon') }}"
+    use_index: >-
+      {{ not warren_bundle and (warren_agent_package | length > 0 or __agent_extras != 'daemon'
+                                or __agent_extra_packages | length > __agent_extra_wheels | length) }}
+    extra_packages: >-
+      {{ __agent_extra_packages | reject('match', __agent_wheel_path) | list
+         + __agent_extra_wheels | map('basename') | map('regex_replace', '^', __agent_extra_wheels_dir ~ '/') | list }}
+    discard_packages: "{{ warren_agent_discard_packages }}"
     package: >-
       {{ 'warren-cluster[daemon]' if warren_bundle else warren_agent_package
          or ('warren-cluster[' ~ __agent_extras ~ ']' if __agent_is_portable else __agent_wheel_package) }}
@@ -53,6 +67,6 @@
   register: __agent_installed
   # In check mode, the module sees the old wheels, because the new ones were not copied.
   changed_when: >-
-    __agent_installed is changed
+    __agent_installed is changed or ansible_check_mode and __agent_copied_wheels is changed
     or ansible_check_mode and __bundle_part.files | default([]) | select('match', 'wheels/') | list | length > 0
   notify: "{{ __agent_restarts }}"

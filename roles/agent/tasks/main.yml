@@ -10,6 +10,13 @@
 - name: Install the agent and its dependencies
   ansible.builtin.import_tasks: install.yml
 
+- name: Install and remove volume drivers
+  ansible.builtin.include_tasks:
+    file: volume_drivers.yml
+    apply: {tags: [volume_drivers]}
+  when: __agent_drivers | length > 0 or __agent_host.volume_drivers.managed | length > 0
+  tags: [volume_drivers]
+
 - name: Write the agent's configuration and systemd units
   warren.core.warren_files:
     files: "{{ __agent_files | combine(__agent_manager_files if __agent_is_manager else {}) }}"

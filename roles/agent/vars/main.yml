@@ -97,6 +97,15 @@ __agent_links:
 # The directory name contains the wheel's digest, so that pip treats a changed wheel as a new package.
 __agent_wheel_dir: "/opt/warren/agent-{{ __agent_wheel.digest }}"
 __agent_wheel_package: "{{ __agent_wheel_dir }}/{{ __agent_wheel.path | basename }}[{{ __agent_extras }}]"
+__agent_extra_packages: "{{ lookup('warren.core.answers', warren_agent_packages=[]).warren_agent_packages }}"
+__agent_wheel_path: '[^@]*\.whl$'
+__agent_extra_wheels: "{{ __agent_extra_packages | select('match', __agent_wheel_path) | list }}"
+__agent_extra_wheels_dir: /opt/warren/packages
+__agent_drivers: "{{ warren_volume_drivers or {} }}"
+__agent_drivers_dir: /etc/warren/volume-drivers
+__agent_stale_drivers: "{{ __agent_host.volume_drivers.managed | difference(__agent_drivers | list) | sort }}"
+__agent_shipped_drivers: [loop]
+__agent_shipped_drivers_dir: "{{ role_path | realpath | dirname | dirname }}/extensions/volume-drivers"
 # OpenTelemetry is installed only if tracing is configured. The bundle does not include it.
 __agent_extras: >-
   {{ 'daemon,tracing' if __agent_answers.warren_agent_config.traces_endpoint | default('') else 'daemon' }}

@@ -2,16 +2,18 @@
 
 import argparse
 from collections.abc import Iterable
+from dataclasses import replace
 from typing import Any
 
 from warren.cli import common
-from warren.cli.commands import volume_backup, volume_move
+from warren.cli.commands import volume_backup, volume_driver_check, volume_move
 from warren.cli.common import Options, Subparsers
 from warren.cli.output import listing
-from warren.model.errors import AlreadyExists, NotFound
+from warren.model.errors import AlreadyExists, FailedPrecondition, NotFound
 from warren.model.manifest import parse_volume
 from warren.model.units import format_bytes_short
 from warren.model.views import VolumeView
+from warren.model.volume_drivers import SIZE
 from warren.model.volume_moves import MovePhase
 from warren.model.volumes import Volume
 
@@ -30,6 +32,12 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     parser = common.add_command(commands, shared, "create", "create a volume", create)
     parser.add_argument("volume_name", metavar="VOLUME")
     _add_spec_options(parser)
+    parser = common.add_command(commands, shared, "resize", "increase the size of a volume", resize)
+    parser.add_argument("volume_name", metavar="VOLUME")
+    parser.add_argument("size", metavar="SIZE", help="new size, such as 20GiB")
+    parser.add_argument(
+        "--dry-run", action="store_true", help="show the planned changes without applying them"
+    )
     parser = common.add_command(
         commands, shared, "rm", "remove volumes that no service uses, including their data", rm
     )
@@ -53,6 +61,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     )
     volume_move.register(commands, shared)
     volume_backup.register(commands, shared)
+    volume_driver_check.register(commands, shared)
 
 
 def _add_spec_options(parser: argparse.ArgumentParser) -> None:
@@ -66,7 +75,7 @@ def _add_spec_options(parser: argparse.ArgumentParser) -> None:
         action="append",
         default=[],
         metavar="KEY=VALUE",
-        help="driver option (repeatable); nfs takes server, path and options",
+        help="driver option (repeatable); nfs takes server, path and options; loop takes size",
     )
     parser.add_argument(
         "--node",
@@ -168,6 +177,23 @@ def manifest(options: Options, name: str) -> dict[str, Any]:
         "labels": common.parse_pairs(options.label, "--label"),
     }
     return {"name": name, **{key: value for key, value in given.items() if value}}
+
+
+def resize(options: Options) -> int:
+    """Changes the option `size`, which the driver applies to a mounted volume at once."""
+    name = options.volume_name
+    with common.client(options) as client:
+        volume = client.get_volume(name, usage=False).volume
+        if volume.traits is None or not volume.traits.resizable:
+            driver = volume.spec.driver
+            raise FailedPrecondition(f"volume {name} has no size: driver {driver} is not resizable")
+        spec = replace(volume.spec, options={**volume.spec.options, SIZE: options.size})
+        client.apply_volume(
+            spec, ("options",), expected_version=volume.version, dry_run=options.dry_run
+        )
+    change = f"{volume.spec.options[SIZE]} -> {options.size}"
+    print(f"{name}: {change}{' (dry run)' if options.dry_run else ''}")
+    return 0
 
 
 def rm(options: Options) -> int:
