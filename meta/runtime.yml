@@ -4,6 +4,8 @@ action_groups:
   # These modules call the cluster API and share its connection options.
   warren:
     - warren_access
+    - warren_admission_policy
+    - warren_admission_policy_info
     - warren_apply
     - warren_autolock
     - warren_backup

@@ -37,6 +37,8 @@ def present(module: WarrenModule, options: tuple[str, ...] = SPEC_OPTIONS) -> di
             expected_version=params["expected_version"],
             dry_run=module.check_mode,
         )
+        for warning in applied.warnings:
+            module.warn(warning)
         before, after = changed_lines(applied.changes)
         return _result(
             module,

@@ -9,6 +9,7 @@ from warren.cli.common import Options
 from warren.cli.output import rollout_text, terminal
 from warren.cli.output.progress import ProgressLine
 from warren.model import builds, manifest
+from warren.model.admission import AdmissionPolicyApplied
 from warren.model.errors import InvalidInput, WarrenError
 from warren.model.imports import ImportApplied
 from warren.model.route_views import RouteApplied
@@ -136,7 +137,7 @@ def _print_rollback_warnings(client: "Client", applied: ServiceApplied) -> None:
 
 
 def _print_warnings(warnings: Sequence[str]) -> None:
-    """Prints the warnings from an apply call, which already begin with the service name."""
+    """Prints the warnings from an apply call, which already name their service."""
     for warning in warnings:
         common.print_stderr(warning)
 
@@ -171,8 +172,8 @@ def change_data(response: Any) -> dict[str, Any]:
     return {"changed": response.changed, "changes": reports.changes(response.changes)}
 
 
-def notes_data(response: ImportApplied) -> dict[str, Any]:
-    """Returns the plan and the warnings for an import as plain data."""
+def notes_data(response: ImportApplied | AdmissionPolicyApplied) -> dict[str, Any]:
+    """Returns the plan and the warnings for an import or an admission policy as plain data."""
     return {"plan": list(response.plan), "warnings": list(response.warnings)}
 
 
@@ -183,7 +184,8 @@ def object_lines(what: str, response: Any) -> list[str]:
     """
     if isinstance(response, ServiceApplied):
         return plan_lines(response)
-    plan = [f"  {line}" for line in response.plan] if isinstance(response, ImportApplied) else []
+    has_plan = isinstance(response, ImportApplied | AdmissionPolicyApplied)
+    plan = [f"  {line}" for line in response.plan] if has_plan else []
     if not response.changed:
         return [f"{what}: no changes", *plan]
     title = f"{what}: {'will be created' if response.before is None else 'will be changed'}"

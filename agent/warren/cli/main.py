@@ -13,6 +13,7 @@ import warren
 from warren.cli import common
 from warren.cli.commands import (
     access,
+    admission_policy,
     apply,
     audit,
     certificate,
@@ -118,6 +119,7 @@ def build_parser() -> argparse.ArgumentParser:
         image,
         route,
         imports,
+        admission_policy,
         custom_resource_definition,
         custom_resource,
         certificate,

@@ -20,6 +20,7 @@ from typing import Any
 import warren
 from warren import config
 from warren.client import (
+    admission_reports,
     custom_resource_reports,
     daemon_pages,
     import_reports,
@@ -162,6 +163,13 @@ PARTS = (
         about="services that are imported from peered clusters",
         make=lambda source: list(
             map(import_reports.report, source.client.list_imports(stale=True))
+        ),
+    ),
+    Part(
+        name="cluster/admission-policies.json",
+        about="admission policies",
+        make=lambda source: list(
+            map(admission_reports.report, source.client.list_admission_policies(stale=True))
         ),
     ),
     Part(

@@ -40,7 +40,7 @@ class RestEndpoint:
     @property
     def section(self) -> str:
         """The section of a declaration that holds this kind of resource."""
-        return self.noun if self.noun == "cluster" else f"{self.noun}s"
+        return self.noun if self.noun == "cluster" else _plural(self.noun)
 
     def fields(self) -> tuple[FieldDescriptor, ...]:
         """Returns the fields that a request may set, other than path and manifest fields."""
@@ -74,9 +74,14 @@ class RestEndpoint:
         return self.method.startswith("List") or self.method == "MeasureUsage"
 
 
+def _plural(noun: str) -> str:
+    return f"{noun[:-1]}ies" if noun.endswith("y") else f"{noun}s"
+
+
 def _resource_endpoints(noun: str) -> Iterator[RestEndpoint]:
-    name, one = noun.capitalize(), f"/{noun}s/{{name}}"
-    yield RestEndpoint(verb="GET", path=f"/{noun}s", method=f"List{name}s")
+    name, every = noun.title().replace("_", ""), f"/{_plural(noun).replace('_', '-')}"
+    one = f"{every}/{{name}}"
+    yield RestEndpoint(verb="GET", path=every, method=f"List{_plural(name)}")
     yield RestEndpoint(verb="GET", path=one, method=f"Get{name}")
     for verb in ("PUT", "PATCH"):
         yield RestEndpoint(verb=verb, path=one, method=f"Apply{name}", noun=noun)
@@ -125,6 +130,7 @@ def _availability(action: str, availability: str) -> RestEndpoint:
 
 ENDPOINTS: tuple[RestEndpoint, ...] = (
     *(endpoint for noun in RESOURCES for endpoint in _resource_endpoints(noun)),
+    *_resource_endpoints("admission_policy"),
     *_custom_resource_endpoints(),
     *_resource_endpoints("ranking"),
     _get("/rollouts", "ListRollouts"),

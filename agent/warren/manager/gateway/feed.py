@@ -39,6 +39,7 @@ _KINDS = (
     "leases",
     "peerings",
     "imports",
+    "admission_policies",
     "custom_resource_definitions",
     "custom_resources",
 )

@@ -8,6 +8,7 @@ from google.protobuf.message import Message
 
 from warren.api import convert
 from warren.client import (
+    admission_reports,
     custom_resource_reports,
     identities,
     import_reports,
@@ -21,6 +22,7 @@ from warren.client.answers import LogLine
 from warren.manager.gateway import field_types
 from warren.model import manifest, units
 from warren.model.accesses import Access
+from warren.model.admission import AdmissionPolicySpec, AdmissionPolicyView
 from warren.model.certificates import CertificateView
 from warren.model.clusters import ClusterSpec
 from warren.model.custom_resources import (
@@ -75,6 +77,8 @@ def service(view: ServiceView) -> dict[str, Any]:
 
 _REPORT_BY_TYPE: Mapping[type, Report] = {
     Access: reports.access,
+    AdmissionPolicySpec: manifest.to_dict,
+    AdmissionPolicyView: admission_reports.report,
     AutolockView: reports.autolock,
     CertificateView: reports.certificate,
     ClusterSpec: manifest.to_dict,

@@ -1,0 +1,31 @@
+"""Converts admission policies to the plain data that the CLI, the modules and REST share."""
+
+from typing import Any
+
+from warren.model import manifest
+from warren.model.admission import AdmissionPolicySpec, AdmissionPolicyView
+
+PREFIX = "admission policy "
+"""The start of every denial and warning of a policy."""
+
+
+def report(view: AdmissionPolicyView) -> dict[str, Any]:
+    """Returns a policy with its owner, and with its violations if they were requested."""
+    policy = view.policy
+    return {
+        **manifest.to_dict(policy.spec),
+        "webhook_problem": policy.webhook_problem,
+        "violations": [
+            {"kind": each.kind, "name": each.name, "reason": each.reason}
+            for each in view.violations
+        ],
+        "owner": policy.provenance.owner if policy.provenance else "",
+        "expected_version": policy.version,
+    }
+
+
+def check_of(spec: AdmissionPolicySpec) -> str:
+    """Describes what a policy checks, on one line."""
+    if spec.webhook is None:
+        return spec.message or " ".join(spec.require.split())
+    return f"webhook {spec.webhook.url or f'{spec.webhook.service}:{spec.webhook.port}'}"
