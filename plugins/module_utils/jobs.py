@@ -30,6 +30,8 @@ def execute(module: WarrenModule) -> dict[str, Any]:
         if params["state"] == "cancelled":
             return _cancel(module, client)
         acted = _start(module, client)
+        for warning in acted.warnings:
+            module.warn(warning)
         view = acted.view
         if params["wait"] and not module.check_mode:
             timeout = timedelta(seconds=params["wait_timeout"])

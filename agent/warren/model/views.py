@@ -226,6 +226,8 @@ class RunActed:
 
     changed: bool
     view: RunView
+    warnings: tuple[str, ...] = ()
+    """The warnings of admission policies about the run's `env` and `args`."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

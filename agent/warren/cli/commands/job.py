@@ -104,6 +104,8 @@ def run(options: Options) -> int:
         response = client.run_job(
             options.job, env=env, args=args, key=options.key, dry_run=options.dry_run
         )
+        for warning in response.warnings:
+            common.print_stderr(warning)
         if options.dry_run or options.detach:
             return _print_result(options, response, "started")
         return _wait_for_run(options, client, response)
