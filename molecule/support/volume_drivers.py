@@ -4,10 +4,23 @@ import re
 import shlex
 
 from conftest import REGISTRY, ROOT, on_host, wait_until
+from warren.client import volumes
 from warren.client.client import Client
 from warren.model.services import MountSpec, Placement, ServiceSpec
+from warren.model.volumes import VolumeSpec
+
+from support.volumes import remove_service
 
 DIRECTORY = "/etc/warren/volume-drivers"
+WORKERS = ("w1", "w2")
+LOCAL_DRIVER = """#!/bin/sh
+case $1 in
+    describe) echo '{"protocol": 1, "local": true}' ;;
+    mount) %s; echo "{\\"path\\": \\"$WARREN_VOLUME_DIRECTORY\\"}" ;;
+    unmount) umount "$WARREN_VOLUME_DIRECTORY" || true ;;
+esac
+"""
+MOUNT_TMPFS = 'mount -t tmpfs tmpfs "$WARREN_VOLUME_DIRECTORY"'
 
 
 def documented_driver() -> str:
@@ -40,3 +53,22 @@ def apply_service(client: Client, name: str, node: str, *, volume: str = "") -> 
         placement=Placement(constraints=(f"node.name == {node}",)),
     )
     client.apply_service(spec, ("name", "image", "mounts", "placement"))
+
+
+def create(client: Client, name: str, driver: str, node: str) -> None:
+    client.apply_volume(VolumeSpec(name=name, driver=driver), ("driver",))
+    apply_service(client, name, node, volume=name)
+
+
+def remove_all(client: Client) -> None:
+    """Removes the drivers of the workers, and the services and volumes named `driven…`."""
+    on_host("w1", "rm -f /run/storage-is-down")
+    for view in client.list_services():
+        if view.service.spec.name.startswith("driven"):
+            client.delete_service(view.service.spec.name)
+    for volume in client.list_volumes():
+        if (name := volume.volume.spec.name).startswith("driven"):
+            remove_service(client, name)
+            volumes.remove(client, name)
+    for host in WORKERS:
+        on_host(host, f"rm -rf {DIRECTORY}; umount /mnt/shared || true")

@@ -79,8 +79,9 @@ async def run(invocation: Invocation, *, systemd: bool) -> Exit:
 def _as_unit(invocation: Invocation) -> Sequence[str]:
     return (
         *("systemd-run", "--quiet", "--wait", "--collect", "--pipe"),
-        f"--property=RuntimeMaxSec={invocation.deadline.total_seconds():g}",
-        "--property=TimeoutStopSec=1",
+        # The worker's own timer must fire first, because the exit code does not show a timeout.
+        f"--property=RuntimeMaxSec={invocation.deadline.total_seconds() + 1:g}",
+        "--property=KillSignal=SIGKILL",  # A child that ignored SIGTERM would fail the unit.
         *(f"--setenv={name}={value}" for name, value in invocation.environment.items()),
         "--",
         *(word.replace("$", "$$") for word in invocation.command),  # systemd expands variables.

@@ -66,7 +66,7 @@ class DriverRegistry:
         status = self._statuses.get(name)
         if status is None or status.problem:
             raise DriverError(status.problem if status is not None else "it is not installed")
-        has, needs = (each and each.local for each in (status.traits, volume.traits))
+        has, needs = (each.local if each else None for each in (status.traits, volume.traits))
         if has is not needs:
             raise DriverError(
                 f"it is {_kind(has)}, but volume {volume.spec.name} was created for {_kind(needs)}"
