@@ -9,7 +9,7 @@ from warren.cli.common import Options
 from warren.cli.output import rollout_text, terminal
 from warren.cli.output.progress import ProgressLine
 from warren.model import builds, manifest
-from warren.model.admission import AdmissionPolicyApplied
+from warren.model.admission import ADMISSION_PREFIX, AdmissionPolicyApplied
 from warren.model.errors import InvalidInput, WarrenError
 from warren.model.imports import ImportApplied
 from warren.model.route_views import RouteApplied
@@ -72,6 +72,7 @@ def wait_and_report(options: Options, client: "Client", applied: Sequence[Servic
     """Waits for the applied services, unless `--detach` is set, and prints the results."""
     from warren.client import reports, rollouts
 
+    _print_admission_warnings(applied)
     views = []
     with ProgressLine() as progress:
         for each in applied:
@@ -103,7 +104,7 @@ def wait_and_report(options: Options, client: "Client", applied: Sequence[Servic
         if live is not None:
             common.print_stderr(rollout_text.line(live))
         print_status_warnings(view)
-        _print_warnings(each.warnings)
+        _print_warnings([line for line in each.warnings if not line.startswith(ADMISSION_PREFIX)])
     return 0
 
 
@@ -113,6 +114,7 @@ def print_route_problems(
     """Waits until edge nodes have applied the changed routes, and prints any route problems."""
     from warren.client import route_waits
 
+    _print_admission_warnings([each for each in applied if isinstance(each, RouteApplied)])
     ids = frozenset() if options.detach else route_waits.changed(applied)
     services = (each for each in applied if isinstance(each, ServiceApplied))
     printed_with_services = {warning for each in services for warning in each.warnings}
@@ -126,6 +128,12 @@ def print_status_warnings(view: ServiceView) -> None:
     """Prints the warnings in a service's status."""
     for warning in view.status.warnings:
         common.print_stderr(f"{view.service.spec.name}: {warning}")
+
+
+def _print_admission_warnings(applied: Sequence[ServiceApplied | RouteApplied]) -> None:
+    """Prints these warnings first, so that they appear with any output format or outcome."""
+    for each in applied:
+        _print_warnings([line for line in each.warnings if line.startswith(ADMISSION_PREFIX)])
 
 
 def _print_rollback_warnings(client: "Client", applied: ServiceApplied) -> None:

@@ -5,9 +5,6 @@ from typing import Any
 from warren.model import manifest
 from warren.model.admission import AdmissionPolicySpec, AdmissionPolicyView
 
-PREFIX = "admission policy "
-"""The start of every denial and warning of a policy."""
-
 
 def report(view: AdmissionPolicyView) -> dict[str, Any]:
     """Returns a policy with its owner, and with its violations if they were requested."""

@@ -18,6 +18,8 @@ POLICIES_MAX = 200
 """The maximum number of admission policies in a cluster."""
 EXPRESSION_BYTES_MAX = 4096
 PARAMS_MAX = 200
+ADMISSION_PREFIX = "admission policy "
+"""The start of every denial and warning. Clients rely on it."""
 
 Expression = Annotated[str, MaxSize(EXPRESSION_BYTES_MAX)]
 

@@ -9,7 +9,7 @@ from warren.cli import common, deploy
 from warren.cli.commands import service
 from warren.cli.common import Options, Subparsers
 from warren.cli.output import listing
-from warren.model.admission import AdmissionPolicyApplied
+from warren.model.admission import ADMISSION_PREFIX, AdmissionPolicyApplied
 from warren.model.errors import AlreadyExists, FailedPrecondition, NotFound
 from warren.model.manifest import parse_admission_policy
 
@@ -142,7 +142,6 @@ def rm(options: Options) -> int:
 def evaluate(options: Options) -> int:
     """Prints the denials or warnings of a dry run of the files. Returns 1 for a denial."""
     from warren.client import declaration_files
-    from warren.client.admission_reports import PREFIX
     from warren.client.declarations import outcomes
     from warren.model import declarations
 
@@ -153,15 +152,15 @@ def evaluate(options: Options) -> int:
         with common.client(options) as client:
             applied = client.apply_declaration(declaration, dry_run=True, foresee=True)
     except FailedPrecondition as error:
-        if not error.message.startswith(PREFIX):
+        if not error.message.startswith(ADMISSION_PREFIX):
             raise
-        data["denials"] = re.split(f"; (?={PREFIX})", error.message)
+        data["denials"] = re.split(f"; (?={ADMISSION_PREFIX})", error.message)
     else:
         for each in outcomes(applied):
             result = "admitted" if each.answer.changed else "unchanged, so it is not evaluated"
             data["objects"].append(f"{each}: {result}")
             warnings = getattr(each.answer, "warnings", ())
-            data["warnings"] += [line for line in warnings if line.startswith(PREFIX)]
+            data["warnings"] += [line for line in warnings if line.startswith(ADMISSION_PREFIX)]
         data["violations"] = [line for each in applied.admission_policies for line in each.plan]
     if options.output == "table":
         print(*(line for key in reversed(data) for line in data[key]), sep="\n")

@@ -81,7 +81,13 @@ def wait_and_report(options: Options, client: "Client", applied: "DeclarationApp
     has_output = applied.services or options.output != "table"
     code = deploy.wait_and_report(options, client, applied.services) if has_output else 0
     deploy.print_route_problems(options, client, applied.routes)
-    for warning in _other_warnings(applied):
+    others = (
+        *applied.imports,
+        *applied.volumes,
+        *applied.admission_policies,
+        *applied.custom_resources,
+    )
+    for warning in (warning for each in others for warning in each.warnings):
         common.print_stderr(warning)
     pruned = applied.pruned
     if not options.detach:
@@ -99,23 +105,6 @@ def wait_and_report(options: Options, client: "Client", applied: "DeclarationApp
             print(line)
         _print_ownership_changes(applied, pruned, options)
     return code
-
-
-def _other_warnings(applied: "DeclarationApplied") -> list[str]:
-    """Returns the warnings that are not printed with a service, or as the problems of a route."""
-    from warren.client import admission_reports
-
-    of_routes = (line for each in applied.routes for line in each.warnings)
-    others = (
-        applied.imports,
-        applied.volumes,
-        applied.admission_policies,
-        applied.custom_resources,
-    )
-    return [
-        *(line for line in of_routes if line.startswith(admission_reports.PREFIX)),
-        *(line for results in others for each in results for line in each.warnings),
-    ]
 
 
 def show_plan(options: Options, applied: "DeclarationApplied", *, redact: bool = False) -> int:

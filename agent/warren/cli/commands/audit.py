@@ -56,8 +56,9 @@ def audit(options: Options) -> int:
 def format_entry(line: Mapping[str, Any]) -> str:
     """Formats an audit entry as a human-readable line."""
     origin = f" ({line['origin']})" if line["origin"] else ""
-    return (
-        f"{line['time']}  {line['by']}{origin}: {', '.join(map(_format_change, line['changes']))}"
+    changes = ", ".join(map(_format_change, line["changes"]))
+    return "; ".join(
+        (f"{line['time']}  {line['by']}{origin}: {changes}", *line.get("warnings", ()))
     )
 
 

@@ -184,6 +184,13 @@ def _import_names() -> list[str]:
         return [view.spec.name for view in client.list_imports()]
 
 
+def _policy_names() -> list[str]:
+    from warren.client import connect
+
+    with connect(timeout=1.0) as client:
+        return [view.policy.spec.name for view in client.list_admission_policies()]
+
+
 def _custom_kinds() -> list[str]:
     from warren.client import connect
 
@@ -244,6 +251,7 @@ _NAMES: dict[str, Callable[[], list[str]]] = {
     "route": _route_names,
     "route_name": _standalone_route_names,
     "import_name": _import_names,
+    "policy": _policy_names,
     "custom_kind": _custom_kinds,
     "custom_resource": _custom_resource_keys,
     "ranking": _ranking_names,

@@ -159,6 +159,8 @@ def create(options: Options) -> int:
             applied = client.apply_volume(spec, fields, dry_run=options.dry_run)
         else:
             raise AlreadyExists(f"volume {name} already exists")
+    for warning in applied.warnings:
+        common.print_stderr(warning)
     where = f" on {applied.after.node}" if applied.after.node else ""
     print(f"{name}: created{where}{' (dry run)' if options.dry_run else ''}")
     return 0
@@ -188,9 +190,11 @@ def resize(options: Options) -> int:
             driver = volume.spec.driver
             raise FailedPrecondition(f"volume {name} has no size: driver {driver} is not resizable")
         spec = replace(volume.spec, options={**volume.spec.options, SIZE: options.size})
-        client.apply_volume(
+        applied = client.apply_volume(
             spec, ("options",), expected_version=volume.version, dry_run=options.dry_run
         )
+    for warning in applied.warnings:
+        common.print_stderr(warning)
     change = f"{volume.spec.options[SIZE]} -> {options.size}"
     print(f"{name}: {change}{' (dry run)' if options.dry_run else ''}")
     return 0

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 from warren.core.admission.subjects import Subject
 from warren.model import manifest
-from warren.model.admission import AdmissionAction, AdmissionPolicySpec, Violation
+from warren.model.admission import ADMISSION_PREFIX, AdmissionAction, AdmissionPolicySpec, Violation
 from warren.model.provenance import ObjectKey
 from warren.model.webhooks import WebhookCall, WebhookChange, WebhookVerdict
 
@@ -32,13 +32,13 @@ class Finding:
 def violation(policy: AdmissionPolicySpec, subject: Subject, reason: str) -> Finding:
     """Returns the finding that the policy's action calls for."""
     denies = policy.action is AdmissionAction.DENY
-    line = f"admission policy {policy.name} {'denied' if denies else 'warns about'} {subject}"
+    line = f"{ADMISSION_PREFIX}{policy.name} {'denied' if denies else 'warns about'} {subject}"
     return Finding(policy=policy.name, key=subject.key, line=f"{line}: {reason}", denies=denies)
 
 
 def tolerated(policy: AdmissionPolicySpec, subject: Subject, reason: str) -> Finding:
     """Returns the warning for a service that is scaled although it violates the policy."""
-    line = f"admission policy {policy.name} warns about {subject}, which can only be scaled"
+    line = f"{ADMISSION_PREFIX}{policy.name} warns about {subject}, which can only be scaled"
     return Finding(policy=policy.name, key=subject.key, line=f"{line}: {reason}")
 
 

@@ -14,7 +14,7 @@ from warren.model.custom_resources import CustomResourceSpec
 from warren.model.provenance import ObjectKey, ObjectKind
 from warren.model.routes import NamedRoute, Route
 from warren.model.services import ServiceSpec
-from warren.model.volumes import VolumeSpec
+from warren.model.volumes import HOLD_LABEL, VolumeSpec
 from warren.state import commands as c
 from warren.state import provenances
 from warren.state.cluster import ClusterState
@@ -87,7 +87,7 @@ def of_command(state: ClusterState, command: c.Command) -> Iterator[Subject]:
     for key, member in final.items():
         stored = provenances.stored(state, key)
         before = stored.spec if stored is not None else None
-        if before == member.spec:
+        if _without_holds(before) == _without_holds(member.spec):
             continue
         subject = _subject(key, before, member.spec, owner or _owner(state, key))
         yield from _with_parts(subject)
@@ -124,6 +124,14 @@ def _is_evaluated(command: c.Command) -> bool:
     if isinstance(command, c.StartRun):
         return bool(command.env or command.args)
     return isinstance(command, _Evaluated)
+
+
+def _without_holds(spec: Spec | None) -> Spec | None:
+    """Omits the labels with which a backup marks a volume, because no policy may stop a backup."""
+    if not isinstance(spec, VolumeSpec):
+        return spec
+    labels = {key: text for key, text in spec.labels.items() if not key.startswith(HOLD_LABEL)}
+    return replace(spec, labels=labels)
 
 
 def _of_run(state: ClusterState, run: c.StartRun) -> Subject:
