@@ -6,30 +6,37 @@ therefore accepts a subset of draft 2020-12. This module rejects every other key
 It also collects the keys that each mapping may have, because a manifest rejects unknown keys.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+import re
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from difflib import get_close_matches
 from typing import Any
 
+from warren.core.custom_resources import costs
+from warren.core.custom_resources.costs import Each, Location, Use
 from warren.model import json_objects
 from warren.model.errors import InvalidInput
 from warren.model.json_objects import brief, join
 
 Schema = dict[str, Any] | bool
 
-SUBSCHEMAS_MAX = 1000
+SUBSCHEMAS_MAX = 500
 """The maximum number of subschemas, in which the target of each `$ref` counts at every use."""
+DEPTH_MAX = 16
 PATTERNS_MAX = 32
 COST_MAX = 64
 """The maximum number of subschemas that can apply to one value. See `_cost` for their weights."""
 EXPANDED_BYTES_MAX = 2 * json_objects.BYTES_MAX
-_TEXT_COST = 8
+_FORMAT_COST = 4
+_PATTERN_LENGTH_MAX = 500
+_PATTERN_FLAGS = re.compile(r"(?<!\\)(\\\\)*\(\?[a-zA-Z-]+[:)]")
+_UNICODE_CLASSES_MAX = 4
 _DRAFT = "https://json-schema.org/draft/2020-12/schema"
 _REFERENCE_PREFIX = "#/$defs/"
 
 _SAME_VALUE_LISTS = ("allOf", "anyOf", "oneOf")
 _SAME_VALUE = ("not", "if", "then", "else")
-_INNER_VALUES = ("additionalProperties", "propertyNames", "items")
+_INNER_VALUES = {"additionalProperties": Each.VALUE, "propertyNames": Each.KEY, "items": Each.ITEM}
 _ASSERTIONS = (
     *("type", "enum", "const", "required", "dependentRequired", "minProperties", "maxProperties"),
     *("minimum", "maximum", "exclusiveMinimum", "exclusiveMaximum", "multipleOf"),
@@ -85,8 +92,8 @@ class PreparedSchema:
 
     schema: Schema
     keys: KnownKeys
-    patterns: Mapping[str, str]
-    """The path of each distinct regular expression."""
+    costly: Sequence[Use]
+    """The keywords whose cost depends on the spec."""
 
 
 def prepare(text: str, path: str) -> PreparedSchema:
@@ -98,16 +105,30 @@ def prepare(text: str, path: str) -> PreparedSchema:
         raise InvalidInput(f"must be {_DRAFT}, or be omitted", path=join(path, "$schema"))
     targets = _mapping(root.pop("$defs", {}), join(path, "$defs"))
     expander = _Expander(targets, path)
-    schema = expander.expand(root, path, ())
+    schema = expander.expand(root, _Position(path=path))
+    uses = tuple(expander.costly)
     for name in sorted(targets.keys() - expander.used):
-        expander.expand({"$ref": _REFERENCE_PREFIX + name}, path, ())
+        expander.expand({"$ref": _REFERENCE_PREFIX + name}, _Position(path=path))
     if (cost := _cost(schema)) > COST_MAX:
         message = (
             f"is too costly: up to {cost} subschemas apply to one value, and the limit is "
-            f"{COST_MAX} (a pattern, a format, uniqueItems or multipleOf counts as {_TEXT_COST})"
+            f"{COST_MAX} (a format, a long enum or a long required counts as several)"
         )
         raise InvalidInput(message, path=path)
-    return PreparedSchema(schema=schema, keys=_known_keys([schema]), patterns=expander.patterns)
+    return PreparedSchema(schema=schema, keys=_known_keys([schema]), costly=uses)
+
+
+def map_subschemas(schema: dict[str, Any], change: Callable[[Schema], Schema]) -> dict[str, Any]:
+    """Returns a copy of a prepared schema with `change` applied to its direct subschemas."""
+    result = dict(schema)
+    for keyword, value in schema.items():
+        if keyword in _SAME_VALUE or keyword in _INNER_VALUES:
+            result[keyword] = change(value)
+        elif keyword in _SAME_VALUE_LISTS:
+            result[keyword] = list(map(change, value))
+        elif keyword == "properties":
+            result[keyword] = {key: change(each) for key, each in value.items()}
+    return result
 
 
 def unknown_key(keys: KnownKeys, value: object) -> tuple[list[str | int], Sequence[str]] | None:
@@ -136,71 +157,92 @@ def suggestion(word: str, known: Sequence[str], noun: str) -> str:
     return f"valid {noun} are {listed}"
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class _Position:
+    """The place of a subschema, in the user's schema and in the specs that it applies to."""
+
+    path: str
+    location: Location = ()
+    depth: int = 0
+    references: tuple[str, ...] = ()
+    """The names of the enclosing targets."""
+
+    def inside(self, *steps: str | int, value: str | Each | None = None) -> "_Position":
+        """Returns the position of a nested subschema, which may apply to an inner `value`."""
+        location = self.location if value is None else (*self.location, value)
+        return replace(self, path=join(self.path, *steps), location=location, depth=self.depth + 1)
+
+
 class _Expander:
     """Copies a schema with its references replaced, and counts what the copy contains."""
 
     def __init__(self, targets: Mapping[str, Any], path: str) -> None:
         self._targets = targets
         self._path = path
-        self._subschemas = self._size = self._pattern_uses = 0
+        self._subschemas = self._size = self._patterns = 0
         self.used: set[str] = set()
-        self.patterns: dict[str, str] = {}
+        self.costly: list[Use] = []
 
-    def expand(self, schema: object, path: str, within: tuple[str, ...]) -> Schema:
-        """`within` has an item for each enclosing subschema: the name of its target, if any."""
+    def expand(self, schema: object, at: _Position) -> Schema:
+        """Returns the copy of one subschema, or raises InvalidInput."""
         self._subschemas += 1
         if self._subschemas > SUBSCHEMAS_MAX:
             raise self._too_large(f"has more than {SUBSCHEMAS_MAX:,} subschemas")
-        if len(within) > json_objects.DEPTH_MAX:
-            raise self._too_large(f"is nested more than {json_objects.DEPTH_MAX} levels deep")
+        if at.depth > DEPTH_MAX:
+            raise self._too_large(f"has subschemas more than {DEPTH_MAX} levels deep")
         if isinstance(schema, bool):
             return schema
         if not isinstance(schema, dict):
-            raise InvalidInput(
-                f"{brief(schema)} is not a schema, such as {{type: string}}", path=path
-            )
-        result = {
-            keyword: self._keyword(keyword, value, join(path, keyword), (*within, ""))
+            message = f"{brief(schema)} is not a schema, such as {{type: string}}"
+            raise InvalidInput(message, path=at.path)
+        result: dict[str, Any] = {
+            keyword: self._keyword(keyword, value, at)
             for keyword, value in schema.items()
             if keyword not in (*_ANNOTATIONS, "$ref") and not keyword.startswith("x-")
         }
         if "$ref" in schema:
-            target = self._target(schema["$ref"], join(path, "$ref"), within)
+            target = self._target(schema["$ref"], at)
             return {**result, "allOf": [*result.get("allOf", ()), target]} if result else target
         return result
 
-    def _keyword(self, keyword: str, value: Any, path: str, within: tuple[str, ...]) -> object:
-        if keyword in (*_SAME_VALUE, *_INNER_VALUES):
-            return self.expand(value, path, within)
+    def _keyword(self, keyword: str, value: Any, at: _Position) -> object:
+        path = join(at.path, keyword)
+        if keyword in _SAME_VALUE or keyword in _INNER_VALUES:
+            return self.expand(value, at.inside(keyword, value=_INNER_VALUES.get(keyword)))
         if keyword in _SAME_VALUE_LISTS:
             if not isinstance(value, list) or not value:
                 raise InvalidInput("must be a list of at least one schema", path=path)
-            return [self.expand(each, join(path, at), within) for at, each in enumerate(value)]
+            return [self.expand(each, at.inside(keyword, n)) for n, each in enumerate(value)]
         if keyword == "properties":
             items = _mapping(value, path).items()
             self._count(list(value))
-            return {key: self.expand(each, join(path, key), within) for key, each in items}
+            return {
+                key: self.expand(each, at.inside(keyword, key, value=key)) for key, each in items
+            }
         _check_assertion(keyword, value, path)
         self._count(value)
-        if keyword == "pattern":
-            self._pattern_uses += 1
-            if self._pattern_uses > PATTERNS_MAX:
-                raise self._too_large(f"has more than {PATTERNS_MAX} patterns")
-            self.patterns.setdefault(value, path)
+        if keyword in costs.KEYWORDS:
+            self.costly.append(Use(keyword=keyword, operand=value, path=path, location=at.location))
+        self._patterns += keyword == "pattern"
+        if self._patterns > PATTERNS_MAX:
+            raise self._too_large(f"has more than {PATTERNS_MAX} patterns")
         return value
 
-    def _target(self, reference: object, path: str, within: tuple[str, ...]) -> Schema:
+    def _target(self, reference: object, at: _Position) -> Schema:
+        path = join(at.path, "$ref")
         if not isinstance(reference, str) or not reference.startswith(_REFERENCE_PREFIX):
             message = f"{brief(reference)} is not #/$defs/NAME; schemas are never fetched or read"
             raise InvalidInput(message, path=path)
         name = reference.removeprefix(_REFERENCE_PREFIX)
         if name not in self._targets:
             raise InvalidInput(f"$defs has no {brief(name)}", path=path)
-        if reference in within:
+        if name in at.references:
             raise InvalidInput(f"{brief(name)} refers to itself, which is not supported", path=path)
         self.used.add(name)
-        target_path = join(self._path, "$defs", name)
-        return self.expand(self._targets[name], target_path, (*within, reference))
+        inside = replace(
+            at.inside(), path=join(self._path, "$defs", name), references=(*at.references, name)
+        )
+        return self.expand(self._targets[name], inside)
 
     def _count(self, value: object) -> None:
         self._size += len(repr(value))
@@ -222,13 +264,38 @@ def _check_assertion(keyword: str, value: Any, path: str) -> None:
     if keyword == "type":
         for each in value if isinstance(value, list) else [value]:
             _check_type(each, path)
-    if keyword == "format" and value not in FORMATS:
-        raise InvalidInput(f"{brief(value)} is not one of {', '.join(FORMATS)}", path=path)
-    if keyword == "pattern" and not isinstance(value, str):
-        raise InvalidInput(f"{brief(value)} is not a string; put it in quotes", path=path)
-    if keyword == "required" and not isinstance(value, list):
-        message = "must be a list of keys, next to properties, such as required: [engine]"
-        raise InvalidInput(message, path=path)
+    if problem := _value_problem(keyword, value):
+        raise InvalidInput(problem, path=path)
+
+
+def _value_problem(keyword: str, value: Any) -> str:
+    match keyword:
+        case "format" if value not in FORMATS:
+            return f"{brief(value)} is not one of {', '.join(FORMATS)}"
+        case "pattern" if not isinstance(value, str):
+            return f"{brief(value)} is not a string; put it in quotes"
+        case "pattern":
+            return _pattern_problem(value)
+        case "required" if not isinstance(value, list):
+            return "must be a list of keys, next to properties, such as required: [engine]"
+        case "enum" if not isinstance(value, list):
+            return "must be a list of the valid values"
+        case "enum" | "const":
+            values = value if keyword == "enum" else [value]
+            if any(isinstance(each, list | dict) for each in values):
+                return "supports only strings, numbers, booleans and null"
+    return ""
+
+
+def _pattern_problem(pattern: str) -> str:
+    """Returns why merely parsing the pattern could be slow, or an empty string."""
+    if len(pattern) > _PATTERN_LENGTH_MAX:
+        return f"is longer than {_PATTERN_LENGTH_MAX} characters"
+    if _PATTERN_FLAGS.search(pattern):
+        return "has flags such as (?i), which JSON Schema does not support"
+    if pattern.lower().count("\\p") > _UNICODE_CLASSES_MAX:
+        return f"has more than {_UNICODE_CLASSES_MAX} Unicode classes"
+    return ""
 
 
 def _check_type(name: object, path: str) -> None:
@@ -250,13 +317,9 @@ def _cost(schema: Schema) -> int:
     """Returns an upper bound for the work on any one value, in units of one plain subschema."""
     if isinstance(schema, bool):
         return 1
-    own = 1 + _TEXT_COST * sum(each in schema for each in ("pattern", "format", "multipleOf"))
-    own += _comparisons(schema) // 16
+    own = 1 + _FORMAT_COST * ("format" in schema) + _comparisons(schema) // 16
     inner = [*schema.get("properties", {}).values(), *_present(schema, _INNER_VALUES)]
-    # These keywords read the values within too, which adds up over the levels.
-    nested = _TEXT_COST * ("uniqueItems" in schema)
-    same = sum(map(_cost, _same_value(schema, _SAME_VALUE)))
-    return max([own, *map(_cost, inner)]) + nested + same
+    return max([own, *map(_cost, inner)]) + sum(map(_cost, _same_value(schema, _SAME_VALUE)))
 
 
 def _comparisons(schema: dict[str, Any]) -> int:
@@ -295,5 +358,5 @@ def _same_value(schema: dict[str, Any], singles: Sequence[str]) -> list[Schema]:
     return [*listed, *_present(schema, singles)]
 
 
-def _present(schema: dict[str, Any], keywords: Sequence[str]) -> list[Any]:
+def _present(schema: dict[str, Any], keywords: Iterable[str]) -> list[Any]:
     return [schema[keyword] for keyword in keywords if keyword in schema]
