@@ -20,6 +20,7 @@ action_groups:
     - warren_custom_resource
     - warren_custom_resource_definition
     - warren_custom_resource_info
+    - warren_custom_resource_status
     - warren_exec
     - warren_lease
     - warren_identity_ca

@@ -114,7 +114,7 @@ from ansible_collections.warren.core.plugins.module_utils.warren import WarrenMo
 
 try:
     from warren.client import Client
-    from warren.model import json_objects, manifest
+    from warren.model import manifest
     from warren.model.custom_resources import CustomResourceStatus
     from warren.model.errors import InvalidInput
 except ImportError as error:
@@ -154,7 +154,7 @@ def set_status(module: WarrenModule, client: Client) -> dict[str, Any]:
     done = client.set_custom_resource_status(
         kind, name, status, lease=module.claim("lease"), dry_run=module.check_mode
     )
-    before, after = status_report(done.before), status_report(done.after)
+    before, after = manifest.to_dict(done.before), manifest.to_dict(done.after)
     return {
         "changed": done.changed,
         "status": after,
@@ -174,16 +174,6 @@ def finish_deletion(module: WarrenModule, client: Client) -> dict[str, Any]:
     )
     before = "removing: true\n" if changed else ""
     return {"changed": changed, "diff": difference(f"custom resource {kind}/{name}", before, "")}
-
-
-def status_report(status: CustomResourceStatus) -> dict[str, Any]:
-    """Returns a status as plain data."""
-    return {
-        "ready": status.ready,
-        "message": status.message,
-        "observed_version": status.observed_version,
-        "data": json_objects.decode(status.data),
-    }
 
 
 def difference(header: str, before: str, after: str) -> dict[str, str]:
