@@ -111,6 +111,7 @@ class InMemoryManager:
             audit_dir=directory / "audit",
             advertise_address=an_address(),
             listen_address=an_address(),
+            gateway_names=(an_address(),),
             metrics_address="off",
         )
         self._directory = directory
