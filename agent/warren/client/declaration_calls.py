@@ -21,7 +21,7 @@ APPLY_TIMEOUT = 60.0
 """The timeout for a large declaration, in seconds. It needs many registry lookups and plans."""
 OPTIONS_VERSION = 6
 """The command set version of imports, `update_override`, `prune_keys` and `forget_keys`."""
-_NEWER_SECTIONS = (
+NEWER_SECTIONS = (
     "imports",
     "admission_policies",
     "custom_resource_definitions",
@@ -75,7 +75,7 @@ class DeclarationCalls(RpcCalls):
                 "an apply under a lease requires that all managers are upgraded"
             )
         # An older leader would ignore the section, and apply the rest.
-        newer = [name.replace("_", " ") for name in _NEWER_SECTIONS if getattr(declaration, name)]
+        newer = [name.replace("_", " ") for name in NEWER_SECTIONS if getattr(declaration, name)]
         if newer and self.get_cluster().commands_version < OPTIONS_VERSION:
             raise FailedPrecondition(f"{newer[0]} require that all managers are upgraded")
         self._require_rankings([each.spec for each in declaration.services])

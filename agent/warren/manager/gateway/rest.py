@@ -20,6 +20,7 @@ from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
 from warren.manager.gateway import (
     bodies,
+    compatibility,
     conditions,
     lists,
     manifests,
@@ -32,11 +33,9 @@ from warren.manager.gateway.endpoints import CONTROL, RestEndpoint
 from warren.manager.gateway.error_responses import json_response
 from warren.manager.rpc.router import Router
 from warren.model import containers
-from warren.model.errors import FailedPrecondition, InvalidInput
-from warren.model.rankings import UPGRADE_NEEDED, Ranking
+from warren.model.errors import InvalidInput
 from warren.model.records import replace
 from warren.model.service_graph import MAX_WINDOW
-from warren.state import versions
 from warren.state.cluster import ClusterState
 
 TIMEOUT = 30.0
@@ -86,9 +85,7 @@ class RestHandlers:
             else lists.ListQuery()
         )
         message = await self._convert(body, lambda: _message(endpoint, request, body, known))
-        # An older leader would drop the setting, and apply the rest.
-        if _follows_ranking(message) and not self.context.store.knows(versions.SINCE[Ranking]):
-            raise FailedPrecondition(UPGRADE_NEEDED)
+        compatibility.require_support(self.context.store, message)
         required = conditions.read(endpoint, request, message)
         is_manifest = manifests.put_of(endpoint) and requests.flag(request, manifests.PARAMETER)
         response_type = message_factory.GetMessageClass(schema.output_type)
@@ -230,15 +227,6 @@ def _message(endpoint: RestEndpoint, request: Request, data: bytes, known: Colle
     in_path = [k for k in endpoint.path_fields() if k in message.DESCRIPTOR.fields_by_name]
     requests.fill(message, {k: request.path_params[k] for k in in_path}, in_path)
     return message
-
-
-def _follows_ranking(message: Message) -> bool:
-    """Returns whether the request sets `placement.ranking` for a service."""
-    if isinstance(message, warren_pb2.ApplyDeclarationRequest):
-        return any(map(_follows_ranking, message.services))
-    return isinstance(message, warren_pb2.ApplyServiceRequest) and bool(
-        message.spec.placement.ranking
-    )
 
 
 def _method(endpoint: RestEndpoint, message: Any) -> methods.Method:
