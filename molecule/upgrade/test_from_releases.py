@@ -21,6 +21,7 @@ from warren.client.waits import wait_service, wait_service_gone
 from warren.model import manifest
 from warren.model.errors import WarrenError
 
+from tests.contract.support import extension_objects
 from tests.fleet import base, fleets
 from tests.load.running import Stream, load
 
@@ -51,9 +52,11 @@ def test_an_upgrade_loses_no_request_and_restarts_no_task(
     with load(streams(cluster, release), fleets.existing(cluster.name).ssh_config) as report:
         assert_the_service_mesh_is_refused(cluster)
         assert_federation_is_refused(cluster)
+        assert_extensions_are_refused(cluster)
         cluster.play("upgrade.yml", "--limit", ",".join(MANAGERS[:-1]))
         assert_the_service_mesh_is_refused(cluster)
         assert_federation_is_refused(cluster)
+        assert_extensions_are_refused(cluster)
         cluster.play("upgrade.yml", "--limit", MANAGERS[-1])
         with tasks_that_wait_for_the_upgrade_of_w1(cluster):
             cluster.play("upgrade.yml")
@@ -68,6 +71,8 @@ def test_an_upgrade_loses_no_request_and_restarts_no_task(
         cluster.play("site.yml")  # Makes the nodes edge nodes.
         cluster.play("deploy-service.yml", services=workload.manifests(cluster))
     workload.check(cluster)
+    with cluster.client() as client:
+        extension_objects.check(client, extension_objects.store(client))
 
 
 def assert_the_service_mesh_is_refused(cluster: FleetCluster) -> None:
@@ -91,6 +96,17 @@ def assert_federation_is_refused(cluster: FleetCluster) -> None:
             with pytest.raises(WarrenError, match=r"(?i)upgrade") as refused:
                 request()
             print(refused.value)
+
+
+def assert_extensions_are_refused(cluster: FleetCluster) -> None:
+    """Checks that a cluster with an old manager stores no part of such a request, and says why."""
+    with cluster.client() as client:
+        for name, request in extension_objects.new_requests(client).items():
+            with pytest.raises(WarrenError, match=r"(?i)upgrade") as refused:
+                request()
+            print(f"{name}: {refused.value}")
+        assert "ranked" not in [view.service.spec.name for view in client.list_services()]
+        assert "early" not in [view.spec.name for view in client.list_configs()]
 
 
 @contextmanager
