@@ -74,6 +74,7 @@ nav:
   - Extending:
       - Extending Warren: extending.md
       - Volume drivers: volume-drivers.md
+      - Custom schedulers: custom-schedulers.md
       - Python SDK: sdk.md
   - Operations:
       - Production checklist: production.md

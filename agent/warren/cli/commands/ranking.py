@@ -1,7 +1,6 @@
 """`warren ranking`: manages the node scores and exclusions of custom schedulers."""
 
 import argparse
-from datetime import UTC, datetime
 from typing import Any
 
 from warren.cli import common, deploy
@@ -9,9 +8,10 @@ from warren.cli.common import Options, Subparsers
 from warren.cli.output import listing
 from warren.model import manifest
 from warren.model.errors import InvalidInput, NotFound
-from warren.model.rankings import RankingSpec, RankingView
+from warren.model.rankings import RankingSpec
+from warren.model.units import format_duration
 
-HEADERS = ("NAME", "SCORES", "EXCLUDED", "WRITTEN", "BY", "STATUS", "SERVICES")
+HEADERS = ("NAME", "SCORES", "EXCLUDED", "WRITTEN", "BY", "VALID", "SERVICES")
 
 
 def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
@@ -60,7 +60,7 @@ def ls(options: Options) -> int:
             str(len(view.spec.exclude)),
             f"{common.age(view.written_at)} ago",
             view.written_by,
-            _status(view),
+            "expired" if view.expired else format_duration(view.spec.valid),
             ",".join(view.services),
         )
         for view in views
@@ -94,7 +94,7 @@ def write(options: Options) -> int:
         lines = deploy.object_lines(f"ranking {spec.name}", applied)
     else:
         result = deploy.result_status(applied) if applied.changed else "renewed"
-        lines = [f"{spec.name}: {result}, {_status(applied.view)}"]
+        lines = [f"{spec.name}: {result}, valid for {format_duration(spec.valid)}"]
     print(*lines, *(f"  {line}" for line in applied.plan), sep="\n")
     for warning in applied.warnings:
         common.print_stderr(warning)
@@ -113,14 +113,6 @@ def rm(options: Options) -> int:
             for warning in deleted.warnings:
                 common.print_stderr(warning)
     return 0
-
-
-def _status(view: RankingView) -> str:
-    return (
-        "expired"
-        if view.expired
-        else f"expires in {common.age(datetime.now(UTC), view.expires_at)}"
-    )
 
 
 def _manifest(options: Options) -> dict[str, Any]:
