@@ -587,7 +587,10 @@ class WebhookSender(Protocol):
     """Sends requests to validating webhooks from a manager. Failures are returned, never raised."""
 
     async def post(self, target: WebhookTarget, body: bytes, timeout: timedelta) -> WebhookResponse:
-        """Sends the JSON body at most once. The timeout covers everything, including DNS."""
+        """Sends the JSON body, without retries. The timeout covers everything, including DNS."""
+
+    def close(self) -> None:
+        """Closes idle connections."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -4,8 +4,9 @@ A server that hangs occupies only a socket, which the deadline closes. The two s
 thread, resolving a name and loading the host's CAs, have threads of their own. Concurrent calls
 share a lookup, so a name server that hangs occupies one thread for each name.
 
-Redirects are not followed, proxies are not used, and a request is never sent twice. No text from
-the server appears in a problem, because problems are stored and posted as events.
+Redirects are not followed, proxies are not used, and a failure is not retried. A TLS connection is
+kept for the next request, because its handshake costs more CPU time than a write. No text from the
+server appears in a problem, because problems are stored and posted as events.
 """
 
 import asyncio
@@ -19,6 +20,7 @@ from contextlib import suppress
 from datetime import timedelta
 from functools import lru_cache
 from ipaddress import ip_address
+from typing import NamedTuple
 
 import h11
 
@@ -30,6 +32,8 @@ _CHUNK = 16 * 2**10
 _EVENTS_MAX = 2000
 """Bounds the time that a response of one-byte chunks can hold the event loop."""
 _CA_REFRESH_SECONDS = 60
+_IDLE_SECONDS = 10
+"""The time for which a connection is kept. Firewalls silently drop those that idle for long."""
 _THREADS = ThreadPoolExecutor(max_workers=32, thread_name_prefix="webhook")
 
 TOO_LARGE = f"the response is larger than {RESPONSE_BYTES_MAX // 2**10} KiB"
@@ -37,6 +41,19 @@ TOO_LARGE = f"the response is larger than {RESPONSE_BYTES_MAX // 2**10} KiB"
 
 class _ExchangeError(Exception):
     """Raised with the reason why an exchange failed."""
+
+
+class _NoResponseError(_ExchangeError):
+    """Raised if the server closed the connection before it sent anything."""
+
+
+class _Connection(NamedTuple):
+    reader: asyncio.StreamReader
+    writer: asyncio.StreamWriter
+
+    def close(self) -> None:
+        """Aborts the connection, because an orderly TLS shutdown would wait for the server."""
+        self.writer.transport.abort()
 
 
 def _resolve(host: str) -> list[str]:
@@ -51,17 +68,27 @@ class HttpWebhookSender:
         self._resolve = resolve
         self._lookups: dict[str, Future[list[str] | OSError]] = {}
         self._host_cas: tuple[float, Future[ssl.SSLContext]] | None = None
+        self._idle: dict[WebhookTarget, tuple[_Connection, asyncio.TimerHandle]] = {}
 
     async def post(self, target: WebhookTarget, body: bytes, timeout: timedelta) -> WebhookResponse:
-        seconds, addresses = timeout.total_seconds(), None
+        seconds, resolved = timeout.total_seconds(), True
         try:
             async with asyncio.timeout(seconds):
-                addresses = await self._addresses(target.host)
+                if (idle := self._take_idle(target)) is not None:
+                    # A server may close an idle connection at any time, which is not a failure.
+                    with suppress(_NoResponseError):
+                        return await self._exchange(idle, target, body)
+                resolved = False
+                addresses, resolved = await self._addresses(target.host), True
                 context = await self._context(target)
-                connection = await _connect(addresses, target.port, seconds)
-                return WebhookResponse(body=await _exchange(connection, context, target, body))
+                stream = await asyncio.open_connection(
+                    sock=await _connect(addresses, target.port, seconds),
+                    ssl=context,
+                    server_hostname=target.server_name or None,
+                )
+                return await self._exchange(_Connection(*stream), target, body)
         except TimeoutError:
-            problem = timed_out(timeout, resolved=addresses is not None)
+            problem = timed_out(timeout, resolved=resolved)
         except _ExchangeError as error:
             problem = str(error)
         except h11.RemoteProtocolError:
@@ -69,6 +96,45 @@ class HttpWebhookSender:
         except OSError as error:
             problem = _describe(error)
         return WebhookResponse(problem=f"{target.address}: {problem}")
+
+    def close(self) -> None:
+        for target in list(self._idle):
+            self._close_idle(target)
+
+    async def _exchange(
+        self, connection: _Connection, target: WebhookTarget, body: bytes
+    ) -> WebhookResponse:
+        """Sends the request and reads the response. Then closes the connection, or keeps it."""
+        http = h11.Connection(our_role=h11.CLIENT)
+        try:
+            events = (_head(target, len(body)), h11.Data(data=body), h11.EndOfMessage())
+            connection.writer.write(b"".join(http.send(event) or b"" for event in events))
+            response = WebhookResponse(body=await _read_body(connection.reader, http))
+        except BaseException:
+            connection.close()
+            raise
+        if target.server_name and http.their_state is h11.DONE and not http.trailing_data[0]:
+            self._close_idle(target)
+            expiry = asyncio.get_running_loop().call_later(_IDLE_SECONDS, self._close_idle, target)
+            self._idle[target] = connection, expiry
+        else:
+            connection.close()
+        return response
+
+    def _take_idle(self, target: WebhookTarget) -> _Connection | None:
+        if target in self._idle and self._idle[target][0].writer.is_closing():
+            self._close_idle(target)
+        if target not in self._idle:
+            return None
+        connection, expiry = self._idle.pop(target)
+        expiry.cancel()
+        return connection
+
+    def _close_idle(self, target: WebhookTarget) -> None:
+        if target in self._idle:
+            connection, expiry = self._idle.pop(target)
+            expiry.cancel()
+            connection.close()
 
     async def _addresses(self, host: str) -> list[str]:
         with suppress(ValueError):
@@ -141,22 +207,6 @@ async def _connect_to(address: str, port: int) -> socket.socket:
     return connection
 
 
-async def _exchange(
-    connection: socket.socket, context: ssl.SSLContext | None, target: WebhookTarget, body: bytes
-) -> bytes:
-    reader, writer = await asyncio.open_connection(
-        sock=connection, ssl=context, server_hostname=target.server_name or None
-    )
-    try:
-        http = h11.Connection(our_role=h11.CLIENT)
-        events = (_head(target, len(body)), h11.Data(data=body), h11.EndOfMessage())
-        writer.write(b"".join(http.send(event) or b"" for event in events))
-        return await _read_body(reader, http)
-    finally:
-        # An orderly TLS shutdown would wait for the server.
-        writer.transport.abort()
-
-
 def _head(target: WebhookTarget, length: int) -> h11.Request:
     is_service = target.server_name not in ("", target.host)
     host = f"{target.server_name}:{target.port}" if is_service else target.address
@@ -166,7 +216,6 @@ def _head(target: WebhookTarget, length: int) -> h11.Request:
         "content-type": "application/json",
         "accept": "application/json",
         "content-length": str(length),
-        "connection": "close",
     }
     return h11.Request(method="POST", target=target.path, headers=list(headers.items()))
 
@@ -176,9 +225,11 @@ async def _read_body(reader: asyncio.StreamReader, http: h11.Connection) -> byte
     for _ in range(_EVENTS_MAX):
         event = http.next_event()
         if event is h11.NEED_DATA:
-            data = await reader.read(_CHUNK)
+            data = b""
+            with suppress(ConnectionError):
+                data = await reader.read(_CHUNK)
             if not data and not received:
-                raise _ExchangeError("the connection was closed without a response")
+                raise _NoResponseError("the connection was closed without a response")
             received += len(data)
             http.receive_data(data)
         elif isinstance(event, h11.Response) and event.status_code != 200:

@@ -145,6 +145,7 @@ class Manager:
             await self._metrics.stop()
             await self._server.stop()
             await self._forwarder.close()
+            self._context.webhooks.sender.close()
             await self._context.store.stop()
             if self._tracing is not None:
                 await asyncio.to_thread(self._tracing.close)

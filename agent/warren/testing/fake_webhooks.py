@@ -55,3 +55,6 @@ class FakeWebhookSender:
         if len(webhook.body) > RESPONSE_BYTES_MAX:
             return failure(webhooks.TOO_LARGE)
         return WebhookResponse(body=webhook.body)
+
+    def close(self) -> None:
+        """Does nothing."""

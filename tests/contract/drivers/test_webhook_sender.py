@@ -80,6 +80,7 @@ async def problem_of(
 ) -> str:
     sender = sender or HttpWebhookSender(lambda _: ["127.0.0.1"])
     found = await sender.post(target, b"{}", timeout)
+    sender.close()
     assert not found.problem or found.problem.startswith(f"{target.address}: ")
     return found.problem.removeprefix(f"{target.address}: ")
 
@@ -192,6 +193,17 @@ async def test_the_deadline_covers_the_tls_handshake(certificate: Path) -> None:
         target = named(silent.getsockname()[1], certificate)
 
         assert await problem_of(target, SHORT) == "no complete response within 100ms"
+
+
+async def test_a_tls_connection_is_reused_until_the_server_closes_it(certificate: Path) -> None:
+    replies = iter([response(ADMIT), response(ADMIT), b"", response(ADMIT)])
+    sender = HttpWebhookSender(lambda _: ["127.0.0.1"])
+
+    async with serving(lambda to: sends(next(replies))(to), certificate, keep_alive=2) as server:
+        found = [await sender.post(named(server.port, certificate), b"{}", LONG) for _ in range(3)]
+        sender.close()
+
+    assert (found, server.connections) == ([WebhookResponse(body=ADMIT)] * 3, 2)
 
 
 async def test_the_next_address_of_a_name_is_tried(certificate: Path) -> None:

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 Behavior = Callable[[asyncio.StreamWriter], Awaitable[None]]
-"""What a server does after it has read a request. The connection is closed afterward."""
+"""What a server does after it has read a request."""
 
 
 @dataclass(slots=True)
@@ -17,6 +17,7 @@ class Server:
     """A running server."""
 
     port: int = 0
+    connections: int = 0
     requests: list[tuple[str, bytes]] = field(default_factory=list)
     """The head and the body of every request."""
 
@@ -53,17 +54,24 @@ async def hangs(_writer: asyncio.StreamWriter) -> None:
 
 
 @asynccontextmanager
-async def serving(behavior: Behavior, certificate: Path | None = None) -> AsyncIterator[Server]:
-    """Serves on 127.0.0.1, with TLS if given a directory that `self_signed.write` has filled."""
+async def serving(
+    behavior: Behavior, certificate: Path | None = None, *, keep_alive: int = 0
+) -> AsyncIterator[Server]:
+    """Serves on 127.0.0.1, with TLS if given a directory that `self_signed.write` has filled.
+
+    A connection is closed after `keep_alive` further requests.
+    """
     found, tasks = Server(), set()
 
     async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        found.connections += 1
         try:
             with suppress(OSError, asyncio.IncompleteReadError):
-                head = (await reader.readuntil(b"\r\n\r\n")).decode("latin-1")
-                length = int(re.findall(r"content-length: (\d+)", head)[0])
-                found.requests.append((head, await reader.readexactly(length)))
-                await behavior(writer)
+                for _ in range(keep_alive + 1):
+                    head = (await reader.readuntil(b"\r\n\r\n")).decode("latin-1")
+                    length = int(re.findall(r"content-length: (\d+)", head)[0])
+                    found.requests.append((head, await reader.readexactly(length)))
+                    await behavior(writer)
                 writer.close()
                 await writer.wait_closed()
         finally:
