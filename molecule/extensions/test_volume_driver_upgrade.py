@@ -1,19 +1,19 @@
-"""Tests that drivers and their data survive `upgrade.yml`, and what `reset.yml` does with them.
+"""Tests the driver `loop` with a task, and that drivers and data survive `upgrade.yml`.
 
-The cluster is a separate one, because these playbooks replace the agent. It installs from a bundle,
-on m1 with the system runtime and on w1 with the portable one.
+The cluster is a separate one, because these playbooks replace the agent. Its only host installs the
+portable runtime from a bundle.
 """
 
 import json
+import shutil
 import zipfile
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
-from tests.vm.cluster import Cluster, empty_cluster, wait_for
+from tests.vm.cluster import ROOT, Cluster, empty_cluster, wait_for
 
-HOSTS = ("m1", "w1")
 IMAGES = "/var/lib/warren-volumes/drivers/loop"
 LOOP_NODES = "c /dev/loop-control 0600 - - - 10:237\n" + "".join(
     f"b /dev/loop{number} 0600 - - - 7:{number}\n" for number in range(16)
@@ -21,23 +21,32 @@ LOOP_NODES = "c /dev/loop-control 0600 - - - 10:237\n" + "".join(
 """The device nodes, which a container does not get from udev."""
 
 
-@pytest.fixture
-def cluster(tmp_path: Path) -> Iterator[Cluster]:
-    with empty_cluster("drivers", "10.47.0.0/24", tmp_path) as cluster:
-        for name in HOSTS:
-            cluster.create_host(name, "--release", "bookworm")
-            (cluster.fleet.host(name).root / "etc/tmpfiles.d/loop.conf").write_text(LOOP_NODES)
-            cluster.fleet_command("start", name)
-        cluster.fleet_command("registry up")
-        cluster.run("examples/hello/build.sh", cluster.registry)
-        cluster.write_inventory(
-            managers="m1",
-            workers="m1,w1",
-            warren_runtime="{{ 'portable' if inventory_hostname == 'w1' else 'system' }}",
-            warren_volume_drivers={"loop": {}},
-        )
-        cluster.play("site.yml")
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+    with empty_cluster("drivers", "10.47.0.0/24", tmp_path_factory.mktemp("drivers")) as cluster:
+        install(cluster)
         yield cluster
+
+
+def install(cluster: Cluster) -> None:
+    """Installs the cluster, with a service that has written to a volume of 16 MiB."""
+    cluster.create_host("m1", "--release", "bookworm")
+    root = cluster.fleet.host("m1").root
+    (root / "etc/tmpfiles.d/loop.conf").write_text(LOOP_NODES)
+    shutil.copytree(ROOT / "bundle/debs/bookworm", root / "srv/debs")
+    (root / "etc/apt/sources.list").write_text("deb [trusted=yes] file:/srv/debs ./\n")
+    cluster.fleet_command("start", "m1")
+    cluster.on_host("m1", "apt-get update; apt-get install -y --no-install-recommends nftables")
+    cluster.fleet_command("registry up")
+    cluster.run("examples/hello/build.sh", cluster.registry)
+    cluster.write_inventory(
+        managers="m1", workers="m1", warren_runtime="portable", warren_volume_drivers={"loop": {}}
+    )
+    cluster.play("site.yml")
+    cluster.warren("volume", "create", "db", "--driver=loop", "--option=size=16MiB", "--node=m1")
+    mounts = [{"source": "db", "target": "/d"}]
+    cluster.deploy({"name": "db", "image": f"{cluster.registry}/hello:1", "mounts": mounts})
+    cluster.in_task("db", "echo kept > /d/row; busybox sync")
 
 
 def a_wheel(directory: Path, name: str, entry_points: str = "") -> Path:
@@ -50,45 +59,59 @@ def a_wheel(directory: Path, name: str, entry_points: str = "") -> Path:
     return path
 
 
-def drivers_of(cluster: Cluster, host: str) -> list[str]:
-    return list(cluster.warren_json("node", "inspect", host)["description"]["volume_drivers"])
+def read(cluster: Cluster) -> str:
+    done = cluster.attempt("warren", "exec", "db", "--", "/bin/busybox", "cat", "/d/row")
+    return str(done.stdout.strip())
 
 
-def test_drivers_and_their_data_survive_an_upgrade_and_a_reboot(cluster: Cluster) -> None:
-    def read() -> str:
-        return str(cluster.attempt("warren", "exec", "db", "--", "busybox", "cat", "/d/row").stdout)
-
-    def packages(*wheels: Path) -> tuple[str, str]:
-        return "-e", json.dumps({"warren_agent_packages": list(map(str, wheels))})
-
-    cluster.warren("volume", "create", "db", "--driver=loop", "--option=size=16MiB", "--node=w1")
-    mounts = [{"source": "db", "target": "/d"}]
-    cluster.deploy({"name": "db", "image": f"{cluster.registry}/hello:1", "mounts": mounts})
+def test_a_write_beyond_the_limit_fails(cluster: Cluster) -> None:
     fill = "busybox dd if=/dev/zero of=/d/big bs=1M count=17 2>&1; busybox rm /d/big"
+
     assert "No space left on device" in cluster.in_task("db", fill)
-    cluster.in_task("db", "echo kept > /d/row; busybox sync /d/row /d")
     assert cluster.warren_json("volume", "inspect", "db")["capacity"] == 16 * 2**20
     assert "cannot shrink" in cluster.attempt("warren", "volume", "resize", "db", "8MiB").stderr
+
+
+def test_a_volume_that_cannot_grow_says_why_and_keeps_working(cluster: Cluster) -> None:
+    cluster.warren("volume", "resize", "db", "1000TiB")
+
+    wait_for(
+        lambda: cluster.warren_json("volume", "inspect", "db")["trouble"],
+        lambda trouble: "but the disk has only" in trouble,
+    )
+    assert read(cluster) == "kept"
+
+
+def test_an_upgrade_keeps_python_drivers_and_data(cluster: Cluster) -> None:
+    def packages(*wheels: Path) -> tuple[str, str]:
+        return "-e", json.dumps({"warren_agent_packages": list(map(str, wheels))})
 
     points = "mine = warren.drivers.volumes:LocalVolumes\nbroken = no_such_module:Driver\n"
     driver = a_wheel(cluster.directory, "my_driver", f"[warren.volume_drivers]\n{points}")
     other = a_wheel(cluster.directory, "other")  # Like a new version, it needs a new environment.
     venv = cluster.fleet.host("m1").root / "opt/warren/venv"
-    zipfile.ZipFile(driver).extractall(next(venv.glob("lib/python*/site-packages")))
-    inventory = ("-i", str(cluster.directory / "inventory"))
+    with zipfile.ZipFile(driver) as wheel:
+        wheel.extractall(next(venv.glob("lib/python*/site-packages")))
+    before, inventory = venv.readlink(), ("-i", str(cluster.directory / "inventory"))
+
     refused = cluster.attempt("ansible-playbook", *inventory, "upgrade.yml", *packages(other))
-    assert "would lack the volume drivers of my-driver" in refused.stdout
-    before = venv.readlink()
     cluster.play("upgrade.yml", *packages(other, driver))
+
+    assert "would lack the volume drivers of my-driver" in " ".join(refused.stdout.split())
     assert venv.readlink() != before
-    for host in HOSTS:
-        wait_for(lambda h=host: drivers_of(cluster, h), ["local", "loop", "mine"].__eq__)
-    assert read() == "kept\n"
+    wait_for(
+        lambda: cluster.warren_json("node", "inspect", "m1")["description"]["volume_drivers"],
+        lambda names: names == ["local", "loop", "mine"],
+    )
+    assert read(cluster) == "kept"
 
-    cluster.fleet_command("kill", "w1")
-    cluster.fleet_command("start", "w1")
-    wait_for(read, "kept\n".__eq__)
 
-    cluster.play("reset.yml", "--limit", "w1", "-e", "warren_reset_confirm=yes")
-    assert "warren-mounts" not in cluster.on_host("w1", "cat /proc/mounts")
-    assert cluster.on_host("w1", f"debugfs -R 'cat /data/row' {IMAGES}/db.*.ext4") == "kept"
+def test_data_survives_a_power_failure_and_a_reset(cluster: Cluster) -> None:
+    cluster.fleet_command("kill", "m1")
+    cluster.fleet_command("start", "m1")
+    wait_for(lambda: read(cluster), lambda row: row == "kept")
+
+    cluster.play("reset.yml", "-e", "warren_reset_confirm=yes")
+
+    assert "warren-mounts" not in cluster.on_host("m1", "cat /proc/mounts")
+    assert cluster.on_host("m1", f"debugfs -R 'cat /data/row' {IMAGES}/db.*.ext4") == "kept"

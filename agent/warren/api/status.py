@@ -49,6 +49,7 @@ _CODES: tuple[tuple[type[errors.WarrenError], grpc.StatusCode], ...] = (
     (errors.AuthorityUnavailable, grpc.StatusCode.UNAVAILABLE),
     (errors.PartlyApplied, grpc.StatusCode.INTERNAL),
     (errors.ProxyUnreachable, grpc.StatusCode.INTERNAL),
+    (errors.DriverTimeout, grpc.StatusCode.INTERNAL),
     (errors.DriverError, grpc.StatusCode.INTERNAL),
 )
 """The first match wins, so a subclass must come before its base class."""

@@ -56,7 +56,7 @@
     extra_packages: >-
       {{ __agent_extra_packages | reject('match', __agent_wheel_path) | list
          + __agent_extra_wheels | map('basename') | map('regex_replace', '^', __agent_extra_wheels_dir ~ '/') | list }}
-    discard_packages: "{{ warren_agent_discard_packages }}"
+    discard_packages: "{{ __agent_answers.warren_agent_discard_packages }}"
     package: >-
       {{ 'warren-cluster[daemon]' if warren_bundle else warren_agent_package
          or ('warren-cluster[' ~ __agent_extras ~ ']' if __agent_is_portable else __agent_wheel_package) }}

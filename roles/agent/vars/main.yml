@@ -3,7 +3,8 @@ __agent_answers: >-
   {{ lookup('warren.core.answers', warren_dns=true, warren_bind_paths=[], warren_agent_config={},
             warren_allow_privileged=false, warren_allow_capabilities=[], warren_allow_devices=[],
             warren_allow_sysctls=[], warren_allow_apparmor_profiles=[],
-            warren_allow_host_network=false, warren_gateway_names=[], warren_node_proxies=true) }}
+            warren_allow_host_network=false, warren_gateway_names=[], warren_node_proxies=true,
+            warren_agent_packages=[], warren_agent_discard_packages=[], warren_volume_drivers={}) }}
 __agent_host: "{{ ansible_facts.warren_host }}"
 __agent_runtime: "{{ ansible_facts.warren_host.runtime }}"
 __agent_is_portable: "{{ __agent_runtime.name == 'portable' }}"
@@ -97,11 +98,11 @@ __agent_links:
 # The directory name contains the wheel's digest, so that pip treats a changed wheel as a new package.
 __agent_wheel_dir: "/opt/warren/agent-{{ __agent_wheel.digest }}"
 __agent_wheel_package: "{{ __agent_wheel_dir }}/{{ __agent_wheel.path | basename }}[{{ __agent_extras }}]"
-__agent_extra_packages: "{{ lookup('warren.core.answers', warren_agent_packages=[]).warren_agent_packages }}"
+__agent_extra_packages: "{{ __agent_answers.warren_agent_packages }}"
 __agent_wheel_path: '[^@]*\.whl$'
 __agent_extra_wheels: "{{ __agent_extra_packages | select('match', __agent_wheel_path) | list }}"
 __agent_extra_wheels_dir: /opt/warren/packages
-__agent_drivers: "{{ warren_volume_drivers or {} }}"
+__agent_drivers: "{{ __agent_answers.warren_volume_drivers }}"
 __agent_drivers_dir: /etc/warren/volume-drivers
 __agent_stale_drivers: "{{ __agent_host.volume_drivers.managed | difference(__agent_drivers | list) | sort }}"
 __agent_shipped_drivers: [loop]

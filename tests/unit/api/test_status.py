@@ -22,6 +22,7 @@ EVERY_KIND = [
     errors.DeadlineExceeded("no response"),
     errors.WaitFailed("web.1 failed"),
     errors.DriverError("nft failed"),
+    errors.DriverTimeout("it did not finish within 1m, and was killed"),
     errors.PartlyApplied("node w2 claims the subnet of this node"),
     errors.AuthorityUnavailable("the CA did not complete the order within 2 min"),
     errors.RuntimeUnavailable("containerd does not respond"),
