@@ -5,9 +5,10 @@ text that is taken from it becomes one printable line of bounded length.
 """
 
 import json
+from bisect import bisect
 from collections.abc import Container, Iterable
 from dataclasses import replace
-from random import Random
+from itertools import accumulate
 from urllib.parse import urlsplit
 
 from warren.core import assignment
@@ -48,11 +49,12 @@ def without_services(call: WebhookCall, services: Container[str]) -> WebhookCall
     return replace(call, changes=tuple(others))
 
 
-def target_of(state: ClusterState, webhook: Webhook, rng: Random) -> WebhookTarget:
+def target_of(state: ClusterState, webhook: Webhook, draw: float) -> WebhookTarget:
     """Returns the server to call. Raises FailedPrecondition if there is none, or no CA to trust.
 
     A webhook in the cluster is called at a task's own address. Its virtual IP would depend on the
     leader's worker daemon, and an import with the same name could send the request to a peer.
+    `draw` is a random number from 0 to below 1, which picks the task.
     """
     cas = _ca_certificates(state, webhook.ca_config) if webhook.ca_config else ""
     if webhook.url:
@@ -63,7 +65,7 @@ def target_of(state: ClusterState, webhook: Webhook, rng: Random) -> WebhookTarg
             host=host, port=parts.port or 443, path=path, server_name=host, ca_certificates=cas
         )
     return WebhookTarget(
-        host=_task_address(state, webhook.service, rng),
+        host=_task_address(state, webhook.service, draw),
         port=webhook.port,
         path=webhook.path or "/",
         server_name=webhook.service if cas else "",
@@ -130,7 +132,7 @@ def _ca_certificates(state: ClusterState, name: str) -> str:
     return "\n".join(found)
 
 
-def _task_address(state: ClusterState, name: str, rng: Random) -> str:
+def _task_address(state: ClusterState, name: str, draw: float) -> str:
     """Picks a task with the load balancer's weights, so a canary gets its share of the calls."""
     service = state.services.get(name)
     if service is None:
@@ -138,9 +140,9 @@ def _task_address(state: ClusterState, name: str, rng: Random) -> str:
     receiving = assignment.receiving_tasks(state, service)
     if not receiving:
         raise FailedPrecondition(f"service {name} has no ready task")
-    tasks, weights = zip(*receiving, strict=True)
-    address: str = rng.choices(tasks, weights if any(weights) else None)[0].status.address
-    return address
+    weighted = [each for each in receiving if each[1]] or [(task, 1) for task, _ in receiving]
+    bounds = list(accumulate(weight for _, weight in weighted))
+    return weighted[bisect(bounds, int(draw * bounds[-1]))][0].status.address
 
 
 def _failed(call: WebhookCall, verdict: WebhookVerdict, problem: str) -> WebhookVerdict:

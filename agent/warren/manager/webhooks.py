@@ -6,10 +6,10 @@ webhook. `core/webhooks.py` makes the decisions, and a `WebhookSender` sends the
 
 import asyncio
 import logging
+import random
 import time
 from collections import Counter, defaultdict
 from collections.abc import Sequence
-from random import Random
 
 from warren.api.exposition import Metric, Sample, metric_family
 from warren.core import webhooks
@@ -30,7 +30,6 @@ class WebhookCaller:
 
     def __init__(self) -> None:
         self.sender: WebhookSender = HttpWebhookSender()
-        self._rng = Random()
         self._calls: defaultdict[str, Counter[str]] = defaultdict(Counter)
         """The number of calls by policy and result."""
         self._seconds: defaultdict[str, float] = defaultdict(float)
@@ -106,7 +105,7 @@ class WebhookCaller:
 
     async def _post(self, state: ClusterState, call: WebhookCall, body: bytes) -> WebhookResponse:
         try:
-            target = webhooks.target_of(state, call.webhook, self._rng)
+            target = webhooks.target_of(state, call.webhook, random.random())
         except FailedPrecondition as error:
             return WebhookResponse(problem=str(error))
         return await self.sender.post(target, body, call.webhook.timeout or DEFAULT_TIMEOUT)

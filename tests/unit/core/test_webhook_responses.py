@@ -2,11 +2,11 @@
 
 import json
 from dataclasses import replace
-from random import Random
 
 import pytest
 from warren.core import webhooks
 from warren.model.errors import FailedPrecondition
+from warren.model.tasks import TaskState, TaskStatus
 from warren.model.webhooks import (
     Denial,
     FailurePolicy,
@@ -17,7 +17,7 @@ from warren.model.webhooks import (
     WebhookTarget,
     WebhookVerdict,
 )
-from warren.testing.builders import a_state
+from warren.testing.builders import a_node, a_service, a_state, a_task
 
 WEB = WebhookChange(kind="service", name="web", before=None, after={})
 CALL = WebhookCall(policy="ticket", webhook=Webhook(url="https://policy.test"), changes=(WEB,))
@@ -101,7 +101,7 @@ def test_warnings_are_limited() -> None:
 
 
 def test_a_url_is_split_into_its_target() -> None:
-    found = webhooks.target_of(a_state(), Webhook(url="https://[::1]?team=a#top"), Random(0))
+    found = webhooks.target_of(a_state(), Webhook(url="https://[::1]?team=a#top"), 0.0)
 
     assert found == WebhookTarget(host="::1", port=443, path="/?team=a", server_name="::1")
     assert found.address == "[::1]:443"
@@ -116,4 +116,21 @@ def test_a_url_is_split_into_its_target() -> None:
 )
 def test_a_missing_dependency_is_named(webhook: Webhook, message: str) -> None:
     with pytest.raises(FailedPrecondition, match=message):
-        webhooks.target_of(a_state(), webhook, Random(0))
+        webhooks.target_of(a_state(), webhook, 0.0)
+
+
+def test_a_webhook_in_the_cluster_is_called_at_one_of_its_ready_tasks() -> None:
+    statuses = [
+        TaskStatus(state=TaskState.RUNNING, address="10.88.1.1"),
+        TaskStatus(state=TaskState.STARTING, address="10.88.1.2"),
+        TaskStatus(state=TaskState.RUNNING, address="10.88.1.3"),
+    ]
+    node = a_node("w1")
+    tasks = [replace(a_task(slot=n), node_id=node.id, status=s) for n, s in enumerate(statuses, 1)]
+    state = a_state(nodes=[node], services=[a_service("web")], tasks=tasks)
+
+    found = [webhooks.target_of(state, Webhook(service="web", port=80), n / 4) for n in range(4)]
+
+    assert sorted(found, key=lambda each: each.host) == [
+        WebhookTarget(host=f"10.88.1.{n}", port=80) for n in (1, 1, 3, 3)
+    ]
