@@ -17,7 +17,7 @@ from warren.model.webhooks import (
     WebhookTarget,
     WebhookVerdict,
 )
-from warren.testing.builders import a_node, a_service, a_state, a_task
+from warren.testing.builders import NOON, a_node, a_service, a_state, a_task
 
 WEB = WebhookChange(kind="service", name="web", before=None, after={})
 CALL = WebhookCall(policy="ticket", webhook=Webhook(url="https://policy.test"), changes=(WEB,))
@@ -121,9 +121,9 @@ def test_a_missing_dependency_is_named(webhook: Webhook, message: str) -> None:
 
 def test_a_webhook_in_the_cluster_is_called_at_one_of_its_ready_tasks() -> None:
     statuses = [
-        TaskStatus(state=TaskState.RUNNING, address="10.88.1.1"),
-        TaskStatus(state=TaskState.STARTING, address="10.88.1.2"),
-        TaskStatus(state=TaskState.RUNNING, address="10.88.1.3"),
+        TaskStatus(state=TaskState.RUNNING, since=NOON, address="10.88.1.1"),
+        TaskStatus(state=TaskState.STARTING, since=NOON, address="10.88.1.2"),
+        TaskStatus(state=TaskState.RUNNING, since=NOON, address="10.88.1.3"),
     ]
     node = a_node("w1")
     tasks = [replace(a_task(slot=n), node_id=node.id, status=s) for n, s in enumerate(statuses, 1)]
