@@ -58,7 +58,8 @@ def run(
                 if (claim := session.claim()) is not None:
                     _act(session, watch, controller, claim)
                 else:
-                    watch.changed(POLL_SECONDS)
+                    watch.forget_reported()  # A standby must not accumulate changes.
+                    session.pause(POLL_SECONDS)
 
 
 def _check_setup(client: Client, kind: str) -> None:
@@ -77,11 +78,7 @@ def _act(session: Session, watch: "_Watch", controller: Controller, claim: Lease
     reconciler, work = Reconciler(controller, session.client, claim), WorkQueue()
     watch.forget_reported()
     while session.is_running():
-        for name, is_urgent in watch.changed(min(work.next_due() - time.monotonic(), POLL_SECONDS)):
-            if is_urgent:
-                work.add_changed(name)
-            else:
-                work.add_at(name, time.monotonic())
+        watch.report(work, min(work.next_due() - time.monotonic(), POLL_SECONDS))
         if session.claim() != claim:
             return
         due = work.take(time.monotonic())
@@ -98,23 +95,31 @@ class _Watch:
         self._client = session.new_client()
         self._closed = threading.Event()
         self._lock = threading.Condition()
-        self._versions: dict[str, tuple[int, bool]] = {}
-        """Each resource's version, and whether it still needs a controller's attention."""
-        self._unreported: dict[str, bool] = {}
+        self._versions: dict[str, int] | None = None
+        """The version of each resource, or None until the first list has arrived."""
+        self._changed: dict[str, None] = {}
+        self._has_reported = False
         self._thread = session.start(self._follow)
 
-    def changed(self, timeout: float) -> list[tuple[str, bool]]:
-        """Waits for resources that changed since the last call, and says which are urgent."""
-        with self._lock:
-            if not self._unreported and timeout > 0:
-                self._lock.wait(timeout)
-            found, self._unreported = self._unreported, {}
-        return list(found.items())
-
     def forget_reported(self) -> None:
-        """Makes the next call of `changed` return every resource."""
+        """Makes `report` start again with every resource."""
         with self._lock:
-            self._unreported = {name: urgent for name, (_, urgent) in self._versions.items()}
+            self._changed.clear()
+            self._has_reported = False
+
+    def report(self, work: WorkQueue, timeout: float) -> None:
+        """Queues the resources that changed since the last call, or waits for some."""
+        with self._lock:
+            if not self._changed and timeout > 0:
+                self._lock.wait(timeout)
+            if self._versions is not None and not self._has_reported:
+                # The newest versions come first, because they may not have been reconciled yet.
+                for name, version in self._versions.items():
+                    work.add_at(name, -version)
+                self._has_reported = True
+            for name in self._changed:
+                work.add_changed(name)
+            self._changed.clear()
 
     def close(self) -> None:
         self._closed.set()
@@ -137,15 +142,15 @@ class _Watch:
                 self._closed.wait(_REOPEN_SECONDS)
 
     def _record(self, changes: CustomResourceChanges) -> None:
-        listed = {each.spec.name: each for each in changes.resources}
+        listed = {each.spec.name: each.version for each in changes.resources}
         with self._lock:
+            if self._versions is None:
+                self._versions = dict(listed)
             for name in (self._versions.keys() - listed) if changes.reset else changes.removed:
                 # The reconciler reads the resource once more, and then forgets it.
                 self._versions.pop(name, None)
-                self._unreported[name] = True
-            for name, each in listed.items():
-                is_urgent = each.removing or not each.is_observed
-                if name not in self._versions or self._versions[name][0] != each.version:
-                    self._unreported[name] = is_urgent
-                self._versions[name] = each.version, is_urgent
+                self._changed[name] = None
+            for name, version in listed.items():
+                if self._versions.get(name) != version:
+                    self._versions[name], self._changed[name] = version, None
             self._lock.notify()

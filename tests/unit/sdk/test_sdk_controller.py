@@ -88,6 +88,7 @@ def test_a_failure_is_reported_and_retried_and_does_not_stop_other_resources(
     put(client, "b")
 
     with running(sdk.run, KIND, reconcile):
+        manager.wait_until(lambda state: state.custom_resources["website/a"].is_observed)
         manager.wait_until(lambda state: state.custom_resources["website/b"].is_ready)
         failed = client.get_custom_resource(KIND, "a")
         broken.clear()
@@ -329,3 +330,21 @@ def test_sigterm_releases_the_lease_and_exits_cleanly(
 
     assert first.endswith("took the lease controller-website\n")
     assert (code, rest, client.list_leases()) == (0, "", ())
+
+
+def test_a_change_does_not_wait_for_the_first_pass(client: Client) -> None:
+    calls: queue.Queue[str] = queue.Queue()
+    names = [f"site-{number:02}" for number in range(30)]
+    for name in reversed(names):
+        put(client, name)
+
+    def reconcile(site: sdk.Resource) -> sdk.Result:
+        if site.name == names[0]:
+            put(client, names[-1], changed=True)
+        calls.put(site.name)
+        return sdk.Result()
+
+    with running(sdk.run, KIND, reconcile):
+        order = [calls.get(timeout=TIMEOUT) for _ in names]
+
+    assert order[-1] != names[-1]
