@@ -13,6 +13,7 @@ MANIFESTS: dict[str, dict[str, Any]] = {
     "/configs/text": {"content": "grüße {{ x }}\r\n", "export_to": ["west"]},
     "/configs/binary": {"content_base64": "/wA="},
     "/configs/nul": {"content_base64": "AA=="},
+    "/rankings/cheap": {"scores": {"m1": 0.5}, "valid": "1h"},
     "/services/files": {**IMAGE, **SECRETS, "sidecars": [{"name": "log", **IMAGE, **SECRETS}]},
     "/services/everywhere": {**IMAGE, "mode": "global"},
     "/services/job": {**IMAGE, "mode": "job", "job": {"schedule": "0 3 * * *"}},
