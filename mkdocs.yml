@@ -75,6 +75,7 @@ nav:
       - Extending Warren: extending.md
       - Volume drivers: volume-drivers.md
       - Custom schedulers: custom-schedulers.md
+      - Custom resources: custom-resources.md
       - Python SDK: sdk.md
   - Operations:
       - Production checklist: production.md

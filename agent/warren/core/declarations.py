@@ -97,10 +97,13 @@ def undeclared(
     keys = (
         ObjectKey(kind=kind, name=name)
         for kind in OWNED_KINDS
-        for name, found in sorted(getattr(state, provenances.STATE_FIELDS[kind]).items())
-        if found.provenance is not None
-        and found.provenance.owner == owner
-        and not getattr(found, "removing", False)
+        for name in sorted(
+            name
+            for name, found in getattr(state, provenances.STATE_FIELDS[kind]).items()
+            if found.provenance is not None
+            and found.provenance.owner == owner
+            and not getattr(found, "removing", False)
+        )
     )
     return tuple(key for key in keys if key not in declared)
 

@@ -38,7 +38,7 @@ Resources = Mapping[str, CustomResource]
 PAGE_SIZE_MAX = 1000
 PAGE_BYTES = 1 << 20
 """The size of specs and statuses after which a page, or a message of a watch, ends early."""
-CURSORS_PER_KIND = 4
+CURSORS_PER_KIND = 16
 
 
 def require_resource(state: ClusterState, kind: str, name: str) -> CustomResource:
