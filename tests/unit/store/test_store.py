@@ -8,6 +8,12 @@ from datetime import timedelta
 import pytest
 from warren.api import convert
 from warren.model.audit import AuditLine
+from warren.model.custom_resources import (
+    CustomResource,
+    CustomResourceDefinition,
+    CustomResourceDefinitionSpec,
+    CustomResourceSpec,
+)
 from warren.model.errors import Conflict, DeadlineExceeded, NotFound, Unavailable
 from warren.model.pushed_images import PushedImage
 from warren.model.routes import NamedRoute
@@ -161,6 +167,16 @@ async def test_a_snapshot_holds_the_whole_state() -> None:
         images={"sha256:1": PushedImage(digest="sha256:1", holders=("w1",), pushed_at=NOON)},
         peerings={"west": a_peering()},
         imports={"web": an_import()},
+        custom_resource_definitions={
+            "disk": CustomResourceDefinition(
+                spec=CustomResourceDefinitionSpec(name="disk"), created_at=NOON, updated_at=NOON
+            )
+        },
+        custom_resources={
+            "disk/a": CustomResource(
+                spec=CustomResourceSpec(kind="disk", name="a"), created_at=NOON, updated_at=NOON
+            )
+        },
     )
     assert [field.name for field in fields(state) if not getattr(state, field.name)] == []
     store = Store(FakeLog(snapshot=b"".join(snapshot_chunks(state))))

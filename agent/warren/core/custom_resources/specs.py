@@ -47,8 +47,15 @@ def checked_definition(
 
 def checked_resource(given: CustomResourceSpec) -> CustomResourceSpec:
     """Returns a request's object in canonical form, or raises InvalidInput."""
-    manifest.check(given, ("kind", "name"), ("custom_resource",))
-    return replace(given, spec=json_objects.canonical(given.spec, f"{given.key}.spec"))
+    key = checked_key(given.kind, given.name)
+    return replace(given, spec=json_objects.canonical(given.spec, f"{key}.spec"))
+
+
+def checked_key(kind: str, name: str) -> str:
+    """Returns the key of the object that a request names, or raises InvalidInput."""
+    named = CustomResourceSpec(kind=kind, name=name)
+    manifest.check(named, ("kind", "name"), ("custom_resource",))
+    return named.key
 
 
 def checked_status(given: CustomResourceStatus, key: str) -> CustomResourceStatus:

@@ -12,7 +12,7 @@ from warren.manager.api.custom_resources import require_resource
 from warren.manager.api.writes import WriteIntent, WriteOptions, execute_write, lease_of
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
-from warren.model.custom_resources import CustomResourceStatus, CustomResourceStatusSet, key_of
+from warren.model.custom_resources import CustomResourceStatus, CustomResourceStatusSet
 from warren.state.cluster import ClusterState
 from warren.state.commands import FinishCustomResourceDeletion, SetCustomResourceStatus
 
@@ -29,7 +29,7 @@ class CustomResourceStatusesApi:
     async def set_custom_resource_status(
         self, request: warren_pb2.SetCustomResourceStatusRequest, caller: ApiCaller
     ) -> StatusSet:
-        key = key_of(request.kind, request.name)
+        key = specs.checked_key(request.kind, request.name)
 
         def decide(state: ClusterState, _options: WriteOptions) -> WriteIntent[StatusSet]:
             authorization.require_controls(caller, state, request.kind)
@@ -54,7 +54,7 @@ class CustomResourceStatusesApi:
     async def finish_custom_resource_deletion(
         self, request: warren_pb2.FinishCustomResourceDeletionRequest, caller: ApiCaller
     ) -> Finished:
-        key = key_of(request.kind, request.name)
+        key = specs.checked_key(request.kind, request.name)
 
         def decide(state: ClusterState, options: WriteOptions) -> WriteIntent[Finished]:
             authorization.require_controls(caller, state, request.kind)
