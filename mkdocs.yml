@@ -74,6 +74,7 @@ nav:
   - Extending:
       - Extending Warren: extending.md
       - Volume drivers: volume-drivers.md
+      - Admission policies: admission.md
       - Custom schedulers: custom-schedulers.md
       - Custom resources: custom-resources.md
       - Python SDK: sdk.md

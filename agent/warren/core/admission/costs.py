@@ -4,17 +4,19 @@ The library limits only the iterations of loops, and nothing can interrupt it. A
 or a chain of `replace` calls could hold up the manager for minutes. The estimate depends only on
 the expression and on the sizes in the object, so every manager reaches the same result.
 
-A unit of cost is at most about a nanosecond. `tests/bench/extensions_admission.py` checks that.
+A unit of cost is less than half a nanosecond, as `tests/bench/extensions_admission.py` shows.
 """
 
 import re
-from collections.abc import Mapping, Sequence
-from functools import cached_property, lru_cache
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from functools import lru_cache
 from typing import Any
 
 from warren.core.admission.syntax import Call, Collection, Constant, Loop, Name, Node, Select
 
-COST_MAX = 20_000_000
+COST_MAX = 40_000_000
 """The limit for one expression. A policy has two."""
 ITERATIONS_MAX = 10_000
 """The library's limit for the iterations of all loops in an expression."""
@@ -41,87 +43,128 @@ FUNCTIONS = frozenset(
 )
 """The functions whose cost is known. Expressions may use no others."""
 _PATTERN_TOKEN = re.compile(
-    r"\{[0-9,]+\}|\\x\{\w*\}|\\.|\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]])*\]|.", re.S
+    r"""
+    \{[0-9,]+\}                                 # a repetition
+    | \\Q.*?(?:\\E|$)                           # quoted text
+    | \\[pPx]\{[^}]*\} | \\[pP]?.               # an escape
+    | \[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]\\])*+\]  # a class
+    | .
+    """,
+    re.DOTALL | re.VERBOSE,
 )
 
 
-class Size:
-    """An upper bound for a value."""
+Path = tuple[str, ...]
+"""A variable and the steps into it: field names, `_ITEMS` or `_KEYS`."""
+_Quantity = tuple[Path, str]
+"""The `length` or the `weight` of the values at a path."""
+_ITEMS, _KEYS = "[items]", "[keys]"
 
-    def __init__(self, length: int, weight: int, item: "Size | None" = None) -> None:
-        self.length = length
-        """The number of bytes of a string, or of items in a list or map."""
-        self.weight = weight
-        """The size of the value with everything in it, in bytes."""
-        self._item = item
+
+class Measurements:
+    """Measures the variables of one object, each part when it is first needed."""
+
+    def __init__(self, value_of: Callable[[str], Any]) -> None:
+        self._value_of = value_of
+        self._values: dict[Path, list[Any]] = {}
+        self._measured: dict[_Quantity, int] = {}
+
+    def of(self, quantity: _Quantity) -> int:
+        """Returns the largest value, rounded up so that similar objects share an estimate."""
+        found = self._measured.get(quantity)
+        if found is None:
+            path, name = quantity
+            exact = max(map(_length if name == "length" else _weight, self._at(path)), default=0)
+            shift = max(exact.bit_length() - 2, 0)
+            found = self._measured[quantity] = -(-exact >> shift) << shift
+        return found
+
+    def _at(self, path: Path) -> list[Any]:
+        if path not in self._values:
+            self._values[path] = (
+                [found for value in self._at(path[:-1]) for found in _step(value, path[-1])]
+                if len(path) > 1
+                else [self._value_of(path[0])]
+            )
+        return self._values[path]
+
+
+class Estimator:
+    """Estimates the cost of one expression."""
+
+    def __init__(self, tree: Node, variables: Iterable[str]) -> None:
+        self._tree, self._variables = tree, tuple(variables)
+        # Which quantities an estimate reads does not depend on their values.
+        read: defaultdict[_Quantity, int] = defaultdict(int)
+        self._estimate(read)
+        self._quantities = tuple(read)
+        self._cached = lru_cache(256)(
+            lambda values: self._estimate(dict(zip(self._quantities, values, strict=True)))
+        )
+
+    def cost(self, measurements: Measurements) -> int:
+        """Returns the most that the expression can cost for variables of these sizes."""
+        return self._cached(tuple(map(measurements.of, self._quantities)))
+
+    def _estimate(self, quantities: Mapping[_Quantity, int]) -> int:
+        names = {name: _Input((name,), quantities) for name in self._variables}
+        return _cost(self._tree, names, 1)[0]
+
+
+@dataclass(frozen=True, slots=True)
+class _Computed:
+    """An upper bound for a value that the expression computes."""
+
+    length: int
+    """The number of bytes of a string, or of items in a list or map."""
+    weight: int
+    """The size of the value with everything in it, in bytes."""
+    item: "_Size | None" = None
+
+    def at(self, _step: str) -> "_Size":
+        """Returns the bound for a part, which is never larger than the whole."""
+        return self.item or _Computed(self.weight, self.weight)
+
+
+@dataclass(frozen=True, slots=True)
+class _Input:
+    """An upper bound for a variable, or a part of one."""
+
+    path: Path
+    quantities: Mapping[_Quantity, int]
 
     @property
-    def item(self) -> "Size":
-        """The bound for the items of a list, and for the keys and values of a map."""
-        return self._item or Size(self.weight, self.weight)
+    def length(self) -> int:
+        return self.quantities[self.path, "length"]
 
     @property
-    def key(self) -> "Size":
-        """The bound for the variable of a loop: the items of a list, or the keys of a map."""
-        return self.item
+    def weight(self) -> int:
+        return self.quantities[self.path, "weight"]
 
-    def field(self, name: str) -> "Size":  # noqa: ARG002 - only `Measured` knows the fields
-        """Returns the bound for a field."""
-        return self.item
+    def at(self, step: str) -> "_Size":
+        return _Input((*self.path, step), self.quantities)
 
 
-class Measured(Size):
-    """The bound for known values. Its parts are measured when they are first needed."""
-
-    def __init__(self, values: Sequence[Any]) -> None:
-        self._values = values
-        self._fields: dict[str, Size] = {}
-        super().__init__(max(map(_length, values), default=0), max(map(_weight, values), default=0))
-
-    @cached_property
-    def item(self) -> Size:
-        lists = (each.values() if isinstance(each, dict) else each for each in self._containers)
-        return Measured([item for each in lists for item in each])
-
-    @cached_property
-    def key(self) -> Size:
-        return Measured([item for each in self._containers for item in each])
-
-    def field(self, name: str) -> Size:
-        if name not in self._fields:
-            found = [each[name] for each in self._values if isinstance(each, dict) and name in each]
-            self._fields[name] = Measured(found)
-        return self._fields[name]
-
-    @property
-    def _containers(self) -> list[Any]:
-        return [each for each in self._values if isinstance(each, dict | list)]
+_Size = _Computed | _Input
+_SCALAR = _Computed(0, 0)
 
 
-_SCALAR = Size(0, 0)
-
-
-def estimate(node: Node, variables: Mapping[str, Size]) -> int:
-    """Returns the most that the expression can cost."""
-    return _cost(node, variables, 1)[0]
-
-
-def _cost(node: Node, names: Mapping[str, Size], runs: int) -> tuple[int, Size]:
+def _cost(node: Node, names: Mapping[str, _Size], runs: int) -> tuple[int, _Size]:
     """Returns the cost of evaluating the node `runs` times, and the bound for its value."""
     match node:
         case Constant():
-            return runs * _NODE, Size(len(node.text), len(node.text))
+            return runs * _NODE, _Computed(len(node.text), len(node.text))
         case Name():
             return runs * _NODE, names.get(node.name, _SCALAR)
         case Select():
-            cost, operand = _cost(node.operand, names, runs)
-            size = operand.field(node.field)
-            # The library may copy a string out of its message.
-            return cost + runs * (2 * _NODE + size.length), size
+            cost, size = _select(node, names, runs)
+            return cost + runs * size.length, size  # The library may copy a string.
         case Collection():
             cost, items = _costs(node.items, names, runs)
             weight = sum(each.weight + _VALUE_WEIGHT for each in items)
-            return cost + runs * _NODE * (len(items) + 1), Size(len(items), weight, _union(items))
+            return cost + runs * _NODE * (len(items) + 1), _Computed(
+                len(items), weight, _union(items)
+            )
         case Call():
             cost, arguments = _costs(node.arguments, names, runs)
             own, size = _call(node, arguments)
@@ -129,19 +172,27 @@ def _cost(node: Node, names: Mapping[str, Size], runs: int) -> tuple[int, Size]:
         case Loop():
             cost, over = _cost(node.over, names, runs)
             iterations = min(runs * over.length, ITERATIONS_MAX)
-            inner = {**names, node.variable: over.key, node.accumulator: _SCALAR}
+            inner = {**names, node.variable: over.at(_KEYS), node.accumulator: _SCALAR}
             steps, step = _cost(node.step, inner, iterations)
-            size = Size(step.length * over.length, step.weight * over.length, step.item)
+            size = _Computed(step.length * over.length, step.weight * over.length, step.at(_ITEMS))
             # A loop over a map lists all keys first, even if it ends at the first one.
             return cost + runs * over.length * _NODE + iterations * _ITERATION + steps, size
 
 
-def _costs(nodes: Sequence[Node], names: Mapping[str, Size], runs: int) -> tuple[int, list[Size]]:
+def _select(node: Select, names: Mapping[str, _Size], runs: int) -> tuple[int, _Size]:
+    inner = node.operand
+    cost, size = (
+        _select(inner, names, runs) if isinstance(inner, Select) else _cost(inner, names, runs)
+    )
+    return cost + runs * 2 * _NODE, size.at(node.field)
+
+
+def _costs(nodes: Sequence[Node], names: Mapping[str, _Size], runs: int) -> tuple[int, list[_Size]]:
     found = [_cost(each, names, runs) for each in nodes]
     return sum(cost for cost, _ in found), [size for _, size in found]
 
 
-def _call(call: Call, arguments: list[Size]) -> tuple[int, Size]:
+def _call(call: Call, arguments: list[_Size]) -> tuple[int, _Size]:
     """Returns the cost of the call itself, and the bound for its result."""
     name, first, last = call.function, arguments[0], arguments[-1]
     if name in _CONSTANT_TIME:
@@ -156,17 +207,17 @@ def _call(call: Call, arguments: list[Size]) -> tuple[int, Size]:
         case "_?_:_":
             return 0, _union(arguments[1:]) or _SCALAR
         case "_[_]":
-            return _NODE + last.length + first.item.length, first.item
+            return _NODE + last.length + first.at(_ITEMS).length, first.at(_ITEMS)
         case "@in":
-            each = _NODE + _BYTE * min(first.weight, last.item.weight)
+            each = _NODE + _BYTE * min(first.weight, last.at(_ITEMS).weight)
             return last.length * each, _SCALAR
         case "_+_":
-            items = _union([each.item for each in arguments if each.weight])
-            size = Size(first.length + last.length, first.weight + last.weight, items)
+            items = _union([each.at(_ITEMS) for each in arguments if each is not _SCALAR])
+            size = _Computed(first.length + last.length, first.weight + last.weight, items)
             return _BYTE * size.weight, size
         case "join":
             length = first.weight + first.length * (last.length if len(arguments) > 1 else 0)
-            return _BYTE * length, Size(length, length)
+            return _BYTE * length, _Computed(length, length)
         case "matches":
             pattern = call.arguments[-1]
             assert isinstance(pattern, Constant)
@@ -175,27 +226,27 @@ def _call(call: Call, arguments: list[Size]) -> tuple[int, Size]:
         case _:
             cost = 10_000 if name == "quantity" else 0  # It calls back into Python.
             length = first.length + 32  # `string(1.5)` is longer than its argument.
-            return cost + _BYTE * length, Size(length, length)
+            return cost + _BYTE * length, _Computed(length, length)
 
 
-def _search(name: str, arguments: list[Size]) -> tuple[int, Size]:
+def _search(name: str, arguments: list[_Size]) -> tuple[int, _Size]:
     places = arguments[0].length + 1
     cost = places * (2 * _BYTE + arguments[1].length)
     if name == "split":
         weight = places * (_VALUE_WEIGHT + 1)
-        return cost + places * _NODE, Size(places, weight, arguments[0])
+        return cost + places * _NODE, _Computed(places, weight, arguments[0])
     if name == "replace":
         length = places * (arguments[2].length + 1)
-        return cost + places * _NODE + _BYTE * length, Size(length, length)
+        return cost + places * _NODE + _BYTE * length, _Computed(length, length)
     return cost, _SCALAR
 
 
-def _union(sizes: Sequence[Size]) -> Size | None:
+def _union(sizes: Sequence[_Size]) -> _Size | None:
     """Returns a bound for all of the values."""
-    sizes = [each for each in sizes if each.weight] or sizes[:1]
+    sizes = [each for each in sizes if each is not _SCALAR]
     if len(sizes) < 2:
         return next(iter(sizes), None)
-    return Size(max(each.length for each in sizes), max(each.weight for each in sizes))
+    return _Computed(max(each.length for each in sizes), max(each.weight for each in sizes))
 
 
 @lru_cache(256)
@@ -219,6 +270,15 @@ def _states(pattern: str) -> int:
             last = len(token) // 2 + (10 if is_wide else 1)
         totals[-1] += last
     return sum(totals)
+
+
+def _step(value: Any, step: str) -> Iterable[Any]:
+    """Returns the parts of a value. The variable of a loop is a list's item, or a map's key."""
+    if isinstance(value, dict):
+        if step in (_ITEMS, _KEYS):
+            return value.values() if step == _ITEMS else value
+        return (value[step],) if step in value else ()
+    return value if isinstance(value, list) else ()
 
 
 def _length(value: Any) -> int:

@@ -36,6 +36,7 @@ _SCALARS: Mapping[Any, Field.Type.ValueType] = {
     float: Field.TYPE_DOUBLE,
     bool: Field.TYPE_BOOL,
 }
+_SECOND = timedelta(seconds=1)
 _SIDECAR_KEYS = frozenset(each.name for each in fields(Sidecar)) - {"name"}
 
 
@@ -157,6 +158,8 @@ def _converter(hint: Any) -> Callable[[Any], Any] | None:
     if get_origin(hint) is tuple:
         item = _converter(get_args(hint)[0])
         return (lambda value: list(map(item, value))) if item else list
+    if hint is timedelta:
+        return lambda value: {"seconds": value // _SECOND, "nanos": value.microseconds * 1000}
     if hint is Secret:
         return lambda _: HIDDEN
     if _is_enum(hint):

@@ -4,6 +4,7 @@ Import it only when a cluster has a policy. An expression is checked against the
 when it is compiled, and against the cost limit each time before it runs.
 """
 
+import json
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -30,43 +31,33 @@ class ExpressionError(Exception):
 
 
 class Inputs:
-    """The variables for one object. Each is built when an expression first reads it."""
+    """The variables for one object."""
 
     def __init__(self, kind: str, subject: Subject | None, user: str = "") -> None:
         """Takes the change to evaluate, or None for an object without any values."""
         self.kind = kind
         self._subject = subject
         self._user = user
-        self._sizes: dict[str, costs.Size] = {}
-        self._values: dict[str, Any] = {}
-        self._activations: dict[tuple[str, ...], cel.Activation] = {}
+        self._activation: cel.Activation | None = None
+        self._has_before = False
+        self.measurements = costs.Measurements(self._plain)
 
-    def size(self, name: str) -> costs.Size:
-        """Returns the size of a variable other than `params`."""
-        if name not in self._sizes:
-            self._sizes[name] = costs.Measured([self._plain(name)])
-        return self._sizes[name]
-
-    def activation(self, names: frozenset[str], params: tuple[str, ...]) -> cel.Activation:
-        """Returns an activation with these variables.
-
-        Expressions share it where they can, because it caches the library's copy of each value.
-        """
-        for name in names - self._values.keys() - {"params"}:
-            self._values[name] = self._value(name)
-            self._activations.clear()
-        if params not in self._activations:
-            values = {**self._values, "params": list(params)}
-            self._activations[params] = _environment(self.kind).Activation(values)
-        return self._activations[params]
+    def activation(self, *, with_before: bool) -> cel.Activation:
+        """Returns the variables. Expressions share them, so that the library copies each once."""
+        if self._activation is None or (with_before and not self._has_before):
+            names = _variables(self.kind).keys() - (() if with_before else ("before",))
+            values = {name: self._value(name) for name in names}
+            self._activation = _environment(self.kind).Activation(values)
+            self._has_before = with_before
+        return self._activation
 
     def _value(self, name: str) -> Any:
         plain = self._plain(name)
         if name == "containers":
             return [documents.message_class(Sidecar)(**each) for each in plain]
-        if isinstance(plain, dict) and self.kind in BUILT_IN_KINDS:
-            return documents.message_class(BUILT_IN_KINDS[self.kind])(**plain)
-        return plain
+        if not isinstance(plain, dict) or self.kind not in BUILT_IN_KINDS:
+            return plain
+        return self._message if plain is self._document else self._message_of(plain)
 
     def _plain(self, name: str) -> Any:
         subject = self._subject
@@ -78,12 +69,21 @@ class Inputs:
                 return before is None
             case "containers":
                 return documents.containers_of(self._document)
+            case "params":
+                return []
             case "user":
                 return self._user
             case "owner":
                 return subject.owner if subject is not None else ""
             case _:
                 return self._document
+
+    def _message_of(self, document: documents.Document) -> Any:
+        return documents.message_class(BUILT_IN_KINDS[self.kind])(**document)
+
+    @cached_property
+    def _message(self) -> Any:
+        return self._message_of(self._document)
 
     @cached_property
     def _document(self) -> documents.Document:
@@ -95,45 +95,48 @@ class Expression:
     """A compiled expression for objects of one kind."""
 
     program: cel.Expression
-    tree: syntax.Node
+    estimator: costs.Estimator
     variables: frozenset[str]
     fields: frozenset[str]
     """The names of all fields that the expression reads."""
 
-    def evaluate(self, inputs: Inputs, params: tuple[str, ...]) -> bool:
+    def evaluate(self, inputs: Inputs) -> bool:
         """Returns the result, or raises ExpressionError."""
-        result = self._run(inputs, params).value()
+        result = self._run(inputs).value()
         if not isinstance(result, bool):
             raise ExpressionError(_runtime_problem(result))
         return result
 
-    def check_cost(self, kind: str, params: tuple[str, ...]) -> None:
+    def check_cost(self, kind: str) -> None:
         """Raises ExpressionError if the expression is too costly even for an empty object."""
-        self._run(Inputs(kind, None), params)
+        self._run(Inputs(kind, None))
 
-    def _run(self, inputs: Inputs, params: tuple[str, ...]) -> cel.Value:
-        params = params if "params" in self.variables else ()
-        sizes = {n: _size_of(params) if n == "params" else inputs.size(n) for n in self.variables}
-        # A cached bound for all objects of about this size spares most of them the estimate.
-        bits = max((each.weight for each in sizes.values()), default=0).bit_length()
-        if not _is_cheap(self, bits) and costs.estimate(self.tree, sizes) > costs.COST_MAX:
+    def _run(self, inputs: Inputs) -> cel.Value:
+        if self.estimator.cost(inputs.measurements) > costs.COST_MAX:
             raise ExpressionError(_TOO_COSTLY)
         try:
-            return self.program.eval(inputs.activation(self.variables, params))
+            return self.program.eval(inputs.activation(with_before="before" in self.variables))
         except RuntimeError as error:
             is_long = "budget" in str(error)
             raise ExpressionError(_TOO_MANY_ITERATIONS if is_long else _line(error)) from None
 
 
 @lru_cache(2048)
-def compiled(text: str, kind: str) -> Expression:
+def compiled(text: str, kind: str, params: tuple[str, ...] = ()) -> Expression:
     """Returns the expression for objects of the kind, or raises ExpressionError."""
+    if params:
+        expression = compiled(text, kind)
+        if "params" not in expression.variables:
+            return expression
+        # A loop over one item binds the name, so that all policies can share an activation.
+        text = f"[{json.dumps(params, ensure_ascii=False)}].all(params, {text}\n)"
     try:
         program = _environment(kind).compile(text)
     except RuntimeError as error:
         raise ExpressionError(_compile_problem(text, kind, error)) from None
     # A field of a custom resource has no type until it is read.
-    if program.return_type() not in (cel.Type.BOOL, cel.Type.DYN):
+    allowed = (cel.Type.BOOL,) if kind in BUILT_IN_KINDS else (cel.Type.BOOL, cel.Type.DYN)
+    if program.return_type() not in allowed:
         actual = program.return_type().name().lower().removeprefix(f"{documents.PACKAGE}.")
         raise ExpressionError(f"must be true or false, but is of type {actual}")
     tree = syntax.parse(program.serialize())
@@ -141,11 +144,11 @@ def compiled(text: str, kind: str) -> Expression:
     for node in nodes:
         if isinstance(node, syntax.Call):
             _check_call(node)
-    names = {node.name for node in nodes if isinstance(node, syntax.Name)}
+    names = {node.name for node in nodes if isinstance(node, syntax.Name)} & _variables(kind).keys()
     return Expression(
         program=program,
-        tree=tree,
-        variables=frozenset(names & _variables(kind).keys()),
+        estimator=costs.Estimator(tree, names),
+        variables=frozenset(names),
         fields=frozenset(node.field for node in nodes if isinstance(node, syntax.Select)),
     )
 
@@ -153,7 +156,7 @@ def compiled(text: str, kind: str) -> Expression:
 def prepare() -> None:
     """Does the work of the first compilation and evaluation."""
     for kind in BUILT_IN_KINDS:
-        compiled("object.name == ''", kind).evaluate(Inputs(kind, None), ())
+        compiled("object.name == ''", kind).evaluate(Inputs(kind, None))
 
 
 def _check_call(call: syntax.Call) -> None:
@@ -163,7 +166,7 @@ def _check_call(call: syntax.Call) -> None:
     if name == "matches" and not isinstance(last, syntax.Constant):
         raise ExpressionError("the pattern of matches must be a string literal")
     if name in ("matches", "quantity", "duration") and isinstance(last, syntax.Constant):
-        if costs.estimate(call, {}) > costs.COST_MAX:
+        if costs.Estimator(call, ()).cost(costs.Measurements(str)) > costs.COST_MAX:
             raise ExpressionError(_TOO_COSTLY)
         probe = _probe(name).eval(data={"user": last.text.decode()})
         if probe.type() == cel.Type.ERROR:
@@ -177,18 +180,6 @@ def _probe(function: str) -> cel.Expression:
     return _environment("service").compile(f"{receiver}{function}(user)")
 
 
-@lru_cache(8192)
-def _is_cheap(expression: Expression, bits: int) -> bool:
-    """Returns whether the expression is within the limit for any values of up to 2**bits bytes."""
-    sizes = dict.fromkeys(expression.variables, costs.Size(2**bits, 2**bits))
-    return costs.estimate(expression.tree, sizes) <= costs.COST_MAX
-
-
-@lru_cache(256)
-def _size_of(params: tuple[str, ...]) -> costs.Size:
-    return costs.Measured([list(params)])
-
-
 @lru_cache(256)
 def _environment(kind: str) -> cel.Env:
     overload = cel.Overload("quantity", cel.Type.INT, [cel.Type.STRING], impl=units.parse_bytes)
@@ -200,6 +191,7 @@ def _environment(kind: str) -> cel.Env:
     )
 
 
+@lru_cache(256)
 def _variables(kind: str) -> Mapping[str, cel.Type]:
     types = cel.Type
     whole = types.Map(types.STRING, types.DYN)

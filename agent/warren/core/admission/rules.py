@@ -22,7 +22,7 @@ def check(policy: AdmissionPolicySpec) -> None:
     for key, text in (("when", policy.when), ("require", policy.require)):
         for kind in policy.kinds if text else ():
             try:
-                expressions.compiled(text, kind).check_cost(kind, policy.params)
+                expressions.compiled(text, kind, policy.params).check_cost(kind)
             except ExpressionError as error:
                 scope = f"for the kind {kind}: " if len(policy.kinds) > 1 else ""
                 path = f"admission_policies.{policy.name}.{key}"
@@ -74,7 +74,7 @@ class Evaluation:
     def _holds(self, text: str, policy: AdmissionPolicySpec) -> bool:
         if not text:
             return True
-        return expressions.compiled(text, self.subject.kind).evaluate(self._inputs, policy.params)
+        return expressions.compiled(text, self.subject.kind, policy.params).evaluate(self._inputs)
 
     def _may_scale(self, policy: AdmissionPolicySpec) -> bool:
         added = self.subject.added_replicas

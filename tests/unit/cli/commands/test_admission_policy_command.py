@@ -1,0 +1,99 @@
+"""Tests `warren admission-policy`, and the examples of docs/admission.md."""
+
+import json
+import re
+import shlex
+from pathlib import Path
+
+import pytest
+
+from tests import documented
+from tests.unit.cli.command import CliResult, Run
+
+PAGE = (documented.DOCS / "admission.md").read_text()
+CREATE = ("admission-policy", "create", "small", "--kind", "service")
+SMALL = (*CREATE, "--require", "service.replicas < 2")
+VIOLATION = "service web violates admission policy small: it must satisfy service.replicas < 2"
+
+
+def test_a_policy_is_created_listed_changed_and_removed(warren: Run) -> None:
+    warren("service", "create", "web", "web:1", "--replicas", "2")
+
+    planned, created, again = warren(*SMALL, "--dry-run"), warren(*SMALL), warren(*SMALL)
+    changed = warren("admission-policy", "update", "small", "--message", "one is enough")
+    listed = warren("admission-policy", "ls")
+    violations = warren("admission-policy", "violations", "-o", "json")
+    inspected = warren("admission-policy", "inspect", "small", "-o", "json")
+    removed, twice = (warren("admission-policy", "rm", "small") for _ in range(2))
+
+    assert planned.out.splitlines()[-1] == f"  {VIOLATION}"
+    assert created == CliResult(0, f"small: created\n  {VIOLATION}\n", "")
+    assert again == CliResult(1, "", "warren: admission-policy small already exists\n")
+    assert changed.out.startswith("small: changed\n")
+    assert re.split("  +", listed.out.splitlines()[1])[:4] == [
+        *("small", "service", "deny", "one is enough")
+    ]
+    violation = {"kind": "service", "name": "web", "reason": "one is enough"}
+    assert json.loads(violations.out) == [{"policy": "small", **violation}]
+    assert json.loads(inspected.out)["violations"] == [violation]
+    assert removed == CliResult(0, "small: removed\n", "")
+    assert twice == CliResult(1, "", "warren: there is no admission policy small\n")
+
+
+@pytest.mark.parametrize(
+    ("command", "what"),
+    [
+        ("service create web web:1", "service web"),
+        ("service create web web:1 -o json", "service web"),
+        ("volume create data", "volume data"),
+        ("route create old --host a.example --redirect https://b.example", "route old"),
+        ("job run task --env A=1 --detach", "service task"),
+    ],
+)
+def test_a_warning_is_printed_once_and_audited(warren: Run, command: str, what: str) -> None:
+    warren("service", "create", "task", "task:1", "--mode", "job")
+    warren(*CREATE, "--kind", "route,volume", "--require", "false", "--action", "warn")
+
+    done = warren(*command.split())
+
+    line = f"admission policy small warns about {what}: it must satisfy false"
+    assert (done.code, done.err.count(line)) == (0, 1)
+    assert warren("audit").out.splitlines()[-1].endswith(line)
+
+
+def test_files_are_tested_without_being_applied(warren: Run, tmp_path: Path) -> None:
+    good, bad = tmp_path / "good.yml", tmp_path / "bad.yml"
+    good.write_text("services: {one: {image: web}}")
+    bad.write_text("services: {two: {image: web, replicas: 2}, three: {image: web, replicas: 3}}")
+    warren(*SMALL, "--message", "no")
+
+    admitted, denied = (warren("admission-policy", "test", "-f", str(f)) for f in (good, bad))
+
+    assert admitted == CliResult(0, "service one: admitted\n", "")
+    lines = (f"admission policy small denied service {name}: no\n" for name in ("two", "three"))
+    assert denied == CliResult(1, "".join(lines), "")
+    assert json.loads(warren("service", "ls", "-o", "json").out) == []
+
+
+def test_the_first_example_gives_the_documented_denial(warren: Run, tmp_path: Path) -> None:
+    (tmp_path / "policy.yml").write_text(documented.blocks_in("admission.md")[0])
+    ((command, output),) = re.findall(r"^\$ warren (service create .*)\n(.*\n)", PAGE, re.M)
+
+    warren("apply", "-f", str(tmp_path / "policy.yml"))
+
+    assert warren(*shlex.split(command)) == CliResult(1, "", output)
+
+
+def test_the_documented_rules_admit_a_service_that_follows_them(
+    warren: Run, tmp_path: Path
+) -> None:
+    table = PAGE.partition("| To require | Write |")[2].partition("\n\n")[0]
+    rules = [each.replace("\\|", "|") for each in re.findall(r"\| `(.*)` \|", table)]
+    policies = {f"r{n}": {"kinds": "service", "require": each} for n, each in enumerate(rules)}
+    web = {"image": "web:1", "labels": {"team": "shop"}, "health": {"tcp": {"port": 80}}}
+    file = tmp_path / "all.yml"
+    file.write_text(json.dumps({"admission_policies": policies, "services": {"web": web}}))
+
+    tested = warren("admission-policy", "test", "-f", str(file))
+
+    assert (len(rules), tested.code, tested.err) == (8, 0, "")
