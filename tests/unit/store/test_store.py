@@ -7,6 +7,7 @@ from datetime import timedelta
 
 import pytest
 from warren.api import convert
+from warren.model.admission import AdmissionPolicy, AdmissionPolicySpec
 from warren.model.audit import AuditLine
 from warren.model.custom_resources import (
     CustomResource,
@@ -16,6 +17,7 @@ from warren.model.custom_resources import (
 )
 from warren.model.errors import Conflict, DeadlineExceeded, NotFound, Unavailable
 from warren.model.pushed_images import PushedImage
+from warren.model.rankings import Ranking, RankingSpec
 from warren.model.routes import NamedRoute
 from warren.state.cluster import ClusterState
 from warren.state.commands import (
@@ -167,6 +169,12 @@ async def test_a_snapshot_holds_the_whole_state() -> None:
         images={"sha256:1": PushedImage(digest="sha256:1", holders=("w1",), pushed_at=NOON)},
         peerings={"west": a_peering()},
         imports={"web": an_import()},
+        admission_policies={
+            "rule": AdmissionPolicy(
+                spec=AdmissionPolicySpec(name="rule"), created_at=NOON, updated_at=NOON
+            )
+        },
+        rankings={"power": Ranking(spec=RankingSpec(name="power"), written_at=NOON)},
         custom_resource_definitions={
             "disk": CustomResourceDefinition(
                 spec=CustomResourceDefinitionSpec(name="disk"), created_at=NOON, updated_at=NOON
