@@ -44,8 +44,10 @@ def main() -> None:
             for number, (_, schema, spec) in enumerate(cases):
                 with suppress(InvalidInput):
                     apply(client, f"costly-{number}", schema, {"one": spec})
+            targets.report("costliest schemas: elections", term(client) - terms, 0)
+            terms = term(client)
             measure_lists(client)
-            targets.report("elections meanwhile", term(client) - terms, 0)
+            targets.report(f"{RESOURCES_MAX:,} objects: elections", term(client) - terms, 0)
     print()
 
 
