@@ -27,7 +27,7 @@ START ?= 1
 
 .PHONY: help setup apt generate lock lint types contracts unit simulation modules sanity molecule applications \
         vm test test-quick test-full test-repeat dashboard bench bench-quick bench-edge bench-federation bench-install bench-scale bench-service-mesh bench-store bench-workloads simulate simulate-rollouts simulate-jobs \
-        chaos demo demo-down demo-federation demo-federation-down example example-bench example-down fleet fleet-down drill traffic rollouts bundle release release-bundles site test-release test-core format clean
+        chaos demo demo-down demo-federation demo-federation-down example example-bench example-down fleet fleet-down drill traffic rollouts bundle terraform-provider release release-bundles site test-release test-core format clean
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -167,6 +167,9 @@ drill: setup ## Upgrade, remove, replace, recover and restore managers on real h
 
 bundle: setup ## Build the offline bundle
 	@ansible-playbook bundle.yml
+
+terraform-provider: ## Build and install the Terraform and OpenTofu provider; needs Go; MIRROR=~/.terraform.d/plugins
+	@tools/terraform-provider $(MIRROR)
 
 fleet: apt ## Start bare hosts for experiments: make fleet HOSTS=5 RELEASE=bookworm
 	@python3 -m tests.fleet up --name $(FLEET) --hosts $(HOSTS) --release $(RELEASE) --subnet $(SUBNET)

@@ -123,5 +123,6 @@ build_ignore:
   - tests/simulation
   - tests/speed
   - tests/stand_in_gpus.py
+  - tests/terraform
   - tests/unit
   - tests/vm
