@@ -2,6 +2,7 @@
 
 import os
 import re
+import subprocess
 import sys
 from dataclasses import replace
 from datetime import timedelta
@@ -9,7 +10,6 @@ from datetime import timedelta
 import pytest
 import yaml
 from conftest import FLEET, REGISTRY, ROOT, on_host, wait_until
-from support.controllers import started
 from warren.client.node_readiness import wait_ready
 from warren.model.errors import DeadlineExceeded, Unavailable
 from warren.model.services import ServiceSpec
@@ -63,15 +63,19 @@ def test_tasks_follow_the_ranking_as_planned_and_outlive_its_writer(
     (tmp_path / "service.yml").write_text(yaml.safe_dump({"service": MANIFEST}))
     deploy = ("deploy-service.yml", "-e", f"@{tmp_path / 'service.yml'}")
     environment = {**os.environ, "WARREN_CONTEXT": FLEET}
-    with started(environment, tmp_path / "scheduler.log", *EXAMPLE) as writer:
+    writer = subprocess.Popen(EXAMPLE, env=environment)
+    try:
         wait_until(lambda: RANKING in [v.spec.name for v in client.list_rankings()], seconds=30)
         checked = playbook(*deploy, "--check", "--diff")
         deployed = playbook(*deploy)
+    finally:
         writer.kill()
+        writer.wait()
 
     assert (checked.returncode, deployed.returncode) == (0, 0), checked.stdout + deployed.stdout
     assert f"placement follows ranking {RANKING}, written " in checked.stdout
-    assert re.findall(r"^slot \d  \+task on (\w+)", checked.stdout, re.M) == ["w2", "m3"]
+    planned = dict(re.findall(r"slot (\d)  \+task on (\w+)", checked.stdout))
+    assert planned == {"1": "w2", "2": "m3"}
     assert running_on(client) == ["m3", "w2"]
 
     # The replacement must be placed before the ranking expires, however slow this machine is.
@@ -90,10 +94,9 @@ def test_tasks_follow_the_ranking_as_planned_and_outlive_its_writer(
     on_host(client.get_cluster().leader, "systemctl restart warren-manager")
     wait_until(lambda: running_on(client) and client.get_ranking(RANKING).expired, seconds=60)
     kept = running_on(client)
-    scaled = client.apply_service(ServiceSpec(name=SERVICE, image="", replicas=5), ("replicas",))
+    client.apply_service(ServiceSpec(name=SERVICE, image="", replicas=5), ("replicas",))
     wait_until(lambda: running_on(client) == ["m1", "m2", "m3", "w1", "w2"], seconds=60)
 
     assert kept == ["m2", "m3"]
-    assert scaled.warnings == (
-        f"ranking {RANKING} has expired, so new tasks of {SERVICE} are placed without it",
-    )
+    warning = f"ranking {RANKING} has expired, so new tasks are placed without it"
+    assert warning in client.get_service(SERVICE).status.warnings

@@ -65,7 +65,12 @@ def service_warnings(state: ClusterState, spec: ServiceSpec) -> tuple[str, ...]:
     if not why:
         return ()
     effect = "wait for it" if spec.placement.ranking_required else "are placed without it"
-    return (f"ranking {name} {why}, so new tasks of {spec.name} {effect}",)
+    return (f"ranking {name} {why}, so new tasks {effect}",)
+
+
+def named_warnings(state: ClusterState, spec: ServiceSpec) -> tuple[str, ...]:
+    """Returns `service_warnings` with the service's name in front, for the response to a write."""
+    return tuple(f"{spec.name}: {each}" for each in service_warnings(state, spec))
 
 
 def events(before: ClusterState, after: ClusterState, now: datetime) -> Iterator[Event]:

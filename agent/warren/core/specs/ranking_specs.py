@@ -1,12 +1,14 @@
 """Merges and validates rankings. The API calls this for every write, including dry runs."""
 
 from collections.abc import Iterable
+from dataclasses import replace
 
 from warren.core.specs import merging
 from warren.model import manifest, rankings
 from warren.model.errors import FailedPrecondition, InvalidInput
-from warren.model.rankings import RankingSpec
+from warren.model.rankings import Ranking, RankingSpec
 from warren.model.units import format_duration
+from warren.model.views import Change
 from warren.state.cluster import ClusterState
 
 
@@ -38,3 +40,16 @@ def merge(state: ClusterState, spec: RankingSpec, fields: Iterable[str]) -> Rank
         )
     before = stored.spec if stored is not None else None
     return merging.merge(before, spec, {"name", *fields}, path=spec.name)
+
+
+def changes(stored: Ranking | None, after: RankingSpec) -> tuple[Change, ...]:
+    """Returns the user-facing differences that writing `after` makes."""
+    found = merging.changes(_shown(stored.spec) if stored is not None else None, _shown(after))
+    if stored is not None and stored.expired:
+        return (*found, Change(path="expired", before="true", after="false"))
+    return found
+
+
+def _shown(spec: RankingSpec) -> RankingSpec:
+    """Fills in empty reasons, which a diff could not tell from a missing entry."""
+    return replace(spec, exclude={n: why or "(no reason)" for n, why in spec.exclude.items()})

@@ -14,14 +14,13 @@ from functools import partial
 from warren.api import convert, warren_pb2
 from warren.core import rankings
 from warren.core.plans import rankings as ranking_plans
-from warren.core.specs import merging, ranking_specs
+from warren.core.specs import ranking_specs
 from warren.manager import planning, time_slices
 from warren.manager.api.writes import WriteIntent, WriteOptions, execute_write, lease_of
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
 from warren.model.errors import FailedPrecondition
 from warren.model.rankings import UPGRADE_NEEDED, WRITE_INTERVAL, RankingApplied, RankingSpec
-from warren.model.views import Change
 from warren.state import versions
 from warren.state.apply import apply
 from warren.state.cluster import ClusterState
@@ -114,7 +113,7 @@ class RankingsApi:
         return warren_pb2.RankingDeleted(
             changed=True,
             plan=await self._plan(after, name),
-            warnings=[line for spec in specs for line in rankings.service_warnings(after, spec)],
+            warnings=[line for spec in specs for line in rankings.named_warnings(after, spec)],
         )
 
     @asynccontextmanager
@@ -147,15 +146,12 @@ class RankingsApi:
         changed = bool(rankings.changed_names(state, after))
         version = index if changed or stored is None else stored.version
         view = replace(rankings.view(after, name), version=version)
-        changes = merging.changes(before, command.spec)
-        if stored is not None and stored.expired:
-            changes += (Change(path="expired", before="true", after="false"),)
         response = RankingApplied(
             changed=changed,
             before=before,
             after=command.spec,
             view=view,
-            changes=changes,
+            changes=ranking_specs.changes(stored, command.spec),
             version=version,
             plan=await self._plan(after, name) if changed else (),
             warnings=view.warnings,

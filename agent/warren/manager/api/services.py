@@ -158,6 +158,8 @@ class ServicesApi:
                 *image_metadata.all_warnings(after, found),
                 *stateful_specs.warnings(after),
                 *import_plans.change_warnings(state, before, after, dry_run=options.dry_run),
+                # After a real change, the service's status has them.
+                *(rankings.named_warnings(state, after) if options.dry_run else ()),
             )
             return self._put(seen, edit, options, warnings, policy)
 
@@ -253,7 +255,6 @@ class ServicesApi:
         if edit.needed:
             plan += import_plans.service_lines(after or state, edit.before, edit.after)
             plan += ranking_plans.service_lines(state, edit.after, self._context.now())
-        warnings += rankings.service_warnings(state, edit.after)
         if edit.needed and edit.after.routes and state.peerings:
             after = after or apply(state.fork(), applied.change)[0]
         warnings += route_views.service_warnings(after or state, edit.after)

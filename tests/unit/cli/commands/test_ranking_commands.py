@@ -29,24 +29,29 @@ def test_a_ranking_is_set_listed_and_removed(warren: Run, manager: InMemoryManag
     created = warren(*SET, *options)
     renewed = warren(*SET, *options)
     planned = warren(*SET, "--score", "m2=-1", "--dry-run")
-    service_plan = warren(*WEB, "--dry-run")
     warren(*WEB)
+    service_plan = warren("service", "update", "web", "--replicas", "2", "--dry-run")
     inspected = json.loads(warren("ranking", "inspect", "power", "-o", "json").out)
     listed = warren("ranking", "ls")
     removed = warren("ranking", "rm", "power")
     twice = warren("ranking", "rm", "power")
     service = json.loads(warren("service", "inspect", "web", "-o", "json").out)
 
-    missing = "ranking power does not exist, so new tasks of web are placed without it"
+    scale = ("service", "update", "web", "--replicas", "1", "-d")
+    warned = [warren(*scale).err, warren(*scale, "--dry-run").err]
+
+    missing = "ranking power does not exist, so new tasks are placed without it"
     unknown = "ranking power lists unknown nodes: w9\n"
     assert created == CliResult(0, "power: created, valid for 10m\n", unknown)
     assert renewed.out == "power: renewed, valid for 10m\n"
     assert "scores.m2   9.5 -> -1" in planned.out
-    assert "  slot 1  +task on m2\n  placement follows ranking power, written " in service_plan.out
+    assert "exclude.w9  (no reason) -> " in planned.out
+    assert "  slot 2  +task on m3\n  placement follows ranking power, written " in service_plan.out
     assert (inspected["scores"], inspected["services"]) == ({"m2": 9.5}, ["web"])
     assert listed.out.splitlines()[1].split()[:3] == ["power", "1", "2"]
-    assert removed == CliResult(0, "power: removed\n", f"{missing}\n")
+    assert removed == CliResult(0, "power: removed\n", f"web: {missing}\n")
     assert twice == CliResult(1, "", "warren: there is no ranking power\n")
+    assert warned == [f"web: {missing}\n"] * 2
     assert missing in json.dumps(service)
     assert [task.node_id for task in manager.state.tasks.values()] == ["m2"]
 

@@ -16,10 +16,18 @@ from warren.manager.workers.liveness import NodeLiveness
 from warren.manager.workers.metrics import session_metrics
 from warren.manager.workers.reports import StatusBatcher
 from warren.manager.workers.sessions import Sessions
+from warren.model.rankings import RankingSpec
 from warren.model.services import Port
 from warren.model.tasks import Health
 from warren.state.cluster import ClusterState
-from warren.state.commands import AddNode, Batch, PutClusterSpec, SetNodeStatus, SetTaskStatus
+from warren.state.commands import (
+    AddNode,
+    Batch,
+    PutClusterSpec,
+    PutRanking,
+    SetNodeStatus,
+    SetTaskStatus,
+)
 from warren.state.versions import COMMANDS_VERSION
 from warren.testing.builders import NOON, a_node, a_service, a_task
 
@@ -165,6 +173,17 @@ async def test_a_write_that_affects_no_node_wakes_no_session(size) -> None:
 
         assert leader.cost == Cost()
         assert leader.liveness.progress.count == wake_ups + 1
+
+
+async def test_the_write_of_a_ranking_wakes_no_session() -> None:
+    ranking = RankingSpec(name="power", exclude={"w1": "hot"})
+    async with connected(3) as leader:
+        await leader.kit.context.store.commit(
+            PutRanking(spec=ranking, expected_version=0, now=NOON)
+        )
+        await leader.wait_applied()
+
+        assert leader.cost == Cost()
 
 
 @SIZES
