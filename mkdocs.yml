@@ -78,6 +78,7 @@ nav:
       - Custom schedulers: custom-schedulers.md
       - Custom resources: custom-resources.md
       - Python SDK: sdk.md
+      - Terraform and OpenTofu: terraform.md
   - Operations:
       - Production checklist: production.md
       - Nodes: nodes.md
