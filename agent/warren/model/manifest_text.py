@@ -21,6 +21,7 @@ from warren.model.typed import TypedFloat, TypedInt
 
 _SERVICE = "service"
 _CLUSTER = "cluster"
+_DIGITS_MAX = 4300
 _SECTION_KEYS = (_SERVICE, *SECTIONS)
 _BYTE_ORDER_MARKS = (
     (codecs.BOM_UTF8, "utf-8-sig"),
@@ -152,7 +153,11 @@ class _Loader(yaml.SafeLoader):
 
 
 def _construct_int(loader: yaml.SafeLoader, node: yaml.ScalarNode) -> int:
-    value, text = loader.construct_yaml_int(node), str(loader.construct_scalar(node))
+    text = str(loader.construct_scalar(node))
+    if len(text) > _DIGITS_MAX:  # Python refuses to convert it.
+        problem = f"a number has more than {_DIGITS_MAX} digits; put it in quotes"
+        raise yaml.constructor.ConstructorError(None, None, problem, node.start_mark)
+    value = loader.construct_yaml_int(node)
     return value if text == str(value) else TypedInt(value, text)
 
 

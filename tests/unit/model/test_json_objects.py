@@ -32,6 +32,7 @@ def test_data_has_one_exact_text(text: str, expected: str) -> None:
         ("a: [.nan]", "spec.a[0]: .nan is not a finite number; put it in quotes"),
         ('{"a": 1e999}', "spec.a: 1e999 is not a finite number; put it in quotes"),
         (f"a: {2**63}", f"spec.a: {2**63} does not fit in 64 bits; put it in quotes"),
+        ("a: " + "9" * 5000, "a number has more than 4300 digits"),
         ("a: 0.12345678901234567890", "has more digits than a 64-bit float can hold"),
         ("on: push", "spec: the key true is not a string (YAML reads on, off, yes and no as"),
         ("1: a\n'1': b", "spec.1: is set more than once"),

@@ -143,3 +143,11 @@ def test_a_manifest_is_read_as_the_modules_read_a_file() -> None:
             "labels": None,
         }
     ]
+
+
+def test_the_spec_of_a_custom_resource_keeps_its_numbers() -> None:
+    answer = "[{name: disk/a, spec: {user: {uid: 1000}, mode: 0644}}]"
+
+    assert answers.read("custom_resources", answer, []) == [
+        {"name": "disk/a", "spec": {"user": {"uid": 1000}, "mode": "0644"}}
+    ]

@@ -152,7 +152,9 @@ def suggestion(word: str, known: Sequence[str], noun: str) -> str:
     if close := get_close_matches(word[:100], [each[:100] for each in known[:100]], n=1):
         return f"did you mean {join('', close[0])}?"
     listed = ", ".join(known)
-    if not listed.isprintable() or not 0 < len(listed) <= 200:
+    if not known:
+        return f"there are no valid {noun}"
+    if not listed.isprintable() or len(listed) > 200:
         return f"it is none of the {len(known)} valid {noun}"
     return f"valid {noun} are {listed}"
 
@@ -340,7 +342,7 @@ def _known_keys(schemas: Sequence[Schema]) -> KnownKeys:
     items = [each["items"] for each in found if "items" in each]
     return KnownKeys(
         properties={key: _known_keys(inner) for key, inner in properties.items()},
-        is_closed=not allowed and any("properties" in each for each in found),
+        is_closed=not allowed and (bool(others) or any("properties" in each for each in found)),
         other_properties=_known_keys(allowed) if allowed else None,
         items=_known_keys(items) if items else None,
     )

@@ -136,6 +136,8 @@ def _explained(error: Any, path: str) -> InvalidInput:
         types = error.kind.types
         message = f"{brief(error.instance)} is not of type {' or '.join(types)}"
         return InvalidInput(message + _type_hint(error.instance, types), path=path)
+    if keyword == "falseSchema":
+        return InvalidInput("is not allowed", path=path)
     if keyword == "not":
         return InvalidInput(f"{brief(error.instance)} {_negation(error.kind.schema)}", path=path)
     if keyword == "enum":

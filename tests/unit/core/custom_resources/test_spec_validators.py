@@ -73,6 +73,13 @@ def test_a_missing_key_and_a_wrong_choice_are_named() -> None:
     )
 
 
+def test_a_schema_can_forbid_one_key_or_all() -> None:
+    assert problem("properties: {a: false}", {"a": 1}) == "spec.a: is not allowed"
+    assert problem("additionalProperties: false", {"a": 1}) == (
+        "spec.a: unknown key (there are no valid keys)"
+    )
+
+
 def test_without_a_schema_every_spec_is_valid() -> None:
     assert problem({}, {"a": [{"b": 1}]}) == ""
 
