@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from warren.core import moves
-from warren.core.placement import rebalancing
+from warren.core.placement import rebalancing, volume_nodes
 from warren.core.plans import rollouts
 from warren.core.reconcile import reconcile
 from warren.model.nodes import Availability
@@ -21,16 +21,20 @@ from warren.model.services import (
     ResourceReservations,
     Resources,
     ServiceMode,
+    template_of,
 )
 from warren.state.apply import apply
 from warren.state.cluster import ClusterState
 from warren.state.commands import Batch, PutRanking, RemoveRanking
 from warren.testing.builders import (
     GIB,
+    a_job,
     a_mount,
     a_node,
     a_ranking,
+    a_run,
     a_service,
+    a_spec,
     a_state,
     a_task,
     a_volume,
@@ -102,6 +106,23 @@ class TestScores:
         made = world({"scores": scores}, nodes=nodes, replicas=2, placement=spread)
 
         assert places(made) == ["w2", "w4"]
+
+    def test_the_tasks_of_a_job_follow_it(self) -> None:
+        template = template_of(a_spec("backup", placement=RANKED))
+        job = a_job(runs=[a_run(template=template)])
+        ranking = a_ranking(scores=SCORES, exclude={"w3": ""})
+        made = World(a_state(nodes=NODES, services=[job], rankings=[ranking]), 100)
+
+        made.decide()
+
+        assert places(made) == ["w2"]
+
+    def test_a_new_volume_is_filled_on_the_node_that_its_service_would_get(self) -> None:
+        web = a_service(replicas=0, placement=RANKED, mounts=(a_mount(),))
+        volume, ranking = a_volume(), a_ranking(scores=SCORES, exclude={"w3": ""})
+        state = a_state(nodes=NODES, services=[web], volumes=[volume], rankings=[ranking])
+
+        assert volume_nodes.choose(state, volume.spec.name)[0].id == "w2"
 
     def test_other_filters_still_apply(self) -> None:
         constrained = replace(RANKED, constraints=("node.name != w3",))
