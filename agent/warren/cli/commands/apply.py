@@ -81,7 +81,7 @@ def wait_and_report(options: Options, client: "Client", applied: "DeclarationApp
     has_output = applied.services or options.output != "table"
     code = deploy.wait_and_report(options, client, applied.services) if has_output else 0
     deploy.print_route_problems(options, client, applied.routes)
-    others = (
+    others: tuple[Any, ...] = (
         *applied.imports,
         *applied.volumes,
         *applied.admission_policies,

@@ -11,7 +11,7 @@ from dataclasses import fields, is_dataclass
 from datetime import timedelta
 from enum import Enum
 from functools import cache
-from typing import Any, Union, get_args, get_origin, get_type_hints
+from typing import Any, TypeGuard, Union, get_args, get_origin, get_type_hints
 
 from google.protobuf import descriptor_pool, duration_pb2, message_factory
 from google.protobuf.descriptor_pb2 import DescriptorProto, FileDescriptorProto
@@ -36,6 +36,8 @@ _SCALARS: Mapping[Any, Field.Type.ValueType] = {
     float: Field.TYPE_DOUBLE,
     bool: Field.TYPE_BOOL,
 }
+_DATACLASSES: dict[str, type] = {}
+"""The dataclass of each message that `pool` has added."""
 _SECOND = timedelta(seconds=1)
 _SIDECAR_KEYS = frozenset(each.name for each in fields(Sidecar)) - {"name"}
 
@@ -61,6 +63,17 @@ def message_class(kind: type) -> Any:
     return message_factory.GetMessageClass(pool().FindMessageTypeByName(type_name(kind)))
 
 
+def choices(message: str, key: str) -> tuple[str, ...]:
+    """Returns the words that a field of a message can hold, or none if it is not an enum."""
+    kind = _DATACLASSES.get(message)
+    if kind is None:
+        return ()
+    if (kind, key) == (Port, "protocol"):
+        return port_forms.PROTOCOLS
+    hint = _hints(kind).get(key)
+    return tuple(each.value for each in hint) if _is_enum(hint) else ()
+
+
 def type_name(kind: type) -> str:
     """Returns the full name of a dataclass's message."""
     return f"{PACKAGE}.{kind.__name__}"
@@ -84,6 +97,7 @@ def pool() -> Any:
 def _add_message(file: FileDescriptorProto, kind: type) -> None:
     if any(each.name == kind.__name__ for each in file.message_type):
         return
+    _DATACLASSES[type_name(kind)] = kind
     message = file.message_type.add(name=kind.__name__)
     for number, (name, hint) in enumerate(_hints(kind).items(), 1):
         field = message.field.add(name=manifest.key_of(name), number=number)
@@ -127,7 +141,7 @@ def _required(hint: Any) -> Any:
     return hint
 
 
-def _is_enum(hint: Any) -> bool:
+def _is_enum(hint: Any) -> TypeGuard[type[Enum]]:
     return isinstance(hint, type) and issubclass(hint, Enum)
 
 

@@ -125,7 +125,7 @@ class Expression:
 def compiled(text: str, kind: str, params: tuple[str, ...] = ()) -> Expression:
     """Returns the expression for objects of the kind, or raises ExpressionError."""
     if params:
-        expression = compiled(text, kind)
+        expression: Expression = compiled(text, kind)
         if "params" not in expression.variables:
             return expression
         # A loop over one item binds the name, so that all policies can share an activation.
@@ -144,6 +144,7 @@ def compiled(text: str, kind: str, params: tuple[str, ...] = ()) -> Expression:
     for node in nodes:
         if isinstance(node, syntax.Call):
             _check_call(node)
+            _check_words(node)
     names = {node.name for node in nodes if isinstance(node, syntax.Name)} & _variables(kind).keys()
     return Expression(
         program=program,
@@ -171,6 +172,21 @@ def _check_call(call: syntax.Call) -> None:
         probe = _probe(name).eval(data={"user": last.text.decode()})
         if probe.type() == cel.Type.ERROR:
             raise ExpressionError(f"{name}: {_line(probe.value())}")
+
+
+def _check_words(call: syntax.Call) -> None:
+    """Refuses a comparison with a word that the field cannot hold, which would never match."""
+    if call.function not in ("_==_", "_!=_", "@in"):
+        return
+    for field, other in (call.arguments, call.arguments[::-1]):
+        if not isinstance(field, syntax.Select):
+            continue
+        words = documents.choices(field.message, field.field)
+        for item in other.items if isinstance(other, syntax.Collection) else (other,):
+            word = item.text.decode(errors="replace") if isinstance(item, syntax.Constant) else ""
+            if words and word and word not in words:
+                message = f"{field.field} is never {word[:60]!r}; it is one of {', '.join(words)}"
+                raise ExpressionError(message)
 
 
 @lru_cache

@@ -1,10 +1,11 @@
 """Reads the syntax tree of a compiled CEL expression, in which macros have become loops.
 
 The library returns the tree only as a serialized `cel.expr.CheckedExpr`, and ships no Python class
-for it. The field numbers here are those of `syntax.proto` in the CEL specification.
+for it. The field numbers here are those of `syntax.proto` and `checked.proto` in the CEL
+specification.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
@@ -32,6 +33,8 @@ class Select:
 
     operand: "Node"
     field: str
+    message: str
+    """The full name of the operand's type, if it is a message."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,7 +67,10 @@ Node = Constant | Name | Select | Call | Collection | Loop
 
 def parse(serialized: bytes) -> Node:
     """Returns the tree of a serialized expression."""
-    return _node(_fields(any_pb2.Any.FromString(serialized).value)[4][0])
+    checked = _fields(any_pb2.Any.FromString(serialized).value)
+    types = ((each[1][0], _fields(each[2][0])) for each in map(_fields, checked.get(3, ())))
+    messages = {number: found[9][0].decode() for number, found in types if 9 in found}
+    return _node(checked[4][0], messages)
 
 
 def walk(node: Node) -> Iterator[Node]:
@@ -85,7 +91,8 @@ def walk(node: Node) -> Iterator[Node]:
         yield from walk(child)
 
 
-def _node(data: bytes) -> Node:
+def _node(data: bytes, messages: Mapping[int, str]) -> Node:
+    """Returns a `cel.expr.Expr` as a node. `messages` has the message types by node ID."""
     ((kind, (body,)),) = (each for each in _fields(data).items() if each[0] != 2)
     parts = _fields(body)
 
@@ -93,7 +100,7 @@ def _node(data: bytes) -> Node:
         return str(parts[number][0].decode())
 
     def nodes(*numbers: int) -> tuple[Node, ...]:
-        return tuple(_node(each) for number in numbers for each in parts.get(number, ()))
+        return tuple(_node(each, messages) for number in numbers for each in parts.get(number, ()))
 
     match kind:
         case 3:
@@ -101,14 +108,16 @@ def _node(data: bytes) -> Node:
         case 4:
             return Name(text(1))
         case 5:
-            return Select(nodes(1)[0], text(2))
+            return Select(nodes(1)[0], text(2), messages.get(_fields(parts[1][0])[2][0], ""))
         case 6:
             return Call(text(2), nodes(1, 3))
         case 7:
             return Collection(nodes(1))
         case 8:
             entries = map(_fields, parts.get(2, ()))
-            return Collection(tuple(_node(e[n][0]) for e in entries for n in (3, 4) if n in e))
+            return Collection(
+                tuple(_node(e[n][0], messages) for e in entries for n in (3, 4) if n in e)
+            )
         case _:
             return Loop(text(1), nodes(2)[0], text(3), nodes(6)[0])
 
@@ -116,6 +125,7 @@ def _node(data: bytes) -> Node:
 def _fields(data: bytes) -> dict[int, list[Any]]:
     """Returns the values of a message's fields by number."""
     found: dict[int, list[Any]] = {}
-    for field in UnknownFieldSet(empty_pb2.Empty.FromString(data)):
+    unknown: Any = UnknownFieldSet(empty_pb2.Empty.FromString(data))
+    for field in unknown:
         found.setdefault(field.field_number, []).append(field.data)
     return found

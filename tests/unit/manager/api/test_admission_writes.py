@@ -15,6 +15,7 @@ from warren.manager.api.services import ServicesApi
 from warren.manager.authorization import ROOT
 from warren.model import manifest
 from warren.model.errors import FailedPrecondition, InvalidInput
+from warren.model.volumes import HOLD_LABEL
 from warren.state.commands import PutAdmissionPolicy
 from warren.testing.fake_webhooks import FakeWebhook, FakeWebhookSender
 
@@ -250,6 +251,16 @@ async def test_a_run_is_evaluated_only_for_its_overrides(kit):
     assert (await run()).changed
     assert (await run(args=["a"])).changed
     assert "denied service web" in await denial(run(args=["a"], env={"DEBUG": "1"}))
+
+
+async def test_a_backup_can_mark_a_volume_that_violates_a_policy(kit):
+    await apply(kit, volumes=[{"name": "data"}])
+    await apply(kit, admission_policies=rule("false", "volume"))
+
+    marked = await apply(kit, volumes=[{"name": "data", "labels": {f"{HOLD_LABEL}web": "1"}}])
+
+    assert marked.changed
+    assert "denied" in await denial(apply(kit, volumes=[{"name": "data", "labels": {"a": "b"}}]))
 
 
 async def test_a_custom_resource_is_evaluated(kit):
