@@ -2,7 +2,8 @@
 
 import json
 import subprocess
-from contextlib import suppress
+from datetime import timedelta
+from itertools import product
 
 import pytest
 import requests
@@ -10,12 +11,12 @@ import yaml
 from conftest import FLEET, REGISTRY, ROOT, on_host, run, wait_until
 from warren.client import contexts, declaration_files
 from warren.model import declarations, manifest
+from warren.model.accesses import AccessRole
 from warren.model.clusters import ClusterSpec
-from warren.model.errors import FailedPrecondition, NotFound
-
-from tests.terraform.gateway import PORT, Gateway
+from warren.model.errors import FailedPrecondition
 
 NAME = "ruled-web"
+MANAGERS, PORT = ("m1", "m2", "m3"), 7442
 IMAGE, OTHER = f"{REGISTRY}/hello:1", f"{REGISTRY}/elsewhere/hello:1"
 SERVICE = {"name": NAME, "image": IMAGE, "stop_grace_period": "1s", "drain_delay": "0s"}
 DENIED = f"admission policy trusted-registries denied service {NAME}: only hello"
@@ -52,15 +53,33 @@ def ruled(client):
 
 
 @pytest.fixture
-def gateway(client, addresses, tmp_path):
+def ask(client, addresses, tmp_path):
+    """Yields a function that sends a REST request for the service to a manager, as a deployer."""
     ca = tmp_path / "ca.pem"
     ca.write_text(contexts.load(FLEET).ca_cert)
+    token = client.create_token("ruled", role=AccessRole.DEPLOYER, valid=timedelta(hours=1))
+    session = requests.Session()
+    session.trust_env, session.verify = False, str(ca)
+    session.headers["authorization"] = f"Bearer {token.text}"
+
+    def send(manager, verb, query="", body=None):
+        url = f"https://{addresses[manager]}:{PORT}/api/v1/services/{NAME}?{query}"
+        return session.request(verb, url, json=body, timeout=30)
+
+    def is_up():
+        try:
+            return all(send(each, "GET").ok for each in MANAGERS)
+        except requests.ConnectionError:
+            return False
+
+    before = client.apply_cluster(ClusterSpec(gateway_port=PORT), ("gateway_port",)).before
     try:
-        yield Gateway.enable(client, [addresses[name] for name in ("m1", "m2", "m3")], ca)
+        wait_until(is_up, seconds=30)
+        yield send
     finally:
-        client.apply_cluster(ClusterSpec(gateway_port=0), ("gateway_port",))
-        with suppress(NotFound):
-            client.revoke_access("by-hand")
+        session.close()
+        client.apply_cluster(before, ("gateway_port",))
+        client.revoke_access("ruled")
 
 
 def put(client, service):
@@ -82,7 +101,7 @@ def warren(*arguments):
     return subprocess.run(command, cwd=ROOT, capture_output=True, text=True)
 
 
-def test_every_way_in_gets_the_same_denial(client, playbook, gateway, tmp_path):
+def test_every_way_in_gets_the_same_denial(client, playbook, ask, tmp_path):
     version = client.get_service(NAME).service.version
     declared, compose = tmp_path / "web.yml", tmp_path / "ruled" / "compose.yml"
     declared.write_text(yaml.safe_dump({"service": {**SERVICE, "image": OTHER}}))
@@ -106,10 +125,11 @@ def test_every_way_in_gets_the_same_denial(client, playbook, gateway, tmp_path):
     play.write_text(yaml.safe_dump([{"hosts": "localhost", "gather_facts": False, "tasks": tasks}]))
 
     played = playbook(str(play))
-    assert played.returncode == 0, played.stdout
+    outcomes = {"modules": played.returncode == 0 or played.stdout}
     for check in ((), ("--check",)):
         played = playbook("deploy-service.yml", "-e", f"@{declared}", *check)
-        assert (played.returncode, DENIED in played.stdout) == (2, True), played.stdout
+        is_denied = played.returncode == 2 and DENIED in played.stdout
+        outcomes[f"playbook {check}"] = is_denied or played.stdout
     for command in (
         ("service", "update", NAME, "--image", OTHER),
         ("apply", "-f", declared),
@@ -117,19 +137,16 @@ def test_every_way_in_gets_the_same_denial(client, playbook, gateway, tmp_path):
     ):
         for dry_run in ((), ("--dry-run",)):
             done = warren(*command, *dry_run)
-            assert (done.returncode, done.stderr.splitlines()[-1]) == (1, f"warren: {DENIED}")
-    tested = warren("admission-policy", "test", "-f", declared)
-    assert (tested.returncode, tested.stdout) == (1, f"{DENIED}\n")
-    with requests.Session() as session:
-        session.trust_env, session.verify = False, str(gateway.ca)
-        session.headers["authorization"] = f"Bearer {gateway.operator_token}"
-        for address in gateway.addresses:
-            for verb in ("PUT", "PATCH"):
-                for dry_run in ("true", "false"):
-                    url = f"https://{address}:{PORT}/api/v1/services/{NAME}?dry_run={dry_run}"
-                    response = session.request(verb, url, json={"image": OTHER}, timeout=30)
-                    assert (response.status_code, response.json()["message"]) == (412, DENIED)
+            is_denied = done.returncode == 1 and done.stderr.endswith(f"warren: {DENIED}\n")
+            outcomes[f"{command[0]} {dry_run}"] = is_denied or done
+    done = warren("admission-policy", "test", "-f", declared)
+    outcomes["test"] = (done.returncode, done.stdout) == (1, f"{DENIED}\n") or done
+    for way in product(MANAGERS, ("PUT", "PATCH"), ("dry_run=true", "dry_run=false")):
+        response = ask(*way, {"image": OTHER})
+        is_denied = response.status_code == 412 and response.json()["message"] == DENIED
+        outcomes[" ".join(way)] = is_denied or response.text
 
+    assert not [f"{way}: {outcome}" for way, outcome in outcomes.items() if outcome is not True]
     assert client.get_service(NAME).service.version == version
 
 

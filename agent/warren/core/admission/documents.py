@@ -146,12 +146,13 @@ def _is_enum(hint: Any) -> TypeGuard[type[Enum]]:
 
 
 def _document(value: Any) -> Document:
+    kind: type = type(value)
     document = {
         key: convert(current) if convert else current
-        for name, key, convert, is_optional in _converters(type(value))
+        for name, key, convert, is_optional in _converters(kind)
         if (current := getattr(value, name)) or (is_optional and current is not None)
     }
-    if type(value) is Port:
+    if kind is Port:
         return {**document, **port_forms.contract(document)}
     return document
 
