@@ -9,7 +9,6 @@ import importlib
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, field
-from importlib import metadata
 from pathlib import Path
 
 from warren.api.exposition import Metric, Sample, metric_family
@@ -143,6 +142,8 @@ async def load() -> None:
 
 
 def _import() -> None:
+    from importlib import metadata  # It takes 0.8 MB, which a cluster without policies saves.
+
     try:
         # Loading a shared library holds the GIL, so it must not have to wait for the disk.
         for file in metadata.files("cel-expr-python") or ():
