@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from warren.api.exposition import Metric, Sample, metric_family
-from warren.core.admission import findings, subjects
+from warren.core.admission import findings, holds, subjects
 from warren.core.admission.findings import Finding
 from warren.core.admission.subjects import Subject
 from warren.manager.time_slices import TimeSlicer
@@ -86,6 +86,9 @@ class Admission:
         selected: dict[str, list[Subject]] = {each.name: [] for each in policies if each.webhook}
         slicer = TimeSlicer()
         for subject in subjects.of_command(state, command):
+            if problem := holds.label_problem(state, subject.before, subject.after):
+                binding = (each for each in policies if "service" in each.kinds)
+                found += [findings.violation(each, subject, problem) for each in binding]
             evaluation = Evaluation(subject, self.user)
             for policy in policies:
                 await slicer.checkpoint()

@@ -1,20 +1,21 @@
 """Finds the objects that admission policies evaluate in a user's command.
 
 The command holds the merged spec that will be stored, so the way in makes no difference. Every
-command that is not named here is exempt, and so are rollbacks. Commands of the control loops never
-get here. This module does not load CEL.
+command that is not named here is exempt, and so are rollbacks and the steps of a volume backup.
+Commands of the control loops never get here. This module does not load CEL.
 """
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, fields, replace
 
 from warren.core import slot_volumes
+from warren.core.admission import holds
 from warren.model.admission import AdmissionPolicySpec
 from warren.model.custom_resources import CustomResourceSpec
 from warren.model.provenance import ObjectKey, ObjectKind
 from warren.model.routes import NamedRoute, Route
 from warren.model.services import ServiceSpec
-from warren.model.volumes import HOLD_LABEL, VolumeSpec
+from warren.model.volumes import VolumeSpec
 from warren.state import commands as c
 from warren.state import provenances
 from warren.state.cluster import ClusterState
@@ -87,7 +88,7 @@ def of_command(state: ClusterState, command: c.Command) -> Iterator[Subject]:
     for key, member in final.items():
         stored = provenances.stored(state, key)
         before = stored.spec if stored is not None else None
-        if _without_holds(before) == _without_holds(member.spec):
+        if before == member.spec or holds.is_step(state, before, member.spec):
             continue
         subject = _subject(key, before, member.spec, owner or _owner(state, key))
         yield from _with_parts(subject)
@@ -124,14 +125,6 @@ def _is_evaluated(command: c.Command) -> bool:
     if isinstance(command, c.StartRun):
         return bool(command.env or command.args)
     return isinstance(command, _Evaluated)
-
-
-def _without_holds(spec: Spec | None) -> Spec | None:
-    """Omits the labels with which a backup marks a volume, because no policy may stop a backup."""
-    if not isinstance(spec, VolumeSpec):
-        return spec
-    labels = {key: text for key, text in spec.labels.items() if not key.startswith(HOLD_LABEL)}
-    return replace(spec, labels=labels)
 
 
 def _of_run(state: ClusterState, run: c.StartRun) -> Subject:

@@ -253,14 +253,40 @@ async def test_a_run_is_evaluated_only_for_its_overrides(kit):
     assert "denied service web" in await denial(run(args=["a"], env={"DEBUG": "1"}))
 
 
-async def test_a_backup_can_mark_a_volume_that_violates_a_policy(kit):
-    await apply(kit, volumes=[{"name": "data"}])
-    await apply(kit, admission_policies=rule("false", "volume"))
+def hold(kit, replicas, volume="data"):
+    labels = {f"{HOLD_LABEL}web": str(replicas)} if replicas else {}
+    return apply(kit, volumes=[{"name": volume, "labels": labels}])
 
-    marked = await apply(kit, volumes=[{"name": "data", "labels": {f"{HOLD_LABEL}web": "1"}}])
 
-    assert marked.changed
-    assert "denied" in await denial(apply(kit, volumes=[{"name": "data", "labels": {"a": "b"}}]))
+@pytest.mark.parametrize(
+    "policy", [rule("false", ["service", "volume"]), rule("service.replicas == 2"), [HOOK]]
+)
+async def test_no_policy_stops_a_backup(kit, policy):
+    await apply(kit, volumes=[{"name": "data"}], services=[{**OURS, "replicas": 2}])
+    await apply(kit, admission_policies=policy)
+
+    await hold(kit, 2)
+    scaled = [await put(kit, {"name": "web", "replicas": count}) for count in (0, 2)]
+    released = await hold(kit, 0)
+
+    assert [(each.changed, each.warnings) for each in scaled] == [(True, []), (True, [])]
+    assert released.changed
+
+
+async def test_a_hold_allows_nothing_but_what_a_backup_does(kit):
+    await apply(kit, volumes=[{"name": "data"}], services=[{**OURS, "replicas": 2}])
+    await apply(kit, admission_policies=rule("service.replicas == 2"))
+
+    assert "denied service web" in await denial(put(kit, {"name": "web", "replicas": 0}))
+    for volume in ("data", "new"):
+        assert await denial(hold(kit, 9, volume)) == (
+            f"admission policy rule denied volume {volume}: the label warren.replicas-of/web is "
+            "reserved for backups, and must be the service's number of replicas"
+        )
+    await hold(kit, 2)
+    assert "denied" in await denial(put(kit, {"name": "web", "replicas": 0, "args": ["x"]}))
+    await put(kit, {"name": "web", "replicas": 0})
+    assert "denied" in await denial(put(kit, {"name": "web", "replicas": 9}))
 
 
 async def test_a_custom_resource_is_evaluated(kit):
