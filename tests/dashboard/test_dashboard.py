@@ -257,6 +257,22 @@ async def test_a_viewer_sees_a_notice_instead_of_buttons(chrome: Browser, site: 
         assert await page.get_by_role("main").get_by_role("button").count() == 0
 
 
+async def test_a_deployer_has_buttons_for_services_but_not_for_nodes(
+    chrome: Browser, site: Site
+) -> None:
+    token = (await site.token("ci", "deployer")).removeprefix("Bearer ")
+
+    async with tab(chrome, f"{site.base}/services/web/rollout") as opened:
+        page = opened.page
+        await page.get_by_label("Token").fill(token)
+        await page.get_by_role("button", name="Sign in").click()
+        await expect(page.locator(".actions button").first).to_be_visible()
+
+        await page.goto(f"{site.base}/nodes")
+        told = page.get_by_text("Read-only access: ci has the role deployer.")
+        await expect(told).to_be_visible()
+
+
 async def test_a_disconnected_page_shows_since_when(chrome: Browser, site: Site) -> None:
     async with tab(chrome, await sign_in(site)) as opened:
         page = opened.page

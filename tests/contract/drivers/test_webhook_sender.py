@@ -151,13 +151,16 @@ async def test_framing(behavior: Behavior, problem: str) -> None:
         assert await problem_of(local(server.port)) == problem
 
 
+@pytest.mark.parametrize("host", ["policy.test", "127.0.0.1"], ids=["url", "task"])
 async def test_https_trusts_the_given_ca_and_ignores_proxies(
-    certificate: Path, monkeypatch: pytest.MonkeyPatch
+    certificate: Path, monkeypatch: pytest.MonkeyPatch, host: str
 ) -> None:
     async with serving(sends(response(ADMIT)), certificate) as server, serving(hangs) as proxy:
         monkeypatch.setenv("https_proxy", f"http://127.0.0.1:{proxy.port}")
 
-        found = await problem_of(replace(named(server.port, certificate), path="/check?team=a"))
+        found = await problem_of(
+            replace(named(server.port, certificate), host=host, path="/check?team=a")
+        )
 
     assert (found, proxy.requests) == ("", [])
     assert server.requests[0][0].splitlines()[:2] == [
