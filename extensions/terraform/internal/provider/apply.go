@@ -36,7 +36,8 @@ func (r *objectResource) Create(ctx context.Context, req resource.CreateRequest,
 	var applied api.Applied
 	if err == nil {
 		options := api.WriteOptions{Owner: r.cluster.owner, CreateOnly: true}
-		applied, err = r.cluster.Put(ctx, config.path(), config.body(), options)
+		// If an interrupt ended this request, the object could exist without being in the state.
+		applied, err = r.cluster.Put(context.WithoutCancel(ctx), config.path(), config.body(), options)
 	}
 	if err != nil {
 		resp.Diagnostics.AddError("Cannot create "+config.String(), explain(config, err))

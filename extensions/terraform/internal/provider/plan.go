@@ -18,7 +18,8 @@ import (
 
 // ModifyPlan checks the planned change with a dry run, and shows what the cluster would do.
 //
-// Terraform plans a replacement in two calls: one as an update, and one without a prior state.
+// Terraform plans a replacement in two calls: one as an update, and one without a prior state. It
+// shows only the warnings of the first.
 func (r *objectResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	var prior, config object
 	var err error
@@ -38,9 +39,8 @@ func (r *objectResource) ModifyPlan(ctx context.Context, req resource.ModifyPlan
 		if err := r.checkDestroy(prior); err != nil {
 			resp.Diagnostics.AddError("Cannot destroy "+prior.String(), err.Error())
 		}
-		return
 	}
-	if req.Plan.Raw.IsNull() {
+	if req.Plan.Raw.IsNull() || resp.Diagnostics.HasError() {
 		return
 	}
 	isChanged := isUnknown || !req.Plan.Raw.Equal(req.State.Raw)
@@ -56,7 +56,7 @@ func (r *objectResource) ModifyPlan(ctx context.Context, req resource.ModifyPlan
 func (r *objectResource) check(
 	ctx context.Context, req resource.ModifyPlanRequest, config, prior object, report *diag.Diagnostics,
 ) bool {
-	if req.State.Raw.IsNull() {
+	if config.id() != prior.id() {
 		applied, err := r.dryRunCreate(ctx, config, report)
 		r.describe(config, applied, err, report)
 		return true
