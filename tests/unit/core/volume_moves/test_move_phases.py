@@ -16,7 +16,7 @@ from warren.model.volume_moves import MovePhase, VolumeLeftover, VolumeMove
 from warren.model.volumes import HOLD_LABEL, Volume
 from warren.state import commands as c
 from warren.state.apply import apply
-from warren.testing.builders import a_mount, a_node, a_service, a_state, a_volume
+from warren.testing.builders import a_mount, a_node, a_ranking, a_service, a_state, a_volume
 
 from tests.unit.core.rollout_kit import NODES, World
 
@@ -79,6 +79,18 @@ class Cluster(World):
     def remaining(self, name: str = "w1") -> list[str]:
         departures = drain_status.remaining_tasks(self.state, self.state.nodes[name])
         return [each.reason for each in departures if each.volume]
+
+
+@pytest.mark.parametrize("ranking", [{"scores": {"w3": 1}}, {"exclude": {"w2": "hot"}}])
+def test_a_drain_picks_the_target_by_the_ranking(ranking: dict[str, Any]) -> None:
+    cluster = Cluster(
+        a_service("db", mounts=(a_mount(),), placement=Placement(ranking="power")), DATA
+    )
+    cluster.state = replace(cluster.state, rankings={"power": a_ranking(**ranking)})
+
+    cluster.drain("w1")
+
+    assert cluster.move().target_id == "w3"
 
 
 def test_the_task_runs_during_the_copy_and_is_replaced_on_the_target() -> None:
