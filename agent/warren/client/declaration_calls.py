@@ -82,7 +82,11 @@ class DeclarationCalls(RpcCalls):
         has_overrides = any(each.update_override for each in declaration.services)
         needs_upgrade = has_overrides or ownership.prune_keys or ownership.forget_keys
         # An older leader would ignore these options without an error.
-        if needs_upgrade and self.get_cluster().commands_version < OPTIONS_VERSION:
+        if (
+            needs_upgrade
+            and lease is None
+            and self.get_cluster().commands_version < OPTIONS_VERSION
+        ):
             return self._apply_with_stored_overrides(
                 declaration, ownership, dry_run=dry_run, foresee=foresee
             )

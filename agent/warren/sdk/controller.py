@@ -8,7 +8,7 @@ import logging
 import threading
 import time
 from collections.abc import Callable
-from contextlib import closing
+from contextlib import closing, suppress
 from datetime import timedelta
 
 from warren.client import Client
@@ -69,8 +69,9 @@ def _check_setup(client: Client, kind: str) -> None:
             f"the kind {kind} is not controlled, so a deleted resource would leave its objects "
             "behind; set controlled: true in its definition"
         )
-    # No resource can have this name, so only the permission is checked.
-    client.finish_custom_resource_deletion(kind, "-", dry_run=True)
+    # This only checks the permission. A resource that happens to have the name is not affected.
+    with suppress(FailedPrecondition):
+        client.finish_custom_resource_deletion(kind, "permission-check", dry_run=True)
 
 
 def _act(session: Session, watch: "_Watch", controller: Controller, claim: LeaseClaim) -> None:

@@ -12,7 +12,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from datetime import timedelta
 
-from warren.client import Client, declaration_files, waits
+from warren.client import Client, declaration_files, declarations, waits
 from warren.client.answers import DeclarationApplied
 from warren.model import custom_resources, json_objects
 from warren.model.backoff import Backoff
@@ -192,6 +192,9 @@ class Reconciler:
         applied = self._client.apply_declaration(declaration, ownership, lease=self._claim)
         if applied.changed:
             logger.info("%s: applied version %d", stored.spec.key, stored.version)
+            for outcome in declarations.outcomes(applied):
+                for warning in getattr(outcome.answer, "warnings", ()):
+                    logger.warning("%s: %s", stored.spec.key, warning)
         return applied
 
     def _report(self, stored: CustomResource, error: Exception) -> None:

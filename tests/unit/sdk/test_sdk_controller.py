@@ -5,6 +5,7 @@ import runpy
 import signal
 import subprocess
 import sys
+import threading
 from collections.abc import Callable
 from datetime import timedelta
 from pathlib import Path
@@ -138,9 +139,10 @@ def test_a_resync_restores_a_service_that_was_removed_by_hand(
 
 
 def test_a_standby_acts_only_once_the_lease_is_free(
-    manager: InMemoryManager, client: Client
+    manager: InMemoryManager, client: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    claim, holders = take_lease(client), []
+    claim, holders, standing_by = take_lease(client), [], threading.Event()
+    monkeypatch.setattr(session.logger, "info", lambda *_: standing_by.set())
     put(client)
 
     def reconcile(_site: sdk.Resource) -> sdk.Result:
@@ -148,8 +150,7 @@ def test_a_standby_acts_only_once_the_lease_is_free(
         return sdk.Result()
 
     with running(sdk.run, KIND, reconcile):
-        while manager.calls.count("TakeLease") < 3:
-            client.list_leases()
+        assert standing_by.wait(TIMEOUT)
         client.release_lease(claim)
         manager.wait_until(lambda state: state.custom_resources[KEY].is_ready)
 
