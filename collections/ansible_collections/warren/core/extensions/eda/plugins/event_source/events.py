@@ -1,0 +1,1 @@
+../../../../../../../../extensions/eda/plugins/event_source/events.py
