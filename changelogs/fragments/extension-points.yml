@@ -17,7 +17,7 @@ major_changes:
 minor_changes:
   - >-
     The REST API supports ``If-None-Match: *``, ``owner``, ``take_over``, ``foresee`` and ``manifest=true``, and every
-    object has an ``expected_version``.
+    object has an ``expected_version``. An unsupported use of ``If-None-Match`` in a write is now an error.
   - >-
     ``warren_agent_packages`` installs additional Python packages, such as volume drivers, in the agent's environment.
 bugfixes:
@@ -26,3 +26,6 @@ bugfixes:
   - >-
     A Python volume driver that cannot be imported no longer stops the worker, and an upgrade no longer removes such a
     driver silently.
+  - >-
+    During an upgrade, a REST ``PUT`` through an upgraded manager no longer fails because of an older leader, and a
+    request of which that leader would ignore a part is rejected.

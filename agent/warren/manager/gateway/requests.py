@@ -24,6 +24,7 @@ from warren.model.declarations import Declaration, Declared, Ownership
 from warren.model.errors import InvalidInput
 from warren.model.rankings import RankingSpec
 from warren.model.services import ServiceMode
+from warren.state import versions
 
 SECTION_ITEMS_MAX = 1000
 """The maximum number of items per section. The gateway parses a request on its event loop."""
@@ -53,11 +54,16 @@ def flag(request: Request, name: str) -> bool:
 
 
 def declare(
-    message: Any, endpoint: RestEndpoint, name: str, data: object, *, replace_all: bool
+    message: Any,
+    endpoint: RestEndpoint,
+    name: str,
+    data: object,
+    is_supported: Callable[[int], bool],
 ) -> None:
     """Sets the spec and the field mask of an Apply request from a manifest.
 
-    With `replace_all`, omitted fields are reset to their defaults. Otherwise they stay unchanged.
+    A PUT resets omitted fields to their defaults. Other requests leave them unchanged.
+    `is_supported` tells whether all managers support a version of the command set.
     """
     noun, section = endpoint.noun, endpoint.section
     if not isinstance(data, dict):
@@ -68,7 +74,8 @@ def declare(
         data.pop("name")
     found = _parse(noun, section, data)
     message.spec.CopyFrom(convert.to_message(found.spec))
-    given = _all_fields(found) if replace_all else found.fields
+    is_whole = endpoint.verb == "PUT" and not endpoint.fixed
+    given = _all_fields(found, is_supported) if is_whole else found.fields
     if noun == "node":  # The URL may hold the node's ID, which must not rename it.
         message.name, given = name, tuple(each for each in given if each != "name")
     message.fields.extend(given)
@@ -102,11 +109,17 @@ def _parse(noun: str, section: str, data: object) -> Declared[Any]:
     return found
 
 
-def _all_fields(found: Declared[Any]) -> tuple[str, ...]:
-    """Returns all field names, except an omitted `replicas` where the mode has no replicas."""
+def _all_fields(found: Declared[Any], is_supported: Callable[[int], bool]) -> tuple[str, ...]:
+    """Returns the given fields, and the omitted ones that the stored object can have."""
+
+    def can_be_stored(name: str) -> bool:
+        if name == "replicas":
+            return found.spec.mode is ServiceMode.REPLICATED
+        # An older leader would reject the name of a newer field.
+        return is_supported(versions.FIELDS_SINCE.get((type(found.spec), name), 1))
+
     every = (field.name for field in fields(found.spec))
-    has_replicas = getattr(found.spec, "mode", None) is ServiceMode.REPLICATED
-    return tuple(e for e in every if e != "replicas" or has_replicas or e in found.fields)
+    return tuple(name for name in every if name in found.fields or can_be_stored(name))
 
 
 def declaration(data: object) -> Message:

@@ -3,6 +3,8 @@
 from typing import Any
 
 import pytest
+from warren.api import warren_pb2
+from warren.model.errors import FailedPrecondition
 from warren.state.versions import COMMANDS_VERSION
 
 from tests.contract.support.extension_objects import RANKED, SECTIONS
@@ -35,3 +37,31 @@ async def test_newer_requests_do_not_reach_an_older_leader(
     assert [each.status for each in refused] == [412] * len(REQUESTS)
     assert refused[0].body["message"] == "admission policies require that all managers are upgraded"
     assert plain.status == 200
+
+
+@pytest.mark.parametrize(
+    ("path", "body", "newer", "older"),
+    [
+        ("/services/web", {"image": "nginx:1"}, "sidecars", "env"),
+        ("/configs/site", {"content": "a"}, "export_to", "labels"),
+        ("/secrets/key", {"value": "a"}, "from_", "labels"),
+        ("/routes/shop", {"host": "shop.example", "service": "web"}, "hsts", "path"),
+    ],
+)
+async def test_a_put_resets_only_the_fields_that_an_older_leader_has(
+    site: Site, monkeypatch: pytest.MonkeyPatch, path, body, newer, older
+) -> None:
+    masks = []
+
+    async def record(_router, method, data, *_: object) -> bytes:
+        request = getattr(warren_pb2, f"{method.name}Request").FromString(data)
+        masks.append((newer in request.fields, older in request.fields))
+        raise FailedPrecondition("recorded")
+
+    monkeypatch.setattr("warren.manager.rpc.router.Router.handle", record)
+
+    await site.ask("PUT", path, body)
+    site.manager.log.known_version = COMMANDS_VERSION - 1
+    await site.ask("PUT", path, body)
+
+    assert masks == [(True, True), (False, True)]
