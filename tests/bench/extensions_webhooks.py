@@ -38,7 +38,6 @@ def main() -> None:
     logging.disable(logging.WARNING)
     with _cluster() as cluster:
         plain = median(_write_ms(cluster.client) for _ in range(WRITES))
-        unhindered = _replacement_ms(cluster.manager)
         answers, first = sends(response(b'{"denials": []}'), after=0.05), []
         for _ in range(5):
             cluster.install(answers)
@@ -47,13 +46,8 @@ def main() -> None:
         servers = cluster.install(hangs)
         denied = _write_ms(cluster.client)
         assert [len(each.requests) for each in servers] == [1] * WEBHOOKS
-    with _cluster() as cluster, ThreadPoolExecutor(1) as pool:
-        servers = cluster.install(hangs, timeout="5s")
-        waiting = pool.submit(_write_ms, cluster.client)
-        while not all(each.requests for each in servers) and not waiting.done():
-            time.sleep(0.01)
-        hindered = _replacement_ms(cluster.manager)
-        assert not waiting.done()
+    rounds = [(_loss_ms(hanging=False), _loss_ms(hanging=True)) for _ in range(5)]
+    unhindered, hindered = map(median, zip(*rounds, strict=True))
     targets.report("5 webhooks that answer in 50 ms: added to a write", slowed - plain, 70, "ms")
     targets.report("The same with 5 new TLS connections", median(first) - plain, None, "ms")
     targets.report("5 webhooks that hang, timeout 2 s: until the denial", denied, 2100, "ms")
@@ -70,15 +64,14 @@ class _Cluster:
     place: Path
     serve: Callable[[Behavior], Server]
 
-    def install(self, behavior: Behavior, timeout: str = "2s") -> list[Server]:
+    def install(self, behavior: Behavior) -> list[Server]:
         """Points the policies at new servers."""
         started = [self.serve(behavior) for _ in range(WEBHOOKS)]
-        shared = {"ca_config": "ca", "timeout": timeout}
         policies = [
             {
                 "name": f"hook-{number}",
                 "kinds": ["service"],
-                "webhook": {"url": f"https://127.0.0.1:{each.port}/", **shared},
+                "webhook": {"url": f"https://127.0.0.1:{each.port}/", "ca_config": "ca"},
             }
             for number, each in enumerate(started)
         ]
@@ -118,6 +111,20 @@ def _write_ms(client: Client) -> float:
     with suppress(FailedPrecondition):
         _apply(client, services=[service])
     return (time.perf_counter() - began) * 1000
+
+
+def _loss_ms(*, hanging: bool) -> float:
+    """Loses a node of a new cluster, with `hanging` while a write waits for the webhooks."""
+    with _cluster() as cluster, ThreadPoolExecutor(1) as pool:
+        if not hanging:
+            return _replacement_ms(cluster.manager)
+        servers = cluster.install(hangs)
+        waiting = pool.submit(_write_ms, cluster.client)
+        while not all(each.requests for each in servers) and not waiting.done():
+            time.sleep(0.01)
+        found = _replacement_ms(cluster.manager)
+        assert not waiting.done()
+        return found
 
 
 def _replacement_ms(manager: InMemoryManager) -> float:
