@@ -38,3 +38,9 @@ def test_ui_says_what_to_set_while_the_gateway_is_off(warren: Run) -> None:
             "run site.yml\n"
         ),
     )
+
+
+def test_controls_can_be_repeated_or_separated_by_commas(warren: Run) -> None:
+    warren("token", "create", "--role", "deployer", "--controls", "db,app", "--controls", "web")
+
+    assert "deployer (controls app, db, web)" in warren("token", "ls").out
