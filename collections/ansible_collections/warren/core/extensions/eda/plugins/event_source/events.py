@@ -1,1 +1,0 @@
-../../../../../../../../extensions/eda/plugins/event_source/events.py
