@@ -61,22 +61,20 @@ _Quantity = tuple[Path, str]
 _ITEMS, _KEYS = "[items]", "[keys]"
 
 
-class Measurements:
+class Measurements(dict[_Quantity, int]):
     """Measures the variables of one object, each part when it is first needed."""
 
     def __init__(self, value_of: Callable[[str], Any]) -> None:
         self._value_of = value_of
         self._values: dict[Path, list[Any]] = {}
-        self._measured: dict[_Quantity, int] = {}
 
-    def of(self, quantity: _Quantity) -> int:
+    def __missing__(self, quantity: _Quantity) -> int:
         """Returns the largest value, rounded up so that similar objects share an estimate."""
-        found = self._measured.get(quantity)
-        if found is None:
-            path, name = quantity
-            exact = max(map(_length if name == "length" else _weight, self._at(path)), default=0)
-            shift = max(exact.bit_length() - 2, 0)
-            found = self._measured[quantity] = -(-exact >> shift) << shift
+        path, name = quantity
+        values = self._at(path)
+        exact = max(map(_length if name == "length" else _weight, values)) if values else 0
+        shift = max(exact.bit_length() - 2, 0)
+        found = self[quantity] = -(-exact >> shift) << shift
         return found
 
     def _at(self, path: Path) -> list[Any]:
@@ -104,7 +102,7 @@ class Estimator:
 
     def cost(self, measurements: Measurements) -> int:
         """Returns the most that the expression can cost for variables of these sizes."""
-        return self._cached(tuple(map(measurements.of, self._quantities)))
+        return self._cached(tuple(map(measurements.__getitem__, self._quantities)))
 
     def _estimate(self, quantities: Mapping[_Quantity, int]) -> int:
         names = {name: _Input((name,), quantities) for name in self._variables}

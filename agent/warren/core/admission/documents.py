@@ -10,7 +10,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import fields, is_dataclass
 from datetime import timedelta
 from enum import Enum
-from functools import cache
+from functools import cache, lru_cache
 from typing import Any, TypeGuard, Union, get_args, get_origin, get_type_hints
 
 from google.protobuf import descriptor_pool, duration_pb2, message_factory
@@ -47,7 +47,7 @@ def of_spec(spec: Spec) -> Document:
     if isinstance(spec, CustomResourceSpec):
         return manifest.to_dict(spec)
     if isinstance(spec, ServiceSpec) and spec.update is None:
-        return {**_document(spec), "update": _document(spec.policy)}
+        return {**_document(spec), "update": _default_update(spec.policy)}
     return _document(spec)
 
 
@@ -155,6 +155,10 @@ def _document(value: Any) -> Document:
     if kind is Port:
         return {**document, **port_forms.contract(document)}
     return document
+
+
+_default_update = lru_cache(16)(_document)
+"""Converts one of the few default update policies, which many services share."""
 
 
 @cache

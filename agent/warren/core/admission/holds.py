@@ -19,7 +19,8 @@ def is_step(state: ClusterState, before: object, after: object) -> bool:
         return is_same and not label_problem(state, before, after)
     if not isinstance(before, ServiceSpec) or not isinstance(after, ServiceSpec):
         return False
-    if (before.replicas and after.replicas) or replace(before, replicas=after.replicas) != after:
+    stops_or_starts = bool(before.replicas) != bool(after.replicas)
+    if not stops_or_starts or replace(before, replicas=after.replicas) != after:
         return False
     key, count = f"{HOLD_LABEL}{after.name}", str(before.replicas or after.replicas)
     return any(each.spec.labels.get(key) == count for each in state.volumes.values())

@@ -19,14 +19,24 @@ _SHOWN_CHARACTERS_MAX = 200
 
 def check(policy: AdmissionPolicySpec) -> None:
     """Raises InvalidInput if an expression is invalid for one of the policy's kinds."""
-    for key, text in (("when", policy.when), ("require", policy.require)):
-        for kind in policy.kinds if text else ():
-            try:
-                expressions.compiled(text, kind, policy.params).check_cost(kind)
-            except ExpressionError as error:
-                scope = f"for the kind {kind}: " if len(policy.kinds) > 1 else ""
-                path = f"admission_policies.{policy.name}.{key}"
-                raise InvalidInput(f"{scope}{error}", path=path) from None
+    for key, kind in expressions_of(policy):
+        check_expression(policy, key, kind)
+
+
+def expressions_of(policy: AdmissionPolicySpec) -> list[tuple[str, str]]:
+    """Returns each key that has an expression, once with each of the policy's kinds."""
+    keys = (key for key in ("when", "require") if getattr(policy, key))
+    return [(key, kind) for key in keys for kind in policy.kinds]
+
+
+def check_expression(policy: AdmissionPolicySpec, key: str, kind: str) -> None:
+    """Raises InvalidInput if the expression under the key is invalid for the kind."""
+    try:
+        expressions.compiled(getattr(policy, key), kind, policy.params).check_cost(kind)
+    except ExpressionError as error:
+        scope = f"for the kind {kind}: " if len(policy.kinds) > 1 else ""
+        path = f"admission_policies.{policy.name}.{key}"
+        raise InvalidInput(f"{scope}{error}", path=path) from None
 
 
 def depends_on_user(policy: AdmissionPolicySpec) -> bool:
@@ -52,7 +62,7 @@ class Evaluation:
         """Returns why the subject violates the policy's rule, or an empty string."""
         key = "when"
         try:
-            if not self._holds(policy.when, policy):
+            if policy.when and not self._holds(policy.when, policy):
                 return ""
             key = "require"
             if self._holds(policy.require, policy):

@@ -1,6 +1,7 @@
 """Applies, gets, lists and deletes admission policies. `writes.py` enforces them."""
 
 from collections.abc import Sequence
+from contextlib import suppress
 from functools import partial
 
 from warren.api import convert, warren_pb2
@@ -17,8 +18,13 @@ from warren.manager.api.writes import (
 )
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
-from warren.model.admission import AdmissionPolicy, AdmissionPolicySpec, AdmissionPolicyView
-from warren.model.errors import FailedPrecondition, NotFound
+from warren.model.admission import (
+    POLICIES_MAX,
+    AdmissionPolicy,
+    AdmissionPolicySpec,
+    AdmissionPolicyView,
+)
+from warren.model.errors import FailedPrecondition, NotFound, WarrenError
 from warren.state import versions
 from warren.state.cluster import ClusterState
 from warren.state.commands import PutAdmissionPolicy, RemoveAdmissionPolicy
@@ -36,18 +42,35 @@ class AdmissionPoliciesApi:
     async def apply_admission_policy(
         self, request: warren_pb2.ApplyAdmissionPolicyRequest, caller: ApiCaller
     ) -> warren_pb2.AdmissionPolicyApplied:
-        await admission.load()
+        await self.prepare([request])
         options = WriteOptions.of(request, caller)
         applied = await execute_write(self._context, options, self.decider(request))
         await add_plans(self._context.store.state, [applied])
         return applied
+
+    async def prepare(self, requests: Sequence[warren_pb2.ApplyAdmissionPolicyRequest]) -> None:
+        """Compiles the expressions in time slices, so that the decision finds them cached."""
+        await admission.load()
+        from warren.core.admission import rules
+
+        state, slicer = self._context.store.state, time_slices.TimeSlicer()
+        with suppress(WarrenError):  # The decision reports the error.
+            for request in requests[:POLICIES_MAX]:
+                given = convert.from_message(request.spec, AdmissionPolicySpec)
+                stored = state.admission_policies.get(given.name)
+                before = stored.spec if stored is not None else None
+                after = admission_specs.merge(before, given, request.fields)
+                admission_specs.check(after, state)
+                for key, kind in rules.expressions_of(after):
+                    rules.check_expression(after, key, kind)
+                    await slicer.checkpoint()
 
     def decider(
         self, request: warren_pb2.ApplyAdmissionPolicyRequest
     ) -> Decide[warren_pb2.AdmissionPolicyApplied]:
         """Returns the function that decides the request on a given state.
 
-        The caller must have awaited `admission.load`.
+        The caller must have awaited `prepare`.
         """
         from warren.core.admission import rules
 

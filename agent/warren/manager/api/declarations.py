@@ -14,7 +14,6 @@ from warren.core import declarations, declared_keys, handovers
 from warren.core.admission.findings import Warnings
 from warren.core.plans import imports as import_plans
 from warren.core.plans import service_mesh
-from warren.manager import admission
 from warren.manager.api import admission_policies, fan_out, writes
 from warren.manager.api.admission_policies import AdmissionPoliciesApi
 from warren.manager.api.cluster import ClusterApi
@@ -173,7 +172,7 @@ class DeclarationsApi:
             ObjectKind.CUSTOM_RESOURCE, request.custom_resources, found.custom_resources.decider
         )
         if request.admission_policies:
-            await admission.load()
+            await found.admission_policies.prepare(request.admission_policies)
         parts += await _parts_of(
             ObjectKind.ADMISSION_POLICY,
             request.admission_policies,

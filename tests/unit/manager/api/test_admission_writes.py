@@ -8,6 +8,7 @@ from dataclasses import replace
 
 import pytest
 from warren.api import convert, methods, warren_pb2
+from warren.manager import admission
 from warren.manager.api.admission_policies import AdmissionPoliciesApi
 from warren.manager.api.jobs import JobsApi
 from warren.manager.api.rollouts import RolloutsApi
@@ -430,3 +431,25 @@ async def test_a_dead_webhook_denies_changes_but_not_its_own_removal(kit):
     await AdmissionPoliciesApi(kit.context).delete_admission_policy(request, ROOT)
     (warning,) = (await put(kit, THEIRS)).warnings
     assert warning.startswith("admission policy lax: the webhook failed")
+
+
+async def test_other_work_runs_between_the_compilations_of_a_policy(monkeypatch) -> None:
+    await admission.load()
+    from warren.core.admission import expressions
+
+    monkeypatch.setattr("warren.manager.time_slices.SLICE_SECONDS", 0)
+    expressions.compiled.cache_clear()
+    seen = set()
+
+    async def count_compilations() -> None:
+        while True:
+            seen.add(expressions.compiled.cache_info().misses)
+            await asyncio.sleep(0)
+
+    policy = {"kinds": ["service", "route", "volume"], "when": "creates", "require": "user != ''"}
+    async with a_kit(a_cluster_state()) as kit:
+        counting = asyncio.create_task(count_compilations())
+        await apply(kit, admission_policies=[{"name": "named", **policy}])
+        counting.cancel()
+
+    assert seen >= {1, 2, 3, 4, 5}
