@@ -26,7 +26,7 @@ SEEDS ?= 500
 START ?= 1
 
 .PHONY: help setup apt generate lock lint types contracts unit simulation modules sanity molecule applications \
-        vm test test-quick test-full test-repeat dashboard bench bench-quick bench-edge bench-federation bench-install bench-scale bench-service-mesh bench-store bench-workloads simulate simulate-rollouts simulate-jobs \
+        vm test test-quick test-full test-repeat dashboard bench bench-quick bench-edge bench-federation bench-extensions bench-install bench-scale bench-service-mesh bench-store bench-workloads simulate simulate-rollouts simulate-jobs \
         chaos demo demo-down demo-federation demo-federation-down example example-bench example-down fleet fleet-down drill traffic rollouts bundle terraform-provider release release-bundles site test-release test-core format clean
 
 help: ## List the targets
@@ -116,6 +116,9 @@ bench-service-mesh: setup ## Measure the service mesh; PARTS="cpu identities cos
 
 bench-federation: setup ## Measure two peered clusters; VM=1 gives one side kernel WireGuard
 	@WARREN_TEST_VM="$(VM)" tools/run-tests bench_federation
+
+bench-extensions: setup ## Measure the extension points, without hosts; PARTS="admission webhooks" selects some
+	@PARTS="$(PARTS)" tools/run-tests bench_extensions
 
 simulate: setup ## Simulate SEEDS=500 clusters from START=1, on all cores
 	@python -m tests.simulation.log --seeds $(SEEDS) --start $(START)

@@ -23,8 +23,6 @@ from tests.unit.manager.manager_kit import a_kit
 
 ROOT = Path(__file__).resolve().parents[2]
 BASELINE = "95dc2f60"
-PERCENT_MAX = 3.0
-"""The increase that still counts as no cost. The new fields and modules alone cause some."""
 
 
 def main() -> None:
@@ -35,7 +33,7 @@ def main() -> None:
         before, after = measure_in(Path(directory)), measure_in(ROOT)
     for name, value in after.items():
         title = f"{name}: {before[name]:,.0f} before, {value:,.0f} now"
-        targets.report(title, (value / before[name] - 1) * 100, PERCENT_MAX, "%")
+        targets.report(title, (value / before[name] - 1) * 100, 0, "%")
     print()
 
 
