@@ -310,6 +310,14 @@ groups:
           summary: "Services follow the ranking {{ $labels.ranking }}, which has expired or does not exist."
           description: "Check the program that writes it. To see its latest write, run: warren ranking ls."
           runbook_url: https://github.com/cuemby/warren-ansible/blob/HEAD/docs/custom-schedulers.md
+      - alert: WarrenWebhookFailing
+        expr: max by (policy) (warren_admission_webhook_failing) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The last call to the webhook of the admission policy {{ $labels.policy }} failed."
+          description: "The next successful call ends this alert. To see the cause, run: warren admission-policy ls."
+          runbook_url: https://github.com/cuemby/warren-ansible/blob/HEAD/docs/admission.md
       - alert: WarrenBackupOld
         expr: time() - max(max_over_time(warren_backup_timestamp_seconds[7d])) > 26 * 3600
         labels: {severity: warning}

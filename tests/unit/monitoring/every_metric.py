@@ -10,10 +10,13 @@ from warren.core.tasks.lifecycle import TaskProgress
 from warren.drivers.ports import DropCounts, IngressStats, PeerStatus, RouteStats
 from warren.manager import identity_metrics
 from warren.manager import metrics as of_managers
+from warren.manager.admission import AdmissionCounts
 from warren.manager.federation import metrics as federation_metrics
 from warren.manager.loop_monitor import EventLoopMonitor
+from warren.manager.webhooks import WebhookCaller
 from warren.manager.workers.metrics import session_metrics
 from warren.manager.workers.publisher import PublisherCounts
+from warren.model.admission import AdmissionPolicy, AdmissionPolicySpec
 from warren.model.assignments import Peer
 from warren.model.autoscaling import AutoscaleMetric, AutoscalePolicy, AutoscaleStatus
 from warren.model.identity_ca import IdentityReport, ServedIdentity
@@ -29,6 +32,7 @@ from warren.model.stores import EtcdEndpointView, EtcdView
 from warren.model.tasks import TaskState
 from warren.model.usages import TaskUsage, Usage
 from warren.model.volumes import VolumeUsage
+from warren.model.webhooks import Webhook
 from warren.store.log import LogMetrics, LogStatus, MemberMetrics
 from warren.testing import builders, federation_builders
 from warren.worker.metrics import node_metrics as of_workers
@@ -74,6 +78,13 @@ ETCD = EtcdView(
 )
 
 
+def _admission_metrics() -> tuple[Metric, ...]:
+    spec = AdmissionPolicySpec(name="ticket", kinds=("service",), webhook=Webhook(service="hook"))
+    policy = AdmissionPolicy(spec=spec, created_at=NOW, updated_at=NOW)
+    state = replace(builders.a_state(), admission_policies={"ticket": policy})
+    return AdmissionCounts().metrics(state) + WebhookCaller().metrics(state)
+
+
 def all_manager_metrics() -> tuple[Metric, ...]:
     node = builders.a_node("m1", host_runtime=builders.a_portable_runtime())
     state = builders.a_state(
@@ -93,6 +104,7 @@ def all_manager_metrics() -> tuple[Metric, ...]:
         session_metrics(1, PublisherCounts())
         + _identity_metrics()
         + _federation_metrics()
+        + _admission_metrics()
         + of_managers.manager_metrics(
             replace(LOG, etcd=ETCD),
             status,

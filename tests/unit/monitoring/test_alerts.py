@@ -243,6 +243,16 @@ CASES: list[tuple[str, dict[str, str], int, int, dict[str, str]]] = [
         6,
         {"ranking": "power"},
     ),
+    (
+        "WarrenWebhookFailing",
+        {
+            'warren_admission_webhook_failing{policy="ticket"}': "0 1x9",
+            'warren_admission_webhook_failing{policy="recovered"}': "1x3 0x6",
+        },
+        5,
+        6,
+        {"policy": "ticket"},
+    ),
     ("WarrenBackupOld", {"warren_backup_timestamp_seconds": "0x200 _x2000"}, DAY, DAY + 121, {}),
 ]
 """The test cases: the alert, the values per minute, a minute in which it does not fire, a minute in
