@@ -129,10 +129,10 @@ def test_finds_a_shell_block_after_a_yaml_block() -> None:
 
 
 def test_commands_in_code_blocks_parse(capsys: pytest.CaptureFixture[str]) -> None:
-    rejected = []
+    parser, rejected = build_parser(), []
     for where, words in commands("warren"):
         try:
-            build_parser().parse_args(words)
+            parser.parse_args(words)
         except SystemExit as end:
             if end.code:
                 rejected.append((where, capsys.readouterr().err.strip()))

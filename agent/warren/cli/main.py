@@ -58,6 +58,51 @@ from warren.cli.output import terminal
 from warren.cli.parser import Parser
 from warren.model.errors import WarrenError
 
+_COMMANDS = (
+    init,
+    service,
+    stack,
+    job,
+    rollout,
+    secret,
+    config,
+    volume,
+    image,
+    route,
+    imports,
+    admission_policy,
+    custom_resource_definition,
+    custom_resource,
+    certificate,
+    identity,
+    task,
+    node,
+    ranking,
+    mesh,
+    peering,
+    cluster,
+    store,
+    context,
+    access,
+    token,
+    ui,
+    events,
+    audit,
+    security,
+    shortcuts,
+    top,
+    logs,
+    execute,
+    cp,
+    apply,
+    compose,
+    swarm,
+    support_bundle,
+    debug,
+    completion,
+)
+"""The modules that register commands, in the order of `--help`."""
+
 
 def main(arguments: Sequence[str] | None = None) -> int:
     """Runs one command and returns its exit code."""
@@ -81,7 +126,7 @@ def _open_closed_streams() -> None:
 
 
 def _run(words: list[str]) -> int:
-    options = build_parser().parse_args(words)
+    options = build_parser(words[0] if words else "").parse_args(words)
     try:
         code: int = options.run(options)
         sys.stdout.flush()
@@ -96,9 +141,11 @@ def _run(words: list[str]) -> int:
     return code
 
 
-def build_parser() -> argparse.ArgumentParser:
-    """Builds the parser. Each command's `run` default takes the options and returns an exit
-    code.
+def build_parser(command: str = "") -> argparse.ArgumentParser:
+    """Builds the parser. Each command's `run` default takes the options and returns an exit code.
+
+    Registering all commands takes 50 ms, so a `command` that has a module of its name gets a
+    parser for itself alone.
     """
     parser = Parser(prog="warren", description="Run containers on a cluster of Linux hosts.")
     parser.add_argument("--version", action="version", version=f"warren {warren.__version__}")
@@ -107,51 +154,10 @@ def build_parser() -> argparse.ArgumentParser:
     shared = argparse.ArgumentParser(add_help=False)
     _add_global_options(shared)
     subparsers = parser.add_subparsers(metavar="COMMAND", required=True)
-    for noun in (
-        init,
-        service,
-        stack,
-        job,
-        rollout,
-        secret,
-        config,
-        volume,
-        image,
-        route,
-        imports,
-        admission_policy,
-        custom_resource_definition,
-        custom_resource,
-        certificate,
-        identity,
-        task,
-        node,
-        ranking,
-        mesh,
-        peering,
-        cluster,
-        store,
-        context,
-        access,
-        token,
-        ui,
-        events,
-        audit,
-        security,
-        shortcuts,
-        top,
-        logs,
-        execute,
-        cp,
-        apply,
-        compose,
-        swarm,
-        support_bundle,
-        debug,
-        completion,
-    ):
+    named = [each for each in _COMMANDS if each.__name__.rpartition(".")[2] == command]
+    for noun in named or _COMMANDS:
         noun.register(subparsers, shared)
-    return parser
+    return build_parser() if named and command not in subparsers.choices else parser
 
 
 def _add_global_options(parser: argparse.ArgumentParser) -> None:

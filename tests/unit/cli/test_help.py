@@ -24,3 +24,15 @@ def test_help_says_how_a_command_is_used(
 
     assert end.value.code == 0
     assert capsys.readouterr().out.startswith(f"usage: {' '.join(('warren', *words))} ")
+
+
+@pytest.mark.parametrize("word", ["service", "imports", "execute", "shortcuts", "nothing"])
+def test_the_parser_for_one_command_responds_as_the_complete_one(word, capsys):
+    outputs = []
+
+    for parser in (build_parser(word), build_parser()):
+        with pytest.raises(SystemExit):
+            parser.parse_args([word, "--help"])
+        outputs.append(capsys.readouterr())
+
+    assert outputs[0] == outputs[1]

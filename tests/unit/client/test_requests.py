@@ -14,6 +14,7 @@ from warren.client import Client
 from warren.client.connection import Connection
 from warren.model.accesses import AccessRole
 from warren.model.nodes import NodeRole
+from warren.model.services import ServiceSpec
 
 METHODS = warren_pb2.DESCRIPTOR.services_by_name["Control"].methods_by_name
 CALLS = [
@@ -29,6 +30,7 @@ ARGUMENTS: dict[type, object] = {
     timedelta: timedelta(seconds=1),
     AccessRole: AccessRole.OPERATOR,
     NodeRole: NodeRole.WORKER,
+    ServiceSpec: ServiceSpec(name="web", image="web:1"),
 }
 
 
