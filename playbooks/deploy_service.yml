@@ -12,7 +12,7 @@
 #   services             several manifests, as a list or a mapping by name; can be combined with `service`
 #   routes               standalone routes, with the options of warren.core.warren_route
 #   imports              services of peered clusters, with the options of warren.core.warren_import
-#   admission_policies   admission policies, with the options of warren.core.warren_admission_policy
+#   admission_policies   admission policies, with the keys in docs/admission.md
 #   custom_resource_definitions  kinds, with the options of warren.core.warren_custom_resource_definition
 #   custom_resources     objects of such kinds, each with kind, name and spec
 #   compose              Compose files of one application; resources that they no longer define are removed

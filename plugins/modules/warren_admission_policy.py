@@ -45,7 +45,7 @@ options:
     description: Values that the expressions read as the list C(params).
     type: list
     elements: str
-  message:
+  msg:
     description: Reason that users get if O(require) is false. If empty, they get the expression.
     type: str
   action:
@@ -91,7 +91,7 @@ EXAMPLES = r"""
     name: our-registry
     kinds: [service]
     require: "containers.all(c, c.image.startsWith('registry.example/'))"
-    message: images must come from registry.example
+    msg: images must come from registry.example
 
 - name: Ask a webhook about changes to the shop
   warren.core.warren_admission_policy:
@@ -157,7 +157,7 @@ SPEC_ARGUMENTS = {
     "when": {"type": "str"},
     "require": {"type": "str"},
     "params": {"type": "list", "elements": "str"},
-    "message": {"type": "str"},
+    "msg": {"type": "str"},
     "action": {"type": "str", "choices": ["deny", "warn"]},
     "webhook": {"type": "dict"},
 }
@@ -179,6 +179,8 @@ def present(module: WarrenModule) -> dict[str, Any]:
     """Creates or updates the policy."""
     params, check = module.params, module.check_mode
     given = {name: params[name] for name in SPEC_ARGUMENTS if params[name] is not None}
+    if "msg" in given:  # Ansible reserves the option name "message".
+        given["message"] = given.pop("msg")
     spec, fields = manifest.parse_admission_policy(given)
     with module.client() as client:
         applied = client.apply_admission_policy(

@@ -59,7 +59,7 @@ options:
   admission_policies:
     description:
       - Admission policies, as a list or a dictionary by name. The keys are the options of
-        M(warren.core.warren_admission_policy).
+        M(warren.core.warren_admission_policy), with C(message) in place of C(msg).
       - The other changes of the same task must already pass them.
     type: raw
     version_added: 0.2.0

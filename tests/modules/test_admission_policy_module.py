@@ -7,7 +7,7 @@ POLICY = {
     "name": "named",
     "kinds": ["service", "volume"],
     "require": "object.name.startsWith('shop-')",
-    "message": "use the prefix shop-",
+    "msg": "use the prefix shop-",
 }
 VIOLATION = "volume old violates admission policy named: use the prefix shop-"
 

@@ -153,16 +153,21 @@ def test_every_user_command_is_audited() -> None:
 
 
 DECLARING = {
+    "PutAdmissionPolicy",
     "PutClusterSpec",
     "PutConfig",
+    "PutCustomResource",
+    "PutCustomResourceDefinition",
     "PutImport",
     "PutNodeSpec",
     "PutPeeringSpec",
+    "PutRanking",
     "PutRoute",
     "PutSecret",
     "PutService",
     "PutVolume",
     "ReleaseVolume",
+    "RemoveCustomResource",
     "SetRollout",
     "StartRollout",
 }
@@ -171,6 +176,7 @@ BY_THE_CLUSTER = {
     "AddRunTasks",
     "AllowKeySwitch",
     "CreateCluster",
+    "ExpireRanking",
     "FinishKeyRotation",
     "ForgetCertificate",
     "ForgetService",
@@ -185,6 +191,7 @@ BY_THE_CLUSTER = {
     "ResealSecrets",
     "ScaleService",
     "SetAutoscaleProblem",
+    "SetCustomResourceStatus",
     "SetDialerCredential",
     "SetEdgeProblems",
     "SetExportNumbers",
@@ -203,8 +210,9 @@ BY_THE_CLUSTER = {
     "SetSecretKeys",
     "SetServiceVip",
     "SetTaskStatus",
+    "SetWebhookProblem",
     "WithdrawTask",
 }
 """The commands that the cluster issues, or that nodes issue for themselves. Renewing a lease is
-listed because it changes nothing for others.
+listed because it changes nothing for others, and a controller's status because it is no spec.
 """
