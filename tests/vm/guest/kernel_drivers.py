@@ -1,4 +1,4 @@
-"""Driver tests that `tests/vm/test_drivers.py` runs with pytest inside a virtual machine.
+"""Driver tests that `full/test_drivers_on_the_kernel.py` runs with pytest inside a VM.
 
 The imported tests are part of the `Mesh` contract. Here, their `mesh` fixture is kernel WireGuard.
 """
