@@ -347,7 +347,7 @@ async def ask(
         lines = {"Host": host, "Connection": "close", **(headers or {})}
         text = "".join(f"{name}: {value}\r\n" for name, value in lines.items())
         writer.write(f"{method} {path} HTTP/1.1\r\n{text}\r\n".encode() + body)
-        while data := await reader.read(2**16):
+        while not _is_complete_413(answer) and (data := await reader.read(2**16)):
             answer += data
     except ConnectionError:
         if not answer:  # HAProxy resets a connection whose request it has not read to the end.
@@ -361,6 +361,12 @@ async def ask(
     return HttpResponse(
         status=int(status.split(" ")[1]), headers=_headers(rest), body=content, server=certificate
     )
+
+
+def _is_complete_413(answer: bytes) -> bool:
+    """HAProxy 3.0 sends this response at once, but may leave the connection open for a minute."""
+    head, _, content = answer.partition(b"\r\n\r\n")
+    return head.startswith(b"HTTP/1.1 413") and b"content-length: %d\r" % len(content) in head
 
 
 def with_address(address: str) -> str:
