@@ -69,6 +69,13 @@ def add_stale_option(parser: argparse.ArgumentParser) -> None:
     )
 
 
+def add_dry_run_option(parser: argparse.ArgumentParser) -> None:
+    """Adds `--dry-run` to a command that changes something."""
+    parser.add_argument(
+        "--dry-run", action="store_true", help="show the planned changes without applying them"
+    )
+
+
 def client(options: Options) -> "Client":
     """Returns a client for the cluster selected by the options, the environment, or this host."""
     from warren.client import connect

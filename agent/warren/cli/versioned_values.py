@@ -77,9 +77,7 @@ def _add_export_and_delay(parser: argparse.ArgumentParser) -> None:
 
 
 def _add_dry_run_and_wait(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument(
-        "--dry-run", action="store_true", help="show the planned changes without applying them"
-    )
+    common.add_dry_run_option(parser)
     wait_options.add_wait_options(parser)
 
 

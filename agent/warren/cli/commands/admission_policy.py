@@ -40,7 +40,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     _add_spec_options(parser)
     parser = common.add_command(commands, shared, "rm", "remove admission policies", rm)
     parser.add_argument("policy", nargs="+", metavar="POLICY")
-    _add_dry_run_option(parser)
+    common.add_dry_run_option(parser)
     summary = "check whether the policies admit manifest files, without applying them"
     parser = common.add_command(commands, shared, "test", summary, evaluate)
     more = "YAML file or directory with manifests or policies, or - for stdin (repeatable)"
@@ -57,13 +57,7 @@ def _add_spec_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--message", metavar="TEXT", help="reason that users get for a violation")
     more = "what happens to a change that violates the policy (default: deny)"
     parser.add_argument("--action", choices=("deny", "warn"), help=more)
-    _add_dry_run_option(parser)
-
-
-def _add_dry_run_option(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument(
-        "--dry-run", action="store_true", help="show the planned changes without applying them"
-    )
+    common.add_dry_run_option(parser)
 
 
 def ls(options: Options) -> int:

@@ -21,9 +21,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     parser = common.add_command(subparsers, shared, "apply", summary, apply)
     more = "YAML file, directory of YAML files, or - for stdin (repeatable)"
     parser.add_argument("-f", "--file", required=True, action="append", metavar="FILE", help=more)
-    parser.add_argument(
-        "--dry-run", action="store_true", help="show the planned changes without applying them"
-    )
+    common.add_dry_run_option(parser)
     more = "with --dry-run, redact the values of env and other fields that may hold credentials"
     parser.add_argument("--redact", action="store_true", help=more)
     parser.add_argument(

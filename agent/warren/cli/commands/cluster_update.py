@@ -49,9 +49,7 @@ def register(commands: Subparsers, shared: argparse.ArgumentParser) -> None:
         help="UDP port for links on border nodes; 0 for the default of 51821",
     )
     field_options.add_options(parser, IngressSettings, "ingress options")
-    parser.add_argument(
-        "--dry-run", action="store_true", help="show the planned changes without applying them"
-    )
+    common.add_dry_run_option(parser)
 
 
 def update(options: Options) -> int:

@@ -45,9 +45,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
 
     summary = "deploy the application and remove resources that it no longer defines"
     parser = common.add_command(commands, shared, "up", summary, up)
-    parser.add_argument(
-        "--dry-run", action="store_true", help="show the planned changes without applying them"
-    )
+    common.add_dry_run_option(parser)
     _add_socket_option(parser)
     more = "take over resources that belong to another owner"
     parser.add_argument("--take-over", action="store_true", help=more)

@@ -6,7 +6,6 @@ from typing import Any
 
 from warren.cli import common
 from warren.cli.commands.custom_resource_definition import (
-    add_dry_run_option,
     read_mapping,
     show_applied,
 )
@@ -38,7 +37,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--spec", metavar="FILE", help="YAML or JSON file with the spec, or - for stdin"
     )
-    add_dry_run_option(parser)
+    common.add_dry_run_option(parser)
     summary = "wait until the controller reports that custom resources are ready"
     parser = common.add_command(commands, shared, "wait", summary, wait)
     parser.add_argument("custom_resource", nargs="+", metavar="KIND/NAME")
@@ -54,7 +53,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     more = "do not wait for the controller; whatever it created for the object remains"
     parser.add_argument("--force", action="store_true", help=more)
     wait_options.add_wait_options(parser)
-    add_dry_run_option(parser)
+    common.add_dry_run_option(parser)
 
 
 def ls(options: Options) -> int:

@@ -27,18 +27,11 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     parser.add_argument("--schema", metavar="FILE", help=more)
     more = "keep a deleted object until its controller has finished the deletion"
     parser.add_argument("--controlled", action=argparse.BooleanOptionalAction, help=more)
-    add_dry_run_option(parser)
+    common.add_dry_run_option(parser)
     summary = "remove definitions that have no objects"
     parser = common.add_command(commands, shared, "rm", summary, rm)
     parser.add_argument("custom_kind", nargs="+", metavar="KIND")
-    add_dry_run_option(parser)
-
-
-def add_dry_run_option(parser: argparse.ArgumentParser) -> None:
-    """Adds `--dry-run`."""
-    parser.add_argument(
-        "--dry-run", action="store_true", help="show the planned changes without applying them"
-    )
+    common.add_dry_run_option(parser)
 
 
 def ls(options: Options) -> int:

@@ -36,7 +36,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     _add_spec_options(parser)
     parser = common.add_command(commands, shared, "rm", "remove imports", rm)
     parser.add_argument("import_name", nargs="+", metavar="IMPORT")
-    _add_dry_run_option(parser)
+    common.add_dry_run_option(parser)
 
 
 def _add_spec_options(parser: argparse.ArgumentParser) -> None:
@@ -59,13 +59,7 @@ def _add_spec_options(parser: argparse.ArgumentParser) -> None:
         metavar="DURATION",
         help="with --wait, the maximum time to wait (default: 1m)",
     )
-    _add_dry_run_option(parser)
-
-
-def _add_dry_run_option(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument(
-        "--dry-run", action="store_true", help="show the planned changes without applying them"
-    )
+    common.add_dry_run_option(parser)
 
 
 def ls(options: Options) -> int:

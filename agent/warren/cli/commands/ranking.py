@@ -35,16 +35,10 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     parser.add_argument("--valid", metavar="DURATION", help=more)
     more = "JSON or YAML file with scores, exclude and valid, or - for standard input"
     parser.add_argument("-f", "--file", metavar="FILE", help=more)
-    _add_dry_run_option(parser)
+    common.add_dry_run_option(parser)
     parser = common.add_command(commands, shared, "rm", "remove rankings", rm)
     parser.add_argument("ranking_name", nargs="+", metavar="RANKING")
-    _add_dry_run_option(parser)
-
-
-def _add_dry_run_option(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument(
-        "--dry-run", action="store_true", help="show the planned changes without applying them"
-    )
+    common.add_dry_run_option(parser)
 
 
 def ls(options: Options) -> int:

@@ -61,9 +61,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
 
     parser = common.add_command(commands, shared, "pause", "pause a rollout", pause)
     _add_rollout_arguments(parser)
-    parser.add_argument(
-        "--dry-run", action="store_true", help="show the planned changes without applying them"
-    )
+    common.add_dry_run_option(parser)
 
     parser = common.add_command(commands, shared, "resume", "resume a paused rollout", resume)
     _add_rollout_arguments(parser)
@@ -107,9 +105,7 @@ def _add_rollout_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def _add_action_options(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument(
-        "--dry-run", action="store_true", help="show the planned changes without applying them"
-    )
+    common.add_dry_run_option(parser)
     wait_options.add_wait_options(parser)
 
 

@@ -59,9 +59,7 @@ def _add_spec_options(parser: argparse.ArgumentParser) -> None:
         action="store_true",
         help="do not wait for the ingress nodes to apply the route",
     )
-    parser.add_argument(
-        "--dry-run", action="store_true", help="show the planned changes without applying them"
-    )
+    common.add_dry_run_option(parser)
 
 
 def ls(options: Options) -> int:

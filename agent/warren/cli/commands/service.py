@@ -39,9 +39,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
         commands, shared, "update", "update a service and wait for its rollout", update
     )
     service_options.add_update_options(parser)
-    parser.add_argument(
-        "--dry-run", action="store_true", help="show the planned changes without applying them"
-    )
+    common.add_dry_run_option(parser)
     wait_options.add_wait_options(parser)
 
     parser = common.add_command(

@@ -35,9 +35,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     parser = common.add_command(commands, shared, "resize", "increase the size of a volume", resize)
     parser.add_argument("volume_name", metavar="VOLUME")
     parser.add_argument("size", metavar="SIZE", help="new size, such as 20GiB")
-    parser.add_argument(
-        "--dry-run", action="store_true", help="show the planned changes without applying them"
-    )
+    common.add_dry_run_option(parser)
     parser = common.add_command(
         commands, shared, "rm", "remove volumes that no service uses, including their data", rm
     )
@@ -56,9 +54,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
         default="",
         help="assign the volume to this node, and use the data that is already there",
     )
-    parser.add_argument(
-        "--dry-run", action="store_true", help="show the planned changes without applying them"
-    )
+    common.add_dry_run_option(parser)
     volume_move.register(commands, shared)
     volume_backup.register(commands, shared)
     volume_driver_check.register(commands, shared)
@@ -100,9 +96,7 @@ def _add_spec_options(parser: argparse.ArgumentParser) -> None:
         metavar="KEY=VALUE",
         help="set a label (repeatable)",
     )
-    parser.add_argument(
-        "--dry-run", action="store_true", help="show the planned changes without applying them"
-    )
+    common.add_dry_run_option(parser)
 
 
 def ls(options: Options) -> int:

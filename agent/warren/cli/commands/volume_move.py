@@ -26,9 +26,7 @@ def register(commands: Subparsers, shared: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "-d", "--detach", action="store_true", help="start the move without waiting for it"
     )
-    parser.add_argument(
-        "--dry-run", action="store_true", help="show the planned changes without applying them"
-    )
+    common.add_dry_run_option(parser)
 
 
 def move(options: Options) -> int:
