@@ -109,6 +109,7 @@ build_ignore:
   - tests/contract
   - tests/debs.py
   - tests/documented.py
+  - tests/etcd_service.py
   - tests/example
   - tests/fleet
   - tests/in_memory
@@ -121,6 +122,7 @@ build_ignore:
   - tests/runner
   - tests/scale
   - tests/simulation
+  - tests/soak
   - tests/speed
   - tests/stand_in_gpus.py
   - tests/terraform

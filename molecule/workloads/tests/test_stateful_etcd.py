@@ -4,21 +4,15 @@ The tests run in order on one etcd cluster, to which a client writes throughout.
 disruption, every member must have every key that etcd has acknowledged.
 """
 
-import base64
 import json
-import shutil
 import threading
 import time
-import urllib.request
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterator
 from datetime import timedelta
-from http.client import HTTPException
-from itertools import count, pairwise
-from pathlib import Path
-from typing import Any
+from itertools import pairwise
 
 import pytest
-from conftest import FLEET, REGISTRY, run, wait_until
+from conftest import FLEET, REGISTRY, wait_until
 from support.volumes import remove_service
 from warren.client import drains, volumes
 from warren.client.client import Client, connect
@@ -28,50 +22,17 @@ from warren.model.errors import WaitFailed, WarrenError
 from warren.model.nodes import Availability
 from warren.model.tasks import TaskState
 
-from tests import debs, documented
-from tests.fleet import base
+from tests import etcd_service
+from tests.etcd_service import SLOTS, Writer, etcdctl
 
 IMAGE = f"{REGISTRY}/etcd:debian"
-PORT = 12379
-SLOTS = (1, 2, 3)
 TIMEOUT = timedelta(minutes=3)
 Fleet = Callable[..., str]
 
 
-class Writer:
-    """Writes one new key after another through the published port, and records the results."""
-
-    def __init__(self, addresses: Iterable[str]) -> None:
-        self.acknowledged: dict[str, float] = {}
-        """The time at which etcd acknowledged each key."""
-        self.failures = 0
-        self.stopped = threading.Event()
-        self._addresses = list(addresses)
-
-    def run(self) -> None:
-        for number in count():
-            if self.stopped.wait(0.02):
-                return
-            key = f"key-{number:07}"
-            encoded = base64.b64encode(key.encode()).decode()
-            body = json.dumps({"key": encoded, "value": encoded}).encode()
-            url = f"http://{self._addresses[self.failures % len(self._addresses)]}:{PORT}/v3/kv/put"
-            try:
-                with urllib.request.urlopen(url, body, timeout=2) as response:
-                    if "revision" in json.load(response)["header"]:
-                        self.acknowledged[key] = time.monotonic()
-            except (OSError, HTTPException):
-                self.failures += 1
-
-    def wait_writes(self) -> None:
-        """Waits until etcd has acknowledged more writes."""
-        enough = len(self.acknowledged) + 20
-        wait_until(lambda: len(self.acknowledged) >= enough, seconds=90)
-
-
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Client]:
-    push_image(tmp_path_factory.mktemp("etcd"))
+    etcd_service.push_image(IMAGE, tmp_path_factory.mktemp("etcd"))
     with connect(context=FLEET) as client:
         try:
             deploy(client)
@@ -95,7 +56,7 @@ def running_writer(cluster: Client, addresses: dict[str, str]) -> Iterator[Write
 @pytest.fixture
 def writer(running_writer: Writer) -> Iterator[Writer]:
     """Yields the writer, and prints what it experienced during the test."""
-    running_writer.wait_writes()
+    wait_writes(running_writer)
     began, failures = time.monotonic(), running_writer.failures
     yield running_writer
     times = [began, *(at for at in list(running_writer.acknowledged.values()) if at > began)]
@@ -124,12 +85,12 @@ def test_a_second_drain_waits_for_the_first_member_to_return(
         drains.set_availability(cluster, first, Availability.DRAIN)
         drains.wait_drained(cluster, first, timeout=TIMEOUT)
         drains.set_availability(cluster, second, Availability.DRAIN)
-        writer.wait_writes()
+        wait_writes(writer)
         with pytest.raises(WaitFailed, match=r"2 of 3 tasks are ready \(min_healthy is 2\)"):
             drains.wait_drained(cluster, second, timeout=timedelta(seconds=3))
         drains.set_availability(cluster, first, Availability.ACTIVE)
         drains.wait_drained(cluster, second, timeout=TIMEOUT)
-        writer.wait_writes()
+        wait_writes(writer)
     finally:
         for node in (first, second):
             drains.set_availability(cluster, node, Availability.ACTIVE)
@@ -162,7 +123,7 @@ def test_writes_continue_while_the_leader_has_no_power(
     fleet("kill", before[slot])
     try:
         wait_until(lambda: is_pending(cluster, slot), seconds=120)
-        writer.wait_writes()
+        wait_writes(writer)
     finally:
         fleet("start", before[slot])
 
@@ -184,42 +145,20 @@ def test_the_members_find_each_other_after_all_have_lost_power(
     assert nodes_of(cluster) == before
 
 
-def push_image(directory: Path) -> None:
-    """Builds an image from Debian's etcd programs and the C library that they need."""
-    root, unpacked = directory / "root", directory / "unpacked"
-    for package in ("etcd-server", "etcd-client"):
-        for deb in debs.fetched(package).glob(f"{package}_*.deb"):
-            run("dpkg-deb", "--extract", str(deb), str(unpacked))
-    system = next(base.ready(debs.RELEASE).glob("usr/lib/*-gnu"))
-    (loader,) = system.glob("ld-linux*")
-    for target, files in {
-        "usr/bin": (unpacked / "usr/bin/etcd", unpacked / "usr/bin/etcdctl"),
-        "lib": (loader, system / "libc.so.6", system / "libresolv.so.2"),
-        "lib64": (loader,),
-    }.items():
-        (root / target).mkdir(parents=True)
-        for file in files:
-            shutil.copy(file, root / target)
-    (directory / "Containerfile").write_text('FROM scratch\nCOPY root /\nCMD ["/usr/bin/etcd"]\n')
-    places = ("--root", str(directory / "storage"), "--runroot", str(directory / "run"))
-    buildah = ("buildah", *places, "--storage-driver", "vfs")
-    run(*buildah, "build", "--isolation=chroot", "--timestamp=0", "--tag", IMAGE, str(directory))
-    run(*buildah, "push", "--tls-verify=false", IMAGE)
+def wait_writes(writer: Writer) -> None:
+    """Waits until etcd has acknowledged more writes."""
+    enough = len(writer.acknowledged) + 20
+    wait_until(lambda: len(writer.acknowledged) >= enough, seconds=90)
 
 
 def deploy(client: Client, **env: str) -> None:
-    """Applies the guide's manifest with the test's image, and with a port for the writer."""
-    service: dict[str, Any] = documented.services_in("stateful.md")[0]
-    service["image"] = IMAGE
-    service["ports"][0]["published"] = PORT
-    service["env"] |= env
-    client.apply_service(*manifest.parse_service(service))
+    client.apply_service(*manifest.parse_service(etcd_service.manifest(IMAGE, **env)))
     wait_service(client, "etcd", timeout=TIMEOUT)
 
 
 def assert_nothing_is_lost(client: Client, writer: Writer) -> None:
     """Waits until all members are back, and compares each one's own keys with the acknowledged."""
-    writer.wait_writes()
+    wait_writes(writer)
     wait_until(
         lambda: all(etcdctl(client, slot, "get", "key-0000000", "-w=json") for slot in SLOTS),
         seconds=180,
@@ -227,19 +166,9 @@ def assert_nothing_is_lost(client: Client, writer: Writer) -> None:
     wait_service(client, "etcd", timeout=TIMEOUT)
     acknowledged = set(writer.acknowledged.copy())
     for slot in SLOTS:
-        # A linearizable read waits until this member has caught up, and then reads its own data.
-        stored = etcdctl(client, slot, "get", "key-", "--prefix", "--keys-only").split()
-        assert acknowledged - set(stored) == set(), f"slot {slot} has lost writes"
-
-
-def etcdctl(client: Client, slot: int, *arguments: str) -> str:
-    """Returns the output of etcdctl for one member, or "" if the member does not respond."""
-    command = ("/usr/bin/etcdctl", *arguments)
-    try:
-        done = client.execute(f"etcd.{slot}", command, timeout=timedelta(seconds=20))
-    except WarrenError:
-        return ""
-    return "" if done.exit_code else done.stdout.decode()
+        assert acknowledged - etcd_service.keys_of(client, slot) == set(), (
+            f"slot {slot} has lost writes"
+        )
 
 
 def is_leader(client: Client, slot: int) -> bool:
