@@ -18,7 +18,7 @@ from warren.core import names, views
 from warren.manager.time_slices import TimeSlicer, map_sliced
 from warren.model.errors import InvalidInput
 from warren.model.services import Service
-from warren.model.tasks import Task
+from warren.model.tasks import DesiredState, Task, TaskState
 from warren.model.views import ServiceStatus, ServiceView
 from warren.state.cluster import ClusterState
 
@@ -196,6 +196,11 @@ def _task_value(state: ClusterState, task: Task, path: str) -> object:
             return names.node_name(state, task)
         case "state" | "message" | "health" | "address":
             return getattr(task.status, path)
+        case "ended":
+            return task.status.state.terminal
+        case "unready":
+            is_well = task.ready or task.status.state is TaskState.COMPLETE
+            return task.desired is DesiredState.RUNNING and not is_well
         case "labels":
             return state.services[task.service].spec.labels
     return getattr(task, path)
