@@ -283,9 +283,8 @@ class ServicesApi:
         self, request: warren_pb2.GetServiceRequest, caller: ApiCaller
     ) -> warren_pb2.ServiceView:
         state = await self._context.read(stale=request.stale)
-        return await _message(
-            self._view(state, request.name, self._lagging_nodes(state, request.name))
-        )
+        behind = self._lagging_nodes(state, request.name)
+        return await _message(self._view(state, request.name, behind, summary=request.summary))
 
     async def list_services(
         self, request: warren_pb2.ListServicesRequest, caller: ApiCaller
