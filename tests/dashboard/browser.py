@@ -54,6 +54,7 @@ async def tab(
 ) -> AsyncIterator[Tab]:
     """Opens the URL in a new browser context, without cookies or a cache."""
     context = await within.new_context(
+        base_url=url,
         ignore_https_errors=True,
         viewport=PHONE if phone else DESK,  # type: ignore[arg-type]
         color_scheme="dark" if dark else "light",

@@ -1,4 +1,4 @@
-"""One cluster and one browser for all tests of the dashboard."""
+"""Provides the browser and a cluster. Only one cluster can run at a time, because of its port."""
 
 import os
 from collections.abc import AsyncIterator
@@ -22,7 +22,7 @@ async def chrome() -> AsyncIterator[Browser]:
         yield found
 
 
-@pytest_asyncio.fixture(scope="session", loop_scope="session")
+@pytest_asyncio.fixture(scope="module", loop_scope="session")
 async def site() -> AsyncIterator[Site]:
     """Yields a cluster in which all text from users and tasks contains markup."""
     async with a_scene(HOSTILE) as found:

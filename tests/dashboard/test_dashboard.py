@@ -112,6 +112,7 @@ async def test_the_federation_screen_shows_who_serves_each_import(chrome: Browse
         tab(chrome, await sign_in(site), phone=True) as opened,
     ):
         page = opened.page
+        await page.get_by_role("button", name="Menu").click()
         await page.get_by_role("link", name="Federation").click()
 
         served_by = page.locator("td[data-name='Served by']")
@@ -402,7 +403,7 @@ async def to(page: Page, role: str, name: str) -> None:
     """Presses Tab until the element has the focus."""
     wanted = page.get_by_role(role, name=name, exact=True).first  # type: ignore[arg-type]
     await wanted.wait_for()
-    for _ in range(60):
+    for _ in range(200):
         await page.keyboard.press("Tab")
         if await wanted.evaluate("each => each === document.activeElement"):
             return

@@ -194,6 +194,11 @@ class _Sessions:
         return {
             "name": caller.name,
             "roles": sorted(caller.roles),
+            "methods": [
+                method.name
+                for method in methods.METHODS
+                if method.service == "Control" and method.callers & caller.roles
+            ],
             "until": reports.time_text(login.until) if login is not None else None,
             "cluster": cluster.spec.name,
             "manager": self._context.membership.name,

@@ -6,13 +6,14 @@ import re
 import pytest
 import requests
 from warren.manager.gateway.dashboard import pages
+from warren.manager.gateway.dashboard.views import VIEWS
 from warren.testing.builders import a_spec
 
 from tests.unit.manager.gateway.gateway_kit import Site, a_site
 
 FIRST_VIEW_MAX = 60_000
-"""The maximum compressed size of all files, in bytes. The budget for a first view, including its
-API responses, is 150 KB.
+"""The maximum compressed size of a view's files, in bytes. The budget for a first view, including
+its API responses, is 150 KB.
 """
 
 
@@ -43,22 +44,47 @@ async def test_files_are_cached_by_browsers_until_they_change() -> None:
         of_earlier_release = await asyncio.to_thread(get, site, "/assets/0123/app.js")
 
         assert (again.status_code, again.content) == (304, b"")
-        assert len(found) == len(list(pages.FILES.iterdir())) - 1
+        assert {"app.js", "overview.js", "preact.js"} < {path.rpartition("/")[2] for path in found}
         assert {each.status_code for each in assets} == {200}
         assert {each.headers["cache-control"] for each in assets} == {pages.CACHE_FOREVER}
         assert {each.headers["content-encoding"] for each in assets} == {"gzip"}
         assert of_earlier_release.headers["cache-control"] == pages.REVALIDATE
 
 
-def test_the_first_view_is_small() -> None:
-    assert sum(len(file.gzipped) for file in pages.files().values()) < FIRST_VIEW_MAX
+def test_every_view_is_small_when_it_is_the_first() -> None:
+    for view in VIEWS:
+        assets = map(pages.asset, (pages.STYLES, *pages.modules_of(view.module)))
+        size = sum(len(file.gzipped) for file in (pages.page(view.module), *assets))
+
+        assert size < FIRST_VIEW_MAX, view.path
+
+
+def test_every_imported_name_is_exported() -> None:
+    wanted = {(view.module, view.component) for view in VIEWS}
+    for path in pages.FILES.glob("*.js"):
+        for names, module in re.findall(r'import \{([^}]+)\} from "\./(.+?)"', path.read_text()):
+            wanted |= {(module, name.split()[0]) for name in names.strip(", \n").split(",")}
+
+    for module, name in wanted:
+        exported = rf"export (async )?(function\*?|const|class) {name}\b| as {name}[,}}]"
+        assert re.search(exported, pages.asset(module).data.decode()), (module, name)
 
 
 def test_the_page_loads_nothing_from_elsewhere_and_sets_no_markup() -> None:
-    for name, file in pages.files().items():
-        text = file.data.decode().replace("http://www.w3.org/", "")
+    for name in pages.asset_names():
+        text = pages.asset(name).data.decode().replace("http://www.w3.org/", "")
         if name != "preact.js":
             assert not re.search(r"https?://|innerHTML|outerHTML|insertAdjacent|eval\(", text), name
+
+
+async def test_the_session_lists_the_methods_that_the_role_may_call() -> None:
+    async with a_site() as site:
+        token = await site.token("ci", "deployer")
+
+        allowed = (await site.ask("GET", "/session", authorization=token)).body["methods"]
+
+        assert "ApplyService" in allowed
+        assert "ApplyNode" not in allowed
 
 
 async def test_past_events_are_returned_newest_first_to_authorized_callers() -> None:

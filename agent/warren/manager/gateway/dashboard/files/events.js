@@ -1,7 +1,10 @@
 // The events view, newest first.
 import {html} from "./preact.js";
 import {useEvents} from "./live.js";
-import {Events, Pagination, ErrorNotice, Search, Title, pageParams, serviceUrl, useQuery} from "./parts.js";
+import {useQuery} from "./routing.js";
+import {serviceUrl} from "./links.js";
+import {ErrorNotice, Events, Title} from "./parts.js";
+import {Pagination, Search, pageParams} from "./lists.js";
 
 export function EventsView() {
   const [values, change] = useQuery();

@@ -1,7 +1,11 @@
 // The federation view: peerings with their links, imports, exports, and imported secrets and configs.
 import {html} from "./preact.js";
 import {STATUS_INTERVAL, affects, useRead} from "./live.js";
-import {ErrorNotice, Search, State, Table, Time, Title, count, serviceUrl, useQuery} from "./parts.js";
+import {useQuery} from "./routing.js";
+import {Time, count} from "./format.js";
+import {serviceUrl} from "./links.js";
+import {ErrorNotice, State, Title} from "./parts.js";
+import {Search, Table} from "./lists.js";
 
 const LIMIT = 1000;
 const PEERING_CLASSES = {connected: "good", disconnected: "bad", pending: "busy", paused: "busy"};

@@ -1,7 +1,11 @@
 // The logs view. It follows and searches a service's logs, and keeps the last 5,000 lines.
 import {Component, html, useEffect, useLayoutEffect, useRef, useState} from "./preact.js";
 import {streamLines, useRead, useVisible} from "./live.js";
-import {ErrorNotice, Search, Time, Title, count, pathSegment, query, serviceUrl, useQuery} from "./parts.js";
+import {pathSegment, query, useQuery} from "./routing.js";
+import {Time, count} from "./format.js";
+import {serviceUrl} from "./links.js";
+import {ErrorNotice, Title} from "./parts.js";
+import {Search} from "./lists.js";
 
 const MAX_LINES = 5000;
 const BLOCK_LINES = 250;

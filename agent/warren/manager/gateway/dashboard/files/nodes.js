@@ -1,7 +1,12 @@
 // The nodes view: state, reserved resources and drain progress.
 import {html} from "./preact.js";
 import {affects, useRead} from "./live.js";
-import {Actions, Bar, RadioGroup, ReadOnlyNotice, Pagination, ErrorNotice, Search, State, Table, Time, Title, parseBytes, count, pageParams, pathSegment, query, size, serviceUrl, useQuery} from "./parts.js";
+import {pathSegment, query, useQuery} from "./routing.js";
+import {Time, count, parseBytes, size} from "./format.js";
+import {serviceUrl} from "./links.js";
+import {Bar, ErrorNotice, State, Title} from "./parts.js";
+import {Pagination, RadioGroup, Search, Table, pageParams} from "./lists.js";
+import {Actions, ReadOnlyNotice} from "./actions.js";
 
 export function Nodes() {
   const [values, change] = useQuery();

@@ -1,7 +1,9 @@
 // The overview: cluster health and current problems, errors first.
 import {html} from "./preact.js";
 import {STATUS_INTERVAL, affects, useEvents, useRead} from "./live.js";
-import {Bar, Events, ErrorNotice, State, Title, count, failureMessage, serviceUrl} from "./parts.js";
+import {count} from "./format.js";
+import {serviceUrl} from "./links.js";
+import {Bar, ErrorNotice, Events, State, Title, failureMessage} from "./parts.js";
 
 const MAX_ROWS = 20;
 const WAITING_STATES = ["waiting", "paused", "rolling_back"];

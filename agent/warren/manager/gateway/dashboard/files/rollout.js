@@ -1,7 +1,11 @@
 // The rollout view: the traffic split, the remaining steps, and what the rollout is waiting for.
 import {html} from "./preact.js";
 import {affects, useEvents, useRead} from "./live.js";
-import {Actions, Events, ErrorNotice, State, Time, Title, pathSegment, query, serviceUrl} from "./parts.js";
+import {pathSegment, query} from "./routing.js";
+import {Time} from "./format.js";
+import {serviceUrl} from "./links.js";
+import {ErrorNotice, Events, State, Title} from "./parts.js";
+import {Actions} from "./actions.js";
 
 export function Rollout({name}) {
   const affectsService = change => affects(change, "services", name);

@@ -1,7 +1,12 @@
 // The service view: its tasks as blocks, the reasons why tasks are not running, and its spec.
 import {html} from "./preact.js";
 import {affects, useEvents, useRead} from "./live.js";
-import {Actions, Events, Pagination, ErrorNotice, State, Table, Time, Title, parseBytes, count, failureMessage, statusClass, pathSegment, query, serviceUrl, useQuery} from "./parts.js";
+import {pathSegment, query, useQuery} from "./routing.js";
+import {Time, count, parseBytes} from "./format.js";
+import {serviceUrl} from "./links.js";
+import {ErrorNotice, Events, State, Title, failureMessage, statusClass} from "./parts.js";
+import {Pagination, Table} from "./lists.js";
+import {Actions} from "./actions.js";
 import {ServiceCalls} from "./traffic.js";
 
 const TASKS_PER_PAGE = 200;

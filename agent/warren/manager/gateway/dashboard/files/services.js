@@ -1,7 +1,11 @@
 // The services view, with server-side pagination and search.
 import {html} from "./preact.js";
 import {affects, useRead} from "./live.js";
-import {Bar, RadioGroup, Pagination, ErrorNotice, Search, State, Table, Title, count, failureMessage, pageParams, query, serviceUrl, useQuery} from "./parts.js";
+import {query, useQuery} from "./routing.js";
+import {count} from "./format.js";
+import {serviceUrl} from "./links.js";
+import {Bar, ErrorNotice, State, Title, failureMessage} from "./parts.js";
+import {Pagination, RadioGroup, Search, Table, pageParams} from "./lists.js";
 
 export function Services() {
   const [values, change] = useQuery();

@@ -2,7 +2,11 @@
 import {html, useState} from "./preact.js";
 import {affects, useRead, useVisible} from "./live.js";
 import {layout} from "./layout.js";
-import {PAGE_SIZE, ErrorNotice, Pagination, RadioGroup, Search, State, Table, Title, count, pageParams, query, serviceUrl, useQuery} from "./parts.js";
+import {query, useQuery} from "./routing.js";
+import {count} from "./format.js";
+import {serviceUrl} from "./links.js";
+import {ErrorNotice, State, Title} from "./parts.js";
+import {PAGE_SIZE, Pagination, RadioGroup, Search, Table, pageParams} from "./lists.js";
 
 const WINDOW = 2000;       // The manager measures for this long before it responds.
 const INTERVAL = 5000;
