@@ -20,6 +20,7 @@ POLLING_MODULES = (
     "conditions",
     "devices",
     "disk_check",
+    "history",
     "host_runtime",
     "acme",
     "loop_monitor",

@@ -150,6 +150,7 @@ METHODS: tuple[Method, ...] = (
     Method("Control", "DeletePushedImage", DEPLOYERS, changes=True),
     Method("Control", "MeasureUsage", READERS),
     Method("Control", "MeasureTraffic", READERS),
+    Method("Control", "GetUsageHistory", READERS),
     Method("Control", "MeasureMesh", READERS),
     Method("Control", "RotateKeys", USERS, changes=True),
     Method("Control", "RotateCa", USERS, changes=True),

@@ -12059,6 +12059,229 @@ class FinishCustomResourceDeletion(_message.Message):
 Global___FinishCustomResourceDeletion: _TypeAlias = FinishCustomResourceDeletion  # noqa: Y015
 
 @_typing.final
+class UsagePoint(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    CPUS_FIELD_NUMBER: _builtins.int
+    MEMORY_BYTES_FIELD_NUMBER: _builtins.int
+    RECEIVED_BYTES_PER_SECOND_FIELD_NUMBER: _builtins.int
+    SENT_BYTES_PER_SECOND_FIELD_NUMBER: _builtins.int
+    INGRESS_REQUESTS_PER_SECOND_FIELD_NUMBER: _builtins.int
+    INGRESS_ERRORS_PER_SECOND_FIELD_NUMBER: _builtins.int
+    PROXY_REQUESTS_PER_SECOND_FIELD_NUMBER: _builtins.int
+    PROXY_ERRORS_PER_SECOND_FIELD_NUMBER: _builtins.int
+    cpus: _builtins.float
+    memory_bytes: _builtins.float
+    received_bytes_per_second: _builtins.float
+    sent_bytes_per_second: _builtins.float
+    ingress_requests_per_second: _builtins.float
+    ingress_errors_per_second: _builtins.float
+    proxy_requests_per_second: _builtins.float
+    proxy_errors_per_second: _builtins.float
+    def __init__(
+        self,
+        *,
+        cpus: _builtins.float | None = ...,
+        memory_bytes: _builtins.float | None = ...,
+        received_bytes_per_second: _builtins.float | None = ...,
+        sent_bytes_per_second: _builtins.float | None = ...,
+        ingress_requests_per_second: _builtins.float | None = ...,
+        ingress_errors_per_second: _builtins.float | None = ...,
+        proxy_requests_per_second: _builtins.float | None = ...,
+        proxy_errors_per_second: _builtins.float | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_cpus", b"_cpus", "_ingress_errors_per_second", b"_ingress_errors_per_second", "_ingress_requests_per_second", b"_ingress_requests_per_second", "_memory_bytes", b"_memory_bytes", "_proxy_errors_per_second", b"_proxy_errors_per_second", "_proxy_requests_per_second", b"_proxy_requests_per_second", "_received_bytes_per_second", b"_received_bytes_per_second", "_sent_bytes_per_second", b"_sent_bytes_per_second", "cpus", b"cpus", "ingress_errors_per_second", b"ingress_errors_per_second", "ingress_requests_per_second", b"ingress_requests_per_second", "memory_bytes", b"memory_bytes", "proxy_errors_per_second", b"proxy_errors_per_second", "proxy_requests_per_second", b"proxy_requests_per_second", "received_bytes_per_second", b"received_bytes_per_second", "sent_bytes_per_second", b"sent_bytes_per_second"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_cpus", b"_cpus", "_ingress_errors_per_second", b"_ingress_errors_per_second", "_ingress_requests_per_second", b"_ingress_requests_per_second", "_memory_bytes", b"_memory_bytes", "_proxy_errors_per_second", b"_proxy_errors_per_second", "_proxy_requests_per_second", b"_proxy_requests_per_second", "_received_bytes_per_second", b"_received_bytes_per_second", "_sent_bytes_per_second", b"_sent_bytes_per_second", "cpus", b"cpus", "ingress_errors_per_second", b"ingress_errors_per_second", "ingress_requests_per_second", b"ingress_requests_per_second", "memory_bytes", b"memory_bytes", "proxy_errors_per_second", b"proxy_errors_per_second", "proxy_requests_per_second", b"proxy_requests_per_second", "received_bytes_per_second", b"received_bytes_per_second", "sent_bytes_per_second", b"sent_bytes_per_second"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__cpus: _TypeAlias = _typing.Literal["cpus"]  # noqa: Y015
+    _WhichOneofArgType__cpus: _TypeAlias = _typing.Literal["_cpus", b"_cpus"]  # noqa: Y015
+    _WhichOneofReturnType__ingress_errors_per_second: _TypeAlias = _typing.Literal["ingress_errors_per_second"]  # noqa: Y015
+    _WhichOneofArgType__ingress_errors_per_second: _TypeAlias = _typing.Literal["_ingress_errors_per_second", b"_ingress_errors_per_second"]  # noqa: Y015
+    _WhichOneofReturnType__ingress_requests_per_second: _TypeAlias = _typing.Literal["ingress_requests_per_second"]  # noqa: Y015
+    _WhichOneofArgType__ingress_requests_per_second: _TypeAlias = _typing.Literal["_ingress_requests_per_second", b"_ingress_requests_per_second"]  # noqa: Y015
+    _WhichOneofReturnType__memory_bytes: _TypeAlias = _typing.Literal["memory_bytes"]  # noqa: Y015
+    _WhichOneofArgType__memory_bytes: _TypeAlias = _typing.Literal["_memory_bytes", b"_memory_bytes"]  # noqa: Y015
+    _WhichOneofReturnType__proxy_errors_per_second: _TypeAlias = _typing.Literal["proxy_errors_per_second"]  # noqa: Y015
+    _WhichOneofArgType__proxy_errors_per_second: _TypeAlias = _typing.Literal["_proxy_errors_per_second", b"_proxy_errors_per_second"]  # noqa: Y015
+    _WhichOneofReturnType__proxy_requests_per_second: _TypeAlias = _typing.Literal["proxy_requests_per_second"]  # noqa: Y015
+    _WhichOneofArgType__proxy_requests_per_second: _TypeAlias = _typing.Literal["_proxy_requests_per_second", b"_proxy_requests_per_second"]  # noqa: Y015
+    _WhichOneofReturnType__received_bytes_per_second: _TypeAlias = _typing.Literal["received_bytes_per_second"]  # noqa: Y015
+    _WhichOneofArgType__received_bytes_per_second: _TypeAlias = _typing.Literal["_received_bytes_per_second", b"_received_bytes_per_second"]  # noqa: Y015
+    _WhichOneofReturnType__sent_bytes_per_second: _TypeAlias = _typing.Literal["sent_bytes_per_second"]  # noqa: Y015
+    _WhichOneofArgType__sent_bytes_per_second: _TypeAlias = _typing.Literal["_sent_bytes_per_second", b"_sent_bytes_per_second"]  # noqa: Y015
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__cpus) -> _WhichOneofReturnType__cpus | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__ingress_errors_per_second) -> _WhichOneofReturnType__ingress_errors_per_second | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__ingress_requests_per_second) -> _WhichOneofReturnType__ingress_requests_per_second | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__memory_bytes) -> _WhichOneofReturnType__memory_bytes | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__proxy_errors_per_second) -> _WhichOneofReturnType__proxy_errors_per_second | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__proxy_requests_per_second) -> _WhichOneofReturnType__proxy_requests_per_second | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__received_bytes_per_second) -> _WhichOneofReturnType__received_bytes_per_second | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__sent_bytes_per_second) -> _WhichOneofReturnType__sent_bytes_per_second | None: ...
+
+Global___UsagePoint: _TypeAlias = UsagePoint  # noqa: Y015
+
+@_typing.final
+class UsageBounds(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    RESERVED_FIELD_NUMBER: _builtins.int
+    LIMIT_FIELD_NUMBER: _builtins.int
+    CAPACITY_FIELD_NUMBER: _builtins.int
+    reserved: _builtins.float
+    limit: _builtins.float
+    capacity: _builtins.float
+    def __init__(
+        self,
+        *,
+        reserved: _builtins.float = ...,
+        limit: _builtins.float = ...,
+        capacity: _builtins.float = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["capacity", b"capacity", "limit", b"limit", "reserved", b"reserved"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___UsageBounds: _TypeAlias = UsageBounds  # noqa: Y015
+
+@_typing.final
+class NodeLoad(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NODE_FIELD_NUMBER: _builtins.int
+    CPUS_FIELD_NUMBER: _builtins.int
+    MEMORY_BYTES_FIELD_NUMBER: _builtins.int
+    node: _builtins.str
+    cpus: _builtins.float
+    memory_bytes: _builtins.float
+    def __init__(
+        self,
+        *,
+        node: _builtins.str = ...,
+        cpus: _builtins.float | None = ...,
+        memory_bytes: _builtins.float | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_cpus", b"_cpus", "_memory_bytes", b"_memory_bytes", "cpus", b"cpus", "memory_bytes", b"memory_bytes"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_cpus", b"_cpus", "_memory_bytes", b"_memory_bytes", "cpus", b"cpus", "memory_bytes", b"memory_bytes", "node", b"node"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__cpus: _TypeAlias = _typing.Literal["cpus"]  # noqa: Y015
+    _WhichOneofArgType__cpus: _TypeAlias = _typing.Literal["_cpus", b"_cpus"]  # noqa: Y015
+    _WhichOneofReturnType__memory_bytes: _TypeAlias = _typing.Literal["memory_bytes"]  # noqa: Y015
+    _WhichOneofArgType__memory_bytes: _TypeAlias = _typing.Literal["_memory_bytes", b"_memory_bytes"]  # noqa: Y015
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__cpus) -> _WhichOneofReturnType__cpus | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__memory_bytes) -> _WhichOneofReturnType__memory_bytes | None: ...
+
+Global___NodeLoad: _TypeAlias = NodeLoad  # noqa: Y015
+
+@_typing.final
+class UsageHistory(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    END_FIELD_NUMBER: _builtins.int
+    STEP_FIELD_NUMBER: _builtins.int
+    POINTS_FIELD_NUMBER: _builtins.int
+    CPUS_FIELD_NUMBER: _builtins.int
+    MEMORY_BYTES_FIELD_NUMBER: _builtins.int
+    REQUEST_SOURCES_FIELD_NUMBER: _builtins.int
+    PROBLEMS_FIELD_NUMBER: _builtins.int
+    NODES_FIELD_NUMBER: _builtins.int
+    request_sources: _builtins.str
+    @_builtins.property
+    def end(self) -> _timestamp_pb2.Timestamp: ...
+    @_builtins.property
+    def step(self) -> _duration_pb2.Duration: ...
+    @_builtins.property
+    def points(self) -> _containers.RepeatedCompositeFieldContainer[Global___UsagePoint]: ...
+    @_builtins.property
+    def cpus(self) -> Global___UsageBounds: ...
+    @_builtins.property
+    def memory_bytes(self) -> Global___UsageBounds: ...
+    @_builtins.property
+    def problems(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def nodes(self) -> _containers.RepeatedCompositeFieldContainer[Global___NodeLoad]: ...
+    def __init__(
+        self,
+        *,
+        end: _timestamp_pb2.Timestamp | None = ...,
+        step: _duration_pb2.Duration | None = ...,
+        points: _abc.Iterable[Global___UsagePoint] | None = ...,
+        cpus: Global___UsageBounds | None = ...,
+        memory_bytes: Global___UsageBounds | None = ...,
+        request_sources: _builtins.str = ...,
+        problems: _abc.Iterable[_builtins.str] | None = ...,
+        nodes: _abc.Iterable[Global___NodeLoad] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["cpus", b"cpus", "end", b"end", "memory_bytes", b"memory_bytes", "step", b"step"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["cpus", b"cpus", "end", b"end", "memory_bytes", b"memory_bytes", "nodes", b"nodes", "points", b"points", "problems", b"problems", "request_sources", b"request_sources", "step", b"step"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___UsageHistory: _TypeAlias = UsageHistory  # noqa: Y015
+
+@_typing.final
+class NodeSamples(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    @_typing.final
+    class SeriesEntry(_message.Message):
+        DESCRIPTOR: _descriptor.Descriptor
+
+        KEY_FIELD_NUMBER: _builtins.int
+        VALUE_FIELD_NUMBER: _builtins.int
+        key: _builtins.str
+        value: _builtins.bytes
+        def __init__(
+            self,
+            *,
+            key: _builtins.str = ...,
+            value: _builtins.bytes = ...,
+        ) -> None: ...
+        _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+        def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+        _ClearFieldArgType: _TypeAlias = _typing.Literal["key", b"key", "value", b"value"]  # noqa: Y015
+        def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+        def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+    AGE_FIELD_NUMBER: _builtins.int
+    UPTIME_FIELD_NUMBER: _builtins.int
+    SERIES_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def age(self) -> _duration_pb2.Duration: ...
+    @_builtins.property
+    def uptime(self) -> _duration_pb2.Duration: ...
+    @_builtins.property
+    def series(self) -> _containers.ScalarMap[_builtins.str, _builtins.bytes]: ...
+    def __init__(
+        self,
+        *,
+        age: _duration_pb2.Duration | None = ...,
+        uptime: _duration_pb2.Duration | None = ...,
+        series: _abc.Mapping[_builtins.str, _builtins.bytes] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["age", b"age", "uptime", b"uptime"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["age", b"age", "series", b"series", "uptime", b"uptime"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___NodeSamples: _TypeAlias = NodeSamples  # noqa: Y015
+
+@_typing.final
 class ScalingStep(_message.Message):
     """---------------------------------------------------------------- views (model/views.py)"""
 
@@ -17425,6 +17648,45 @@ class MeasureTrafficRequest(_message.Message):
 Global___MeasureTrafficRequest: _TypeAlias = MeasureTrafficRequest  # noqa: Y015
 
 @_typing.final
+class GetUsageHistoryRequest(_message.Message):
+    """Reads the last hour of usage. At most one subject may be named, and none means the whole cluster."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NODE_FIELD_NUMBER: _builtins.int
+    STACK_FIELD_NUMBER: _builtins.int
+    SERVICE_FIELD_NUMBER: _builtins.int
+    TASK_FIELD_NUMBER: _builtins.int
+    ROUTE_FIELD_NUMBER: _builtins.int
+    PER_NODE_FIELD_NUMBER: _builtins.int
+    node: _builtins.str
+    stack: _builtins.str
+    service: _builtins.str
+    task: _builtins.str
+    """An ID, or a name such as `web.1`."""
+    route: _builtins.str
+    """An ID such as `web.routes[0]`, or the name of a standalone route."""
+    per_node: _builtins.bool
+    """Adds the latest sample of each host, for the cluster or a node."""
+    def __init__(
+        self,
+        *,
+        node: _builtins.str = ...,
+        stack: _builtins.str = ...,
+        service: _builtins.str = ...,
+        task: _builtins.str = ...,
+        route: _builtins.str = ...,
+        per_node: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["node", b"node", "per_node", b"per_node", "route", b"route", "service", b"service", "stack", b"stack", "task", b"task"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___GetUsageHistoryRequest: _TypeAlias = GetUsageHistoryRequest  # noqa: Y015
+
+@_typing.final
 class MeasureMeshRequest(_message.Message):
     """Every node measures its path to every other node, or to a sample of them in a large cluster.
     Managers of older releases ignore both fields, and return all links.
@@ -21193,6 +21455,7 @@ class Hello(_message.Message):
     SAMPLES_MESH_FIELD_NUMBER: _builtins.int
     COPIES_FILES_FIELD_NUMBER: _builtins.int
     MEASURES_USAGE_FIELD_NUMBER: _builtins.int
+    KEEPS_USAGE_HISTORY_FIELD_NUMBER: _builtins.int
     CONDITIONS_FIELD_NUMBER: _builtins.int
     INCREMENTAL_FIELD_NUMBER: _builtins.int
     RESUME_INDEX_FIELD_NUMBER: _builtins.int
@@ -21217,6 +21480,8 @@ class Hello(_message.Message):
     """The worker supports `user` and `copy` in ExecStart."""
     measures_usage: _builtins.bool
     """The worker supports UsageCommand."""
+    keeps_usage_history: _builtins.bool
+    """The worker supports SamplesCommand."""
     incremental: _builtins.bool
     """The worker supports `endpoint_changes` and `settings` in a delta, and `Heard.interval`."""
     resume_index: _builtins.int
@@ -21245,6 +21510,7 @@ class Hello(_message.Message):
         samples_mesh: _builtins.bool = ...,
         copies_files: _builtins.bool = ...,
         measures_usage: _builtins.bool = ...,
+        keeps_usage_history: _builtins.bool = ...,
         conditions: _abc.Iterable[Global___NodeCondition] | None = ...,
         incremental: _builtins.bool = ...,
         resume_index: _builtins.int = ...,
@@ -21252,7 +21518,7 @@ class Hello(_message.Message):
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["description", b"description"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["conditions", b"conditions", "copies_files", b"copies_files", "description", b"description", "endpoint", b"endpoint", "examines_images", b"examines_images", "follows_ca", b"follows_ca", "guards", b"guards", "incremental", b"incremental", "measures_usage", b"measures_usage", "next_public_key", b"next_public_key", "public_key", b"public_key", "resume_index", b"resume_index", "resume_token", b"resume_token", "samples_mesh", b"samples_mesh", "serves_images", b"serves_images", "takes_streams", b"takes_streams"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["conditions", b"conditions", "copies_files", b"copies_files", "description", b"description", "endpoint", b"endpoint", "examines_images", b"examines_images", "follows_ca", b"follows_ca", "guards", b"guards", "incremental", b"incremental", "keeps_usage_history", b"keeps_usage_history", "measures_usage", b"measures_usage", "next_public_key", b"next_public_key", "public_key", b"public_key", "resume_index", b"resume_index", "resume_token", b"resume_token", "samples_mesh", b"samples_mesh", "serves_images", b"serves_images", "takes_streams", b"takes_streams"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -21517,6 +21783,32 @@ class CallsAnswer(_message.Message):
 Global___CallsAnswer: _TypeAlias = CallsAnswer  # noqa: Y015
 
 @_typing.final
+class SamplesAnswer(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    REQUEST_ID_FIELD_NUMBER: _builtins.int
+    SAMPLES_FIELD_NUMBER: _builtins.int
+    ERROR_FIELD_NUMBER: _builtins.int
+    request_id: _builtins.int
+    error: _builtins.str
+    @_builtins.property
+    def samples(self) -> Global___NodeSamples: ...
+    def __init__(
+        self,
+        *,
+        request_id: _builtins.int = ...,
+        samples: Global___NodeSamples | None = ...,
+        error: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["samples", b"samples"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["error", b"error", "request_id", b"request_id", "samples", b"samples"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___SamplesAnswer: _TypeAlias = SamplesAnswer  # noqa: Y015
+
+@_typing.final
 class ImageFindings(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -21674,6 +21966,7 @@ class WorkerMessage(_message.Message):
     EDGE_FIELD_NUMBER: _builtins.int
     USAGE_FIELD_NUMBER: _builtins.int
     CALLS_FIELD_NUMBER: _builtins.int
+    SAMPLES_FIELD_NUMBER: _builtins.int
     CONDITIONS_FIELD_NUMBER: _builtins.int
     HOST_RUNTIME_FIELD_NUMBER: _builtins.int
     DEVICES_FIELD_NUMBER: _builtins.int
@@ -21731,6 +22024,8 @@ class WorkerMessage(_message.Message):
     @_builtins.property
     def calls(self) -> Global___CallsAnswer: ...
     @_builtins.property
+    def samples(self) -> Global___SamplesAnswer: ...
+    @_builtins.property
     def conditions(self) -> Global___NodeConditions: ...
     @_builtins.property
     def host_runtime(self) -> Global___HostRuntime:
@@ -21777,6 +22072,7 @@ class WorkerMessage(_message.Message):
         edge: Global___EdgeReport | None = ...,
         usage: Global___UsageAnswer | None = ...,
         calls: Global___CallsAnswer | None = ...,
+        samples: Global___SamplesAnswer | None = ...,
         conditions: Global___NodeConditions | None = ...,
         host_runtime: Global___HostRuntime | None = ...,
         devices: Global___NodeDevices | None = ...,
@@ -21784,11 +22080,11 @@ class WorkerMessage(_message.Message):
         volume_drivers: Global___NodeVolumeDrivers | None = ...,
         border: Global___BorderReport | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["away", b"away", "border", b"border", "ca_followed", b"ca_followed", "calls", b"calls", "carried", b"carried", "conditions", b"conditions", "devices", b"devices", "edge", b"edge", "exec", b"exec", "features", b"features", "heartbeat", b"heartbeat", "held_ports", b"held_ports", "hello", b"hello", "hold", b"hold", "host_runtime", b"host_runtime", "identity_report", b"identity_report", "identity_requests", b"identity_requests", "image_examined", b"image_examined", "image_fetched", b"image_fetched", "images", b"images", "logs", b"logs", "measured", b"measured", "mesh_keys", b"mesh_keys", "message", b"message", "status", b"status", "transfer", b"transfer", "usage", b"usage", "volume_drivers", b"volume_drivers", "volumes", b"volumes"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["away", b"away", "border", b"border", "ca_followed", b"ca_followed", "calls", b"calls", "carried", b"carried", "conditions", b"conditions", "devices", b"devices", "edge", b"edge", "exec", b"exec", "features", b"features", "heartbeat", b"heartbeat", "held_ports", b"held_ports", "hello", b"hello", "hold", b"hold", "host_runtime", b"host_runtime", "identity_report", b"identity_report", "identity_requests", b"identity_requests", "image_examined", b"image_examined", "image_fetched", b"image_fetched", "images", b"images", "logs", b"logs", "measured", b"measured", "mesh_keys", b"mesh_keys", "message", b"message", "samples", b"samples", "status", b"status", "transfer", b"transfer", "usage", b"usage", "volume_drivers", b"volume_drivers", "volumes", b"volumes"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["away", b"away", "border", b"border", "ca_followed", b"ca_followed", "calls", b"calls", "carried", b"carried", "conditions", b"conditions", "devices", b"devices", "edge", b"edge", "exec", b"exec", "features", b"features", "heartbeat", b"heartbeat", "held_ports", b"held_ports", "hello", b"hello", "hold", b"hold", "host_runtime", b"host_runtime", "identity_report", b"identity_report", "identity_requests", b"identity_requests", "image_examined", b"image_examined", "image_fetched", b"image_fetched", "images", b"images", "logs", b"logs", "measured", b"measured", "mesh_keys", b"mesh_keys", "message", b"message", "status", b"status", "transfer", b"transfer", "usage", b"usage", "volume_drivers", b"volume_drivers", "volumes", b"volumes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["away", b"away", "border", b"border", "ca_followed", b"ca_followed", "calls", b"calls", "carried", b"carried", "conditions", b"conditions", "devices", b"devices", "edge", b"edge", "exec", b"exec", "features", b"features", "heartbeat", b"heartbeat", "held_ports", b"held_ports", "hello", b"hello", "hold", b"hold", "host_runtime", b"host_runtime", "identity_report", b"identity_report", "identity_requests", b"identity_requests", "image_examined", b"image_examined", "image_fetched", b"image_fetched", "images", b"images", "logs", b"logs", "measured", b"measured", "mesh_keys", b"mesh_keys", "message", b"message", "samples", b"samples", "status", b"status", "transfer", b"transfer", "usage", b"usage", "volume_drivers", b"volume_drivers", "volumes", b"volumes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    _WhichOneofReturnType_message: _TypeAlias = _typing.Literal["hello", "heartbeat", "status", "logs", "exec", "carried", "mesh_keys", "measured", "held_ports", "away", "volumes", "transfer", "hold", "images", "ca_followed", "identity_requests", "identity_report", "image_examined", "image_fetched", "edge", "usage", "calls", "conditions", "host_runtime", "devices", "features", "volume_drivers", "border"]  # noqa: Y015
+    _WhichOneofReturnType_message: _TypeAlias = _typing.Literal["hello", "heartbeat", "status", "logs", "exec", "carried", "mesh_keys", "measured", "held_ports", "away", "volumes", "transfer", "hold", "images", "ca_followed", "identity_requests", "identity_report", "image_examined", "image_fetched", "edge", "usage", "calls", "samples", "conditions", "host_runtime", "devices", "features", "volume_drivers", "border"]  # noqa: Y015
     _WhichOneofArgType_message: _TypeAlias = _typing.Literal["message", b"message"]  # noqa: Y015
     def WhichOneof(self, oneof_group: _WhichOneofArgType_message) -> _WhichOneofReturnType_message | None: ...
 
@@ -22454,6 +22750,31 @@ class CallsCommand(_message.Message):
 Global___CallsCommand: _TypeAlias = CallsCommand  # noqa: Y015
 
 @_typing.final
+class SamplesCommand(_message.Message):
+    """Reads the sum of the usage samples with these keys. The response is SamplesAnswer."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    REQUEST_ID_FIELD_NUMBER: _builtins.int
+    KEYS_FIELD_NUMBER: _builtins.int
+    request_id: _builtins.int
+    @_builtins.property
+    def keys(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    def __init__(
+        self,
+        *,
+        request_id: _builtins.int = ...,
+        keys: _abc.Iterable[_builtins.str] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["keys", b"keys", "request_id", b"request_id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___SamplesCommand: _TypeAlias = SamplesCommand  # noqa: Y015
+
+@_typing.final
 class ExamineImageCommand(_message.Message):
     """Resolves the image in its registry, as a pull would. The response is ImageExamined."""
 
@@ -22669,6 +22990,7 @@ class ManagerMessage(_message.Message):
     FETCH_IMAGE_FIELD_NUMBER: _builtins.int
     MEASURE_USAGE_FIELD_NUMBER: _builtins.int
     MEASURE_CALLS_FIELD_NUMBER: _builtins.int
+    READ_SAMPLES_FIELD_NUMBER: _builtins.int
     RESUME_TOKEN_FIELD_NUMBER: _builtins.int
     resume_token: _builtins.bytes
     """If set, identifies the state for which the worker's assignment is current after this message."""
@@ -22726,6 +23048,8 @@ class ManagerMessage(_message.Message):
     def measure_usage(self) -> Global___UsageCommand: ...
     @_builtins.property
     def measure_calls(self) -> Global___CallsCommand: ...
+    @_builtins.property
+    def read_samples(self) -> Global___SamplesCommand: ...
     def __init__(
         self,
         *,
@@ -22750,13 +23074,14 @@ class ManagerMessage(_message.Message):
         fetch_image: Global___FetchImageCommand | None = ...,
         measure_usage: Global___UsageCommand | None = ...,
         measure_calls: Global___CallsCommand | None = ...,
+        read_samples: Global___SamplesCommand | None = ...,
         resume_token: _builtins.bytes = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["assignment", b"assignment", "ca_trust", b"ca_trust", "cancel", b"cancel", "delete_volume", b"delete_volume", "delta", b"delta", "examine_image", b"examine_image", "exec", b"exec", "exec_stream", b"exec_stream", "fetch_image", b"fetch_image", "files", b"files", "heard", b"heard", "hold", b"hold", "identities", b"identities", "identity_trust", b"identity_trust", "images", b"images", "logs", b"logs", "measure", b"measure", "measure_calls", b"measure_calls", "measure_usage", b"measure_usage", "measure_volumes", b"measure_volumes", "message", b"message", "transfer", b"transfer"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["assignment", b"assignment", "ca_trust", b"ca_trust", "cancel", b"cancel", "delete_volume", b"delete_volume", "delta", b"delta", "examine_image", b"examine_image", "exec", b"exec", "exec_stream", b"exec_stream", "fetch_image", b"fetch_image", "files", b"files", "heard", b"heard", "hold", b"hold", "identities", b"identities", "identity_trust", b"identity_trust", "images", b"images", "logs", b"logs", "measure", b"measure", "measure_calls", b"measure_calls", "measure_usage", b"measure_usage", "measure_volumes", b"measure_volumes", "message", b"message", "read_samples", b"read_samples", "transfer", b"transfer"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["assignment", b"assignment", "ca_trust", b"ca_trust", "cancel", b"cancel", "delete_volume", b"delete_volume", "delta", b"delta", "examine_image", b"examine_image", "exec", b"exec", "exec_stream", b"exec_stream", "fetch_image", b"fetch_image", "files", b"files", "heard", b"heard", "hold", b"hold", "identities", b"identities", "identity_trust", b"identity_trust", "images", b"images", "logs", b"logs", "measure", b"measure", "measure_calls", b"measure_calls", "measure_usage", b"measure_usage", "measure_volumes", b"measure_volumes", "message", b"message", "resume_token", b"resume_token", "transfer", b"transfer"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["assignment", b"assignment", "ca_trust", b"ca_trust", "cancel", b"cancel", "delete_volume", b"delete_volume", "delta", b"delta", "examine_image", b"examine_image", "exec", b"exec", "exec_stream", b"exec_stream", "fetch_image", b"fetch_image", "files", b"files", "heard", b"heard", "hold", b"hold", "identities", b"identities", "identity_trust", b"identity_trust", "images", b"images", "logs", b"logs", "measure", b"measure", "measure_calls", b"measure_calls", "measure_usage", b"measure_usage", "measure_volumes", b"measure_volumes", "message", b"message", "read_samples", b"read_samples", "resume_token", b"resume_token", "transfer", b"transfer"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    _WhichOneofReturnType_message: _TypeAlias = _typing.Literal["assignment", "heard", "logs", "exec", "cancel", "delta", "measure", "files", "measure_volumes", "delete_volume", "transfer", "hold", "images", "exec_stream", "ca_trust", "identities", "identity_trust", "examine_image", "fetch_image", "measure_usage", "measure_calls"]  # noqa: Y015
+    _WhichOneofReturnType_message: _TypeAlias = _typing.Literal["assignment", "heard", "logs", "exec", "cancel", "delta", "measure", "files", "measure_volumes", "delete_volume", "transfer", "hold", "images", "exec_stream", "ca_trust", "identities", "identity_trust", "examine_image", "fetch_image", "measure_usage", "measure_calls", "read_samples"]  # noqa: Y015
     _WhichOneofArgType_message: _TypeAlias = _typing.Literal["message", b"message"]  # noqa: Y015
     def WhichOneof(self, oneof_group: _WhichOneofArgType_message) -> _WhichOneofReturnType_message | None: ...
 

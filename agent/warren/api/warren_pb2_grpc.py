@@ -464,6 +464,11 @@ class ControlStub:
                 request_serializer=warren_dot_api_dot_warren__pb2.MeasureTrafficRequest.SerializeToString,
                 response_deserializer=warren_dot_api_dot_warren__pb2.ServiceGraph.FromString,
                 _registered_method=True)
+        self.GetUsageHistory = channel.unary_unary(
+                '/warren.v1.Control/GetUsageHistory',
+                request_serializer=warren_dot_api_dot_warren__pb2.GetUsageHistoryRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.UsageHistory.FromString,
+                _registered_method=True)
         self.MeasureMesh = channel.unary_unary(
                 '/warren.v1.Control/MeasureMesh',
                 request_serializer=warren_dot_api_dot_warren__pb2.MeasureMeshRequest.SerializeToString,
@@ -1188,6 +1193,12 @@ class ControlServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def GetUsageHistory(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def MeasureMesh(self, request, context):
         """Missing associated documentation comment in .proto file."""
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
@@ -1864,6 +1875,11 @@ def add_ControlServicer_to_server(servicer, server):
                     servicer.MeasureTraffic,
                     request_deserializer=warren_dot_api_dot_warren__pb2.MeasureTrafficRequest.FromString,
                     response_serializer=warren_dot_api_dot_warren__pb2.ServiceGraph.SerializeToString,
+            ),
+            'GetUsageHistory': grpc.unary_unary_rpc_method_handler(
+                    servicer.GetUsageHistory,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.GetUsageHistoryRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.UsageHistory.SerializeToString,
             ),
             'MeasureMesh': grpc.unary_unary_rpc_method_handler(
                     servicer.MeasureMesh,
@@ -4383,6 +4399,33 @@ class Control:
             '/warren.v1.Control/MeasureTraffic',
             warren_dot_api_dot_warren__pb2.MeasureTrafficRequest.SerializeToString,
             warren_dot_api_dot_warren__pb2.ServiceGraph.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def GetUsageHistory(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/GetUsageHistory',
+            warren_dot_api_dot_warren__pb2.GetUsageHistoryRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.UsageHistory.FromString,
             options,
             channel_credentials,
             insecure,

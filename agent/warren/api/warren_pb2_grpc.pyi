@@ -130,6 +130,7 @@ class ControlStub:
     DeletePushedImage: _grpc.UnaryUnaryMultiCallable[_warren_pb2.DeletePushedImageRequest, _warren_pb2.DeletePushedImageResponse]
     MeasureUsage: _grpc.UnaryStreamMultiCallable[_warren_pb2.MeasureUsageRequest, _warren_pb2.NodeUsage]
     MeasureTraffic: _grpc.UnaryUnaryMultiCallable[_warren_pb2.MeasureTrafficRequest, _warren_pb2.ServiceGraph]
+    GetUsageHistory: _grpc.UnaryUnaryMultiCallable[_warren_pb2.GetUsageHistoryRequest, _warren_pb2.UsageHistory]
     MeasureMesh: _grpc.UnaryUnaryMultiCallable[_warren_pb2.MeasureMeshRequest, _warren_pb2.MeshView]
     RotateKeys: _grpc.UnaryUnaryMultiCallable[_warren_pb2.RotateKeysRequest, _warren_pb2.RotateKeysResponse]
     """Returns the nodes whose rotation is starting or in progress."""
@@ -281,6 +282,7 @@ class ControlAsyncStub(ControlStub):
     DeletePushedImage: _aio.UnaryUnaryMultiCallable[_warren_pb2.DeletePushedImageRequest, _warren_pb2.DeletePushedImageResponse]  # type: ignore[assignment]
     MeasureUsage: _aio.UnaryStreamMultiCallable[_warren_pb2.MeasureUsageRequest, _warren_pb2.NodeUsage]  # type: ignore[assignment]
     MeasureTraffic: _aio.UnaryUnaryMultiCallable[_warren_pb2.MeasureTrafficRequest, _warren_pb2.ServiceGraph]  # type: ignore[assignment]
+    GetUsageHistory: _aio.UnaryUnaryMultiCallable[_warren_pb2.GetUsageHistoryRequest, _warren_pb2.UsageHistory]  # type: ignore[assignment]
     MeasureMesh: _aio.UnaryUnaryMultiCallable[_warren_pb2.MeasureMeshRequest, _warren_pb2.MeshView]  # type: ignore[assignment]
     RotateKeys: _aio.UnaryUnaryMultiCallable[_warren_pb2.RotateKeysRequest, _warren_pb2.RotateKeysResponse]  # type: ignore[assignment]
     """Returns the nodes whose rotation is starting or in progress."""
@@ -945,6 +947,13 @@ class ControlServicer(metaclass=_abc_1.ABCMeta):
         request: _warren_pb2.MeasureTrafficRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_warren_pb2.ServiceGraph, _abc.Awaitable[_warren_pb2.ServiceGraph]]: ...
+
+    @_abc_1.abstractmethod
+    def GetUsageHistory(
+        self,
+        request: _warren_pb2.GetUsageHistoryRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.UsageHistory, _abc.Awaitable[_warren_pb2.UsageHistory]]: ...
 
     @_abc_1.abstractmethod
     def MeasureMesh(

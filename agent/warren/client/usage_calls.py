@@ -5,7 +5,9 @@ from datetime import timedelta
 
 from warren.api import convert, warren_pb2
 from warren.client.rpc import RpcCalls
+from warren.model import usage_history
 from warren.model.service_graph import DEFAULT_WINDOW, MAX_WINDOW, NODE_TIMEOUT, ServiceGraph
+from warren.model.usage_history import UsageHistory
 from warren.model.usages import NodeUsage
 
 MEASURE_TIMEOUT = timedelta(seconds=15)
@@ -25,6 +27,31 @@ class UsageCalls(RpcCalls):
         return self._rpc_stream(
             "MeasureUsage", NodeUsage, timeout.total_seconds(), services=services
         )
+
+    def get_usage_history(
+        self,
+        *,
+        node: str = "",
+        stack: str = "",
+        service: str = "",
+        task: str = "",
+        route: str = "",
+        per_node: bool = False,
+    ) -> UsageHistory:
+        """Returns the last hour of usage of at most one subject, or else of the whole cluster.
+
+        A node that does not respond is named in `problems`. Raises NotFound for an unknown subject.
+        """
+        request = warren_pb2.GetUsageHistoryRequest(
+            node=node, stack=stack, service=service, task=task, route=route, per_node=per_node
+        )
+        response = self._call(
+            "GetUsageHistory",
+            request,
+            timeout=MEASURE_TIMEOUT.total_seconds(),
+            duration=usage_history.NODE_TIMEOUT.total_seconds(),
+        )
+        return convert.from_message(response, UsageHistory)
 
     def measure_traffic(
         self, services: Sequence[str] = (), *, window: timedelta = DEFAULT_WINDOW

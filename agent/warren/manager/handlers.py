@@ -51,6 +51,7 @@ from warren.manager.api.services import AutoscaleStatusOf, ServicesApi
 from warren.manager.api.stores import CallManager, StoresApi, call_unavailable
 from warren.manager.api.tasks import TasksApi
 from warren.manager.api.tokens import TokensApi
+from warren.manager.api.usage_history import UsageHistoryApi
 from warren.manager.api.usages import UsagesApi
 from warren.manager.api.volume_moves import VolumeMovesApi
 from warren.manager.api.volumes import VolumesApi
@@ -147,6 +148,7 @@ def api_handlers(
         RouteCertificatesApi(context),
         SecretKeysApi(context),
         ServiceGraphApi(context, sessions),
+        UsageHistoryApi(context, sessions),
         StoresApi(context, call_manager),
         TasksApi(context, sessions),
         TokensApi(context),

@@ -51,6 +51,7 @@ from warren.worker.logs.metadata import MetadataWriter
 from warren.worker.logs.reader import LogFileReader
 from warren.worker.metrics import node_metrics, proxy_metrics, task_metrics
 from warren.worker.metrics.calls import CallCollector
+from warren.worker.metrics.history import HistoryContext, HistoryRecorder
 from warren.worker.metrics.usages import UsageCollector
 from warren.worker.network import mesh_probe, node_network, traffic
 from warren.worker.network.border_role import BorderDrivers, BorderRole
@@ -229,6 +230,15 @@ class Worker:
             now=_now,
             ingress=drivers.traffic.ingress,
         )
+        self._history = HistoryRecorder(
+            HistoryContext(
+                runtime=drivers.runtime,
+                ingress=drivers.traffic.ingress,
+                assignment=lambda: self._assignment,
+                running=self._executor.running,
+                proxy_stats=self._proxy_stats,
+            )
+        )
         self._metrics = MetricsServer(exposition.MetricsRegistry(self._collect_metrics).text)
         self._log_metadata = MetadataWriter(config.log_dir, member.name)
         self._log_rotation = LogRotator(config.log_dir, drivers.runtime, self._executor.running)
@@ -273,6 +283,7 @@ class Worker:
                         pushed_images=self._pushed_images,
                         usages=self._usages,
                         calls=CallCollector(self._proxy_stats, self._tasks),
+                        history=self._history,
                         begin_stream=self._command_streams.begin,
                     )
                 ),
@@ -309,6 +320,7 @@ class Worker:
                 group.create_task(self._identities.run()),
                 group.create_task(self._log_rotation.run()),
                 group.create_task(self._disk_check.run()),
+                group.create_task(self._history.run()),
                 group.create_task(self._host_runtime.run()),
                 group.create_task(self._devices.run()),
                 group.create_task(self._features.run()),
@@ -484,6 +496,7 @@ class Worker:
             follows_ca=True,
             guards=drivers.traffic.guard is not None,
             measures_usage=True,
+            keeps_usage_history=True,
             samples_mesh=True,
             conditions=map(convert.to_message, self._conditions.current),
         )

@@ -37,6 +37,7 @@ IGNORED_FEATURES = {
     "takes_streams",
     "copies_files",
     "measures_usage",
+    "keeps_usage_history",
 }
 """The Hello fields that depend on a driver, or offer commands which the benchmark never sends."""
 UNSIMULATED_MESSAGES = {"conditions", "held_ports", "ca_followed"}

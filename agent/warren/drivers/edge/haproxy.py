@@ -189,7 +189,8 @@ class HAProxy:
 
     async def figures(self) -> IngressStats:
         try:
-            text = await runtime_api.query(self._admin, "show stat")
+            # Only backends are needed, and each has many rows of server slots.
+            text = await runtime_api.query(self._admin, "show stat -1 2 -1")
             old = await self._processes.old()
         except DriverError:
             return IngressStats()

@@ -91,7 +91,7 @@ class TasksApi:
         def decide(
             state: ClusterState, _: WriteOptions
         ) -> WriteIntent[warren_pb2.StopTaskResponse]:
-            task = _find_task(state, request.task)
+            task = find_task(state, request.task)
             is_active = task.wanted and not task.leaving
             return WriteIntent(
                 command=ReplaceTask(task_id=task.id) if is_active else None,
@@ -123,7 +123,7 @@ def _log_sources(
             service=request.service, run=request.run, container=request.container
         )
         return selector, log_sources.current(selector.tasks(state))
-    task = _find_task(state, request.task)
+    task = find_task(state, request.task)
     _require_sidecar(task.name, [task.template], request.container)
     if not task.node_id:
         detail = f": {task.status.message}" if task.status.message else ""
@@ -160,7 +160,7 @@ def running_container(state: ClusterState, name: str) -> tuple[Task, str]:
     name, container = containers.split(name)
     if not container:
         return running_task(state, name), container
-    found = state.tasks_of(name) if name in state.services else [_find_task(state, name)]
+    found = state.tasks_of(name) if name in state.services else [find_task(state, name)]
     live = [task for task in found if task.node_id and not task.status.state.terminal]
     if not live:
         raise FailedPrecondition(f"no container of {name} is running")
@@ -194,14 +194,14 @@ def running_task(state: ClusterState, name: str) -> Task:
         if not running:
             raise FailedPrecondition(f"no task of {name} is running")
         return min(running, key=lambda task: (task.slot, task.id))
-    task = _find_task(state, name)
+    task = find_task(state, name)
     if task.status.state is not TaskState.RUNNING:
         detail = f": {task.status.message}" if task.status.message else ""
         raise FailedPrecondition(f"{task.name} is {task.status.state.value}{detail}")
     return task
 
 
-def _find_task(state: ClusterState, name: str) -> Task:
+def find_task(state: ClusterState, name: str) -> Task:
     """Returns a task by ID or by slot name (`web.3`), preferring a running one, then the newest."""
     if name in state.tasks:
         return state.tasks[name]

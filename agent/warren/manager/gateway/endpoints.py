@@ -166,6 +166,7 @@ ENDPOINTS: tuple[RestEndpoint, ...] = (
     _get("/pushed-images/{name}", "GetPushedImage"),
     _delete("/pushed-images/{name}", "DeletePushedImage"),
     _get("/usage", "MeasureUsage"),
+    _get("/usage/history", "GetUsageHistory"),
     _get("/traffic", "MeasureTraffic"),
     _get("/mesh", "MeasureMesh"),
     _post("/mesh/rotate-keys", "RotateKeys"),

@@ -17,6 +17,7 @@ from warren.client import (
     reports,
     runs,
     traffic_reports,
+    usage_history_reports,
 )
 from warren.client.answers import LogLine
 from warren.manager.gateway import field_types
@@ -46,6 +47,7 @@ from warren.model.secrets import ConfigSpec, SecretSpec
 from warren.model.service_graph import ServiceGraph
 from warren.model.services import ServiceSpec
 from warren.model.stores import StoreMoved, StoreView
+from warren.model.usage_history import UsageHistory
 from warren.model.views import (
     AutolockView,
     ClusterView,
@@ -121,6 +123,7 @@ _REPORT_BY_TYPE: Mapping[type, Report] = {
     ServiceView: service,
     StoreMoved: reports.store_moved,
     StoreView: reports.store,
+    UsageHistory: usage_history_reports.history,
     Volume: lambda found: manifest.to_dict(found.spec),
     VolumeSpec: manifest.to_dict,
     VolumeView: reports.volume,

@@ -88,6 +88,7 @@ _RESPONSE_KINDS = frozenset(
         "exec",
         "usage",
         "calls",
+        "samples",
     }
 )
 """The worker messages that are responses to a session's requests."""
@@ -140,6 +141,7 @@ class Dispatcher:
         session.samples_mesh = hello.samples_mesh
         session.examines_images = hello.examines_images
         session.measures_usage = hello.measures_usage
+        session.keeps_usage_history = hello.keeps_usage_history
         session.copies_files = hello.copies_files
         session.is_incremental, session.term = hello.incremental, self._context.store.status.term
         session.resume_index, session.resume_token = hello.resume_index, hello.resume_token

@@ -55,6 +55,7 @@ Message = (
     | warren_pb2.ImageFetched
     | warren_pb2.UsageAnswer
     | warren_pb2.CallsAnswer
+    | warren_pb2.SamplesAnswer
 )
 Response = Message | WarrenError
 Outgoing = warren_pb2.ManagerMessage | bytes
@@ -75,6 +76,8 @@ class Session:
         """True if the worker can inspect and pre-pull images."""
         self.measures_usage = False
         """True if the worker can report the resource usage of its tasks."""
+        self.keeps_usage_history = False
+        """True if the worker keeps samples of the last hour's usage."""
         self.takes_streams = takes_streams
         """True if the worker supports exec streams. Older releases do not."""
         self.copies_files = False
@@ -277,6 +280,15 @@ class Session:
             result = await request.single_response(timeout)
             assert isinstance(result, warren_pb2.CallsAnswer)
             return result.calls
+
+    async def read_samples(self, keys: Sequence[str], timeout: timedelta) -> warren_pb2.NodeSamples:
+        """Returns the sum of this node's usage samples with the given keys."""
+        with _Request(self) as request:
+            command = warren_pb2.SamplesCommand(request_id=request.id, keys=keys)
+            self.send(warren_pb2.ManagerMessage(read_samples=command))
+            result = await request.single_response(timeout)
+            assert isinstance(result, warren_pb2.SamplesAnswer)
+            return result.samples
 
     async def measure_volumes(
         self, volumes: Sequence[Volume], timeout: timedelta

@@ -1,6 +1,7 @@
 """Measures the resource usage of this host and its tasks, for managers and metrics scrapers.
 
-Usage is measured only on request and is not stored. A caller computes rates from two samples.
+Usage is measured on request, and a caller computes rates from two samples. `history.py` keeps the
+last hour.
 """
 
 import os

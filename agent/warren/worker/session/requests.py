@@ -22,6 +22,7 @@ from warren.worker import failures
 from warren.worker.logs.log_times import Period
 from warren.worker.logs.reader import LogFileReader
 from warren.worker.metrics.calls import CallCollector
+from warren.worker.metrics.history import HistoryRecorder
 from warren.worker.metrics.usages import UsageCollector
 from warren.worker.tasks.images import ImagePuller
 from warren.worker.tasks.pruner import Pruner
@@ -64,6 +65,7 @@ class RequestContext:
     pushed_images: PushedImages | None
     usages: UsageCollector
     calls: CallCollector
+    history: HistoryRecorder
     begin_stream: Callable[[str], None]
     """Opens an exec stream, which has its own connection."""
 
@@ -100,6 +102,7 @@ class SessionRequests:
             "hold": ("hold", self._hold_image),
             "measure_usage": ("usage", self._measure_usage),
             "measure_calls": ("calls", self._measure_calls),
+            "read_samples": ("samples", self._read_samples),
         }
         """Maps each `ManagerMessage` field to its `WorkerMessage` response field and handler."""
 
@@ -244,6 +247,12 @@ class SessionRequests:
         window = command.window.ToTimedelta()
         calls = await self._context.calls.measure(frozenset(command.services), window)
         response.calls.CopyFrom(convert.to_message(calls))
+
+    async def _read_samples(
+        self, command: warren_pb2.SamplesCommand, response: warren_pb2.SamplesAnswer
+    ) -> None:
+        samples = self._context.history.samples(frozenset(command.keys))
+        response.samples.CopyFrom(convert.to_message(samples))
 
 
 def _auth_of(

@@ -1,0 +1,1 @@
+"""Turns counters into samples of usage, and adds up the samples of many nodes."""
