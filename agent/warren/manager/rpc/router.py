@@ -108,6 +108,16 @@ class Router(grpc.GenericRpcHandler):  # type: ignore[type-arg]
         """Handles a streaming call from an authenticated caller that did not arrive over gRPC."""
         return self._stream(self._call(method, data, caller, timeout))
 
+    async def handle_duplex(
+        self, method: Method, requests: AsyncIterator[bytes], caller: ApiCaller
+    ) -> AsyncGenerator[bytes, None]:
+        """Handles a bidirectional stream of an authenticated caller that is not a gRPC client."""
+        handler = self._rpc_handlers[method.path]
+        messages = await self._open_duplex(handler, requests, self._admit(handler, caller))
+        async with aclosing(messages):
+            async for message in messages:
+                yield message
+
     async def read(self, method: Method, caller: ApiCaller, *, stale: bool) -> ClusterState:
         """Authorizes the caller for `method`, and returns the state to build its response from.
 
@@ -276,21 +286,11 @@ class Router(grpc.GenericRpcHandler):  # type: ignore[type-arg]
 
     def _duplex(self, handler: RpcHandler) -> Any:
         """Returns a handler for a bidirectional stream, which cannot restart on another leader."""
-        assert handler.duplex is not None
-        answer = handler.duplex
 
         async def serve(requests: AsyncIterator[bytes], context: Context) -> AsyncIterator[bytes]:
             try:
                 caller = self._enter(handler, context)
-                retry_deadline = self._retry_deadline(context.time_remaining())
-                if await self._should_handle_locally(handler, caller, retry_deadline):
-                    caller = await self._authorizer.authorize(handler.method, caller)
-                    await context.send_initial_metadata(((status.SESSION_KEY, "open"),))
-                    messages = answer(requests, caller)
-                else:
-                    remaining = context.time_remaining()
-                    path = handler.method.path
-                    messages = self._forwarder.duplex(path, requests, caller, remaining)
+                messages = await self._open_duplex(handler, requests, caller, context)
                 async with aclosing(messages):
                     async for message in messages:
                         yield message
@@ -298,6 +298,24 @@ class Router(grpc.GenericRpcHandler):  # type: ignore[type-arg]
                 await abort_with_error(context, handler.method.path, error)
 
         return serve
+
+    async def _open_duplex(
+        self,
+        handler: RpcHandler,
+        requests: AsyncIterator[bytes],
+        caller: ApiCaller,
+        context: Context | None = None,
+    ) -> AsyncGenerator[bytes, None]:
+        """Returns the responses of the local handler, or those of the leader."""
+        assert handler.duplex is not None
+        time_remaining = context.time_remaining if context is not None else lambda: None
+        retry_deadline = self._retry_deadline(time_remaining())
+        if not await self._should_handle_locally(handler, caller, retry_deadline):
+            return self._forwarder.duplex(handler.method.path, requests, caller, time_remaining())
+        caller = await self._authorizer.authorize(handler.method, caller)
+        if context is not None:
+            await context.send_initial_metadata(((status.SESSION_KEY, "open"),))
+        return handler.duplex(requests, caller)
 
     def _session(self, handler: RpcHandler) -> Any:
         assert handler.session is not None
