@@ -24,6 +24,7 @@ from warren.manager.gateway.guard import RequestGuard
 from warren.manager.gateway.logins import SignInCodes
 from warren.manager.gateway.rate_limit import RateLimiter
 from warren.manager.gateway.rest import RestHandlers
+from warren.manager.gateway.terminals import Terminals
 from warren.manager.rpc.router import Router
 from warren.model.errors import InvalidInput, Unauthenticated, WarrenError
 
@@ -43,9 +44,10 @@ def create_app(
     `names` returns this manager's host names. `pages` are additional routes for browsers.
     """
     authenticator, rate_limit = Authenticator(context), RateLimiter()
+    terminals = Terminals(context, router, authenticator)
     calls, sessions = (
         RestHandlers(context, router, authenticator),
-        _Sessions(context, authenticator, codes, rate_limit),
+        _Sessions(context, authenticator, codes, rate_limit, terminals),
     )
 
     async def events(request: Request) -> Response:
@@ -65,6 +67,12 @@ def create_app(
         Route(f"{PREFIX}/session", sessions.renewing(sessions.show), methods=["GET"]),
         Route(f"{PREFIX}/session", sessions.begin, methods=["POST"]),
         Route(f"{PREFIX}/session", sessions.end, methods=["DELETE"]),
+        Route(f"{PREFIX}/tasks/{{task}}/terminal", terminals.open, methods=["POST"]),
+        Route(
+            f"{PREFIX}/terminals/{{terminal}}/input",
+            sessions.renewing(terminals.write),
+            methods=["POST"],
+        ),
         Route(f"{PREFIX}/tasks", sessions.renewing(calls.tasks), methods=["GET"]),
         Route(
             f"{PREFIX}/security-check",
@@ -131,11 +139,13 @@ class _Sessions:
         authenticator: Authenticator,
         codes: SignInCodes,
         rate_limit: RateLimiter,
+        terminals: Terminals,
     ) -> None:
         self._context = context
         self._authenticator = authenticator
         self._codes = codes
         self._rate_limit = rate_limit
+        self._terminals = terminals
 
     async def begin(self, request: Request) -> Response:
         """Signs a browser in with a code from `warren ui` or with a token."""
@@ -160,8 +170,10 @@ class _Sessions:
         caller = await self._authenticator.of(request)
         return json_response(self._session_body(caller, self._login(request)))
 
-    async def end(self, _: Request) -> Response:
-        """Signs the browser out, even if it is not signed in."""
+    async def end(self, request: Request) -> Response:
+        """Signs the browser out, even if it is not signed in, and ends its terminals."""
+        if (login := self._login(request)) is not None:
+            self._terminals.sign_out(login.caller)
         response = Response(status_code=204)
         response.delete_cookie(
             logins.COOKIE, path="/", secure=True, httponly=True, samesite="strict"
