@@ -22,6 +22,7 @@ from warren.manager.gateway import (
     schema_inference,
     serialization,
     streams,
+    terminal_requests,
 )
 from warren.manager.gateway.endpoints import CONTROL, ENDPOINTS, PREFIX, RestEndpoint
 from warren.manager.gateway.lists import TaskRow
@@ -96,6 +97,7 @@ def document() -> Schema:
     for endpoint in ENDPOINTS:
         paths.setdefault(endpoint.path, {})[endpoint.verb.lower()] = _operation(endpoint, schemas)
     paths.update(_extra_paths())
+    paths.update(terminal_requests.openapi_paths())
     return {
         "openapi": "3.1.0",
         "info": {"title": "Warren", "version": warren.__version__},
