@@ -22,6 +22,7 @@ from warren.model.tasks import DesiredState, Task, TaskState, TaskStatus
 from warren.state import commands
 from warren.testing.builders import a_mesh_key, a_node
 
+from tests.dashboard import usage_scene
 from tests.unit.manager.manager_kit import RunningManager, ScriptedWorker
 
 HEARTBEAT = 1.0
@@ -53,6 +54,7 @@ class Host:
             self._worker = ScriptedWorker(self._manager, self._node.id)
             description = replace(self._node.description, warren="0.2.0", cpus=4.0)
             hello = warren_pb2.Hello(description=convert.to_message(description))
+            hello.keeps_usage_history = True
             self._worker.say(hello=hello)
             doing = [asyncio.create_task(each) for each in (self._beat(), self._listen())]
             try:
@@ -83,6 +85,8 @@ class Host:
                     self._writers[number] = asyncio.create_task(self._write(message.logs))
                 case "measure_calls":
                     self._worker.say(calls=self._calls(message.measure_calls))
+                case "read_samples":
+                    self._worker.say(samples=self._samples(message.read_samples))
                 case "cancel":
                     if writer := self._writers.pop(message.cancel.request_id, None):
                         writer.cancel()
@@ -111,6 +115,12 @@ class Host:
         )
         calls = convert.to_message(call_counts.between(before, after, tasks, 1))
         return warren_pb2.CallsAnswer(request_id=command.request_id, calls=calls)
+
+    def _samples(self, command: warren_pb2.SamplesCommand) -> warren_pb2.SamplesAnswer:
+        if self._assignment is None:
+            return warren_pb2.SamplesAnswer(request_id=command.request_id, error="it is starting")
+        samples = convert.to_message(usage_scene.samples(self._assignment, command.keys))
+        return warren_pb2.SamplesAnswer(request_id=command.request_id, samples=samples)
 
     def _fate(self, task: Task) -> TaskStatus:
         if task.desired is not DesiredState.RUNNING:
