@@ -23,86 +23,91 @@ nav:
       - All pages: README.md
       - Quick start: quickstart.md
       - Tutorial: tutorial.md
-      - A hardened service: hardened-hello.md
-      - Installing a cluster: bootstrap.md
-      - Releases: releases.md
+      - Concepts and glossary: concepts.md
       - Comparison with other tools: comparison.md
+      - A hardened service: hardened-hello.md
       - Migrating from Docker Compose: migration/compose.md
       - Migrating from Docker Swarm: migration/swarm.md
-  - Concepts:
-      - Concepts and glossary: concepts.md
-  - Guides:
+  - Install a cluster:
+      - Installing a cluster: bootstrap.md
+      - Operating systems: systems.md
+      - Host firewalls: firewalls.md
+      - Releases: releases.md
+      - Air-gapped installation: bundle.md
+      - Production checklist: production.md
+  - Deploy applications:
       - Services: services.md
       - Health checks: health.md
-      - Start order: start-order.md
-      - Sidecars and init containers: sidecars.md
-      - Service mesh: service-mesh.md
-      - Federation: federation.md
-      - Cluster peering: peering.md
-      - Traffic between services: service-traffic.md
-      - Container security: container-security.md
-      - Placement: placement.md
-      - GPUs: gpus.md
       - Rollouts: rollouts.md
-      - Autoscaling: autoscaling.md
-      - Jobs: jobs.md
-      - Stacks: stacks.md
-      - Declarations: declarations.md
       - Compose files: compose.md
       - Reverse proxies in Compose files: compose-proxies.md
+      - Declarations: declarations.md
+      - Stacks: stacks.md
+      - Jobs: jobs.md
       - Secrets and configs: secrets.md
-      - Workload identities: identities.md
-      - Private registries: registries.md
-      - Volumes: volumes.md
-      - Moving volumes: moving-volumes.md
-      - Stateful services: stateful.md
-      - Images: images.md
-      - Pushing images: pushing-images.md
+  - Control how tasks run:
+      - Placement: placement.md
+      - Autoscaling: autoscaling.md
+      - Start order: start-order.md
+      - Sidecars and init containers: sidecars.md
+      - GPUs: gpus.md
+      - Running commands: exec.md
+      - Copying files: copy.md
+  - Images and storage:
       - Building images: building-images.md
+      - Pushing images: pushing-images.md
+      - Private registries: registries.md
+      - Images: images.md
+      - Volumes: volumes.md
+      - Stateful services: stateful.md
+      - Moving volumes: moving-volumes.md
+  - Networking:
       - Load balancing: traffic.md
-      - Host networking and ports: host-networking.md
-      - Host firewalls: firewalls.md
       - Service discovery: dns.md
       - HTTP ingress: ingress.md
       - HTTPS: https.md
       - Ingress recipes: ingress-recipes.md
+      - Host networking and ports: host-networking.md
       - Cloudflare tunnel: cloudflare-tunnel.md
-      - Running commands: exec.md
-      - Copying files: copy.md
+      - WireGuard mesh: mesh.md
+      - Service mesh: service-mesh.md
+      - Traffic between services: service-traffic.md
+      - Federation: federation.md
+      - Cluster peering: peering.md
+  - Security:
+      - Security model: security.md
+      - Access control: access.md
+      - Container security: container-security.md
+      - Workload identities: identities.md
+      - Security check: security-check.md
+      - Audit trail: audit.md
+      - Cluster CA: cluster-ca.md
+      - Key rotation: key-rotation.md
+  - Operate a cluster:
+      - Nodes: nodes.md
+      - Managers: managers.md
+      - Host maintenance: maintenance.md
+      - Upgrading: upgrading.md
+      - Backup and recovery: backup.md
+      - Storage engines: storage-engines.md
+      - Large clusters: large-clusters.md
+  - Monitor and troubleshoot:
+      - Dashboard: dashboard.md
+      - Troubleshooting: troubleshooting.md
+      - Metrics: metrics.md
+      - Log shipping: log-shipping.md
+      - Node conditions: node-conditions.md
+      - Debugging: debugging.md
+  - Automate and extend:
       - AWX: awx.md
       - Event-Driven Ansible: event-driven.md
-  - Extending:
+      - Terraform and OpenTofu: terraform.md
       - Extending Warren: extending.md
       - Volume drivers: volume-drivers.md
       - Admission policies: admission.md
       - Custom schedulers: custom-schedulers.md
       - Custom resources: custom-resources.md
       - Python SDK: sdk.md
-      - Terraform and OpenTofu: terraform.md
-  - Operations:
-      - Production checklist: production.md
-      - Nodes: nodes.md
-      - Managers: managers.md
-      - Storage engines: storage-engines.md
-      - Large clusters: large-clusters.md
-      - Upgrading: upgrading.md
-      - Host maintenance: maintenance.md
-      - Backup and recovery: backup.md
-      - Key rotation: key-rotation.md
-      - Access control: access.md
-      - Cluster CA: cluster-ca.md
-      - Security model: security.md
-      - WireGuard mesh: mesh.md
-      - Node conditions: node-conditions.md
-      - Metrics: metrics.md
-      - Log shipping: log-shipping.md
-      - Security check: security-check.md
-      - Audit trail: audit.md
-      - Dashboard: dashboard.md
-      - Troubleshooting: troubleshooting.md
-      - Debugging: debugging.md
-      - Operating systems: systems.md
-      - Air-gapped installation: bundle.md
   - Reference:
       - Command line: cli.md
       - Ansible modules: modules.md
