@@ -23,6 +23,6 @@ async def test_every_page_in_the_menu_of_a_role_loads_without_errors(dashboard, 
             await page.keyboard.press("Enter")
 
             await expect(page.locator("h1")).to_be_focused()
-            await expect(page.locator("main > :not(h1, .filters, .parent)").first).to_be_attached()
+            await opened.settled()
             await expect(page.get_by_text("Failed to load data")).to_have_count(0)
             await check_page(opened, f"{role}-{label.lower().replace(' ', '-')}")

@@ -1,5 +1,6 @@
 """Runs a headless Chromium, from Debian or WARREN_CHROMIUM, and collects its console errors."""
 
+import asyncio
 import base64
 import os
 import shutil
@@ -7,12 +8,13 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
 
-from playwright.async_api import Browser, Page, async_playwright, expect
+from playwright.async_api import Browser, Page, Request, async_playwright, expect
 
 DESK = {"width": 1280, "height": 800}
 PHONE = {"width": 390, "height": 844}
 TIMEOUT_MS = 20_000
 """The timeout in milliseconds. It allows for a busy machine."""
+TWO_FRAMES = "new Promise(done => requestAnimationFrame(() => requestAnimationFrame(done)))"
 QUIET = (
     "--disable-background-networking",
     "--disable-component-update",
@@ -34,6 +36,16 @@ class Tab:
 
     page: Page
     complaints: list[str] = field(default_factory=list)
+    unanswered: set[Request] = field(default_factory=set)
+
+    async def settled(self) -> None:
+        """Waits until every request has been answered, and the page has been drawn."""
+        async with asyncio.timeout(TIMEOUT_MS / 1000):
+            while True:
+                await self.page.evaluate(TWO_FRAMES)
+                if not self.unanswered:
+                    await self.page.evaluate(TWO_FRAMES)
+                    return
 
 
 @asynccontextmanager
@@ -69,6 +81,10 @@ async def tab(
         "console",
         lambda said: opened.complaints.append(said.text) if said.type == "error" else None,
     )
+    page.on("request", lambda request: opened.unanswered.add(request))
+    page.on("response", lambda response: opened.unanswered.discard(response.request))
+    page.on("requestfailed", lambda request: opened.unanswered.discard(request))
+    page.on("domcontentloaded", lambda _: opened.unanswered.clear())
     await page.goto(url)
     try:
         yield opened
