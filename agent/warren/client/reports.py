@@ -47,11 +47,14 @@ from warren.model.views import (
 from warren.model.volume_moves import VolumeMove
 
 
-def service(view: ServiceView) -> dict[str, Any]:
-    """Returns a service's full spec, version, revision and status, and what `hardened` adds."""
+def service(view: ServiceView, *, share_defaults: bool = False) -> dict[str, Any]:
+    """Returns a service's full spec, version, revision and status, and what `hardened` adds.
+
+    `share_defaults` is faster, with the restrictions of `manifest.to_shared_dict`.
+    """
     status = view.status
     return {
-        **spec(view.service.spec),
+        **spec(view.service.spec, share_defaults=share_defaults),
         **_hardening(view.service.spec),
         "version": view.service.version,
         "expected_version": view.service.version,
@@ -116,9 +119,10 @@ def schedule_of(value: ServiceSpec) -> str | None:
     return value.job.schedule if value.job is not None else ""
 
 
-def spec(value: ServiceSpec) -> dict[str, Any]:
+def spec(value: ServiceSpec, *, share_defaults: bool = False) -> dict[str, Any]:
     """Returns a service's spec in manifest format, including defaults."""
-    written = manifest.service_to_dict(value, omit_defaults=False)
+    write = manifest.to_shared_dict if share_defaults else manifest.to_dict
+    written = {"name": value.name, **write(value)}
     if value.is_global:
         del written["replicas"]
     return written

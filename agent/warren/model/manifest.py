@@ -13,6 +13,7 @@ from dataclasses import MISSING, Field, fields, is_dataclass, replace
 from datetime import datetime, timedelta
 from difflib import get_close_matches
 from enum import Enum
+from functools import cache
 from typing import (
     Annotated,
     Any,
@@ -60,6 +61,10 @@ class Form(NamedTuple):
 
     omit_defaults: bool
     secrets: bool
+    share_defaults: bool = False
+
+
+_SHARED = Form(omit_defaults=False, secrets=False, share_defaults=True)
 
 
 def parse_service(data: object, *, partial: bool = False) -> tuple[ServiceSpec, tuple[str, ...]]:
@@ -179,6 +184,15 @@ def to_dict(
     return _write_fields(value, Form(omit_defaults, secrets), only)
 
 
+def to_shared_dict(value: Any) -> dict[str, Any]:
+    """Returns the same as `to_dict` in a fraction of the time, for long lists.
+
+    All results share the values of the fields that have their defaults. Nothing below the top
+    level may be modified, and YAML would show the shared values as aliases.
+    """
+    return _write_fields(value, _SHARED)
+
+
 def format_path(path: Path) -> str:
     """Formats a path as `web.ports[0].target`. Special keys are quoted: `web.labels['a.b']`."""
     text = ""
@@ -241,6 +255,8 @@ def _read_fields(kind: type[T], entries: dict[str, object], path: Path) -> T:
 
 
 def _write_fields(value: Any, form: Form, only: Container[str] | None = None) -> dict[str, Any]:
+    if form.share_defaults:
+        return _write_changed_fields(value)
     written = {}
     plan = _plan(type(value))
     for name, entry in plan.items():
@@ -251,6 +267,29 @@ def _write_fields(value: Any, form: Form, only: Container[str] | None = None) ->
             continue
         written[name] = entry.write(current, form)
     return port_forms.contract(written) if type(value) is Port else written
+
+
+def _write_changed_fields(value: Any) -> dict[str, Any]:
+    kind: type = type(value)
+    defaults, entries = _written_defaults(kind)
+    written = defaults.copy()
+    for name, field, default, write in entries:
+        current = getattr(value, field)
+        if current is not default and current != default:
+            written[name] = write(current, _SHARED)
+    return port_forms.contract(written) if kind is Port else written
+
+
+@cache
+def _written_defaults(
+    kind: type,
+) -> tuple[dict[str, Any], tuple[tuple[str, str, object, Writer], ...]]:
+    """Returns the written default of each key, and each key's field, default and writer."""
+    plan = _plan(kind).items()
+    return (
+        {name: None if each.required else each.write(each.default, _SHARED) for name, each in plan},
+        tuple((name, each.field, each.default, each.write) for name, each in plan),
+    )
 
 
 class _FieldCodec(NamedTuple):

@@ -33,6 +33,8 @@ STATUSES: tuple[tuple[type[WarrenError], int], ...] = (
 )
 """The HTTP status for each error. The first match wins, so subclasses come before their bases."""
 
+_ENCODER = json.JSONEncoder(ensure_ascii=False, check_circular=False, separators=(",", ":"))
+"""Reports have no cycles, and looking for them would slow down long lists."""
 _INTERNAL_ERROR = "internal error in the manager; see the warren-manager log"
 _ROUTING_MESSAGES: Mapping[int, str] = {
     404: f"no such endpoint; see {PREFIX}/openapi.json",
@@ -98,4 +100,4 @@ def json_response(
 
 def encode_json(data: Any) -> bytes:
     """Encodes data as compact JSON on a single line."""
-    return json.dumps(data, ensure_ascii=False, separators=(",", ":")).encode(errors="replace")
+    return _ENCODER.encode(data).encode(errors="replace")

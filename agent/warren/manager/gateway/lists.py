@@ -109,7 +109,7 @@ async def read_all(stream: AsyncGenerator[bytes, None]) -> list[bytes]:
 def services(state: ClusterState, query: ListQuery, *, is_short: bool = False) -> dict[str, Any]:
     """Returns a page of services. `is_short` limits each to the columns of a table."""
 
-    report = short if is_short else reports.service
+    report = short if is_short else partial(reports.service, share_defaults=True)
 
     def write(service: Service) -> dict[str, Any]:
         return report(ServiceView(service=service, status=_status(state, service)))
