@@ -25,6 +25,7 @@ GROUPS: dict[str, tuple[View, ...]] = {
         View("/services", "services.js", "Services", "Services"),
         View("/services/{name}", "service.js", "Service"),
         View("/services/{name}/rollout", "rollout.js", "Rollout"),
+        View("/tasks/{id}/terminal", "terminal.js", "Terminal"),
         View("/logs", "logs.js", "Logs", "Logs"),
     ),
     "Network": (

@@ -17,7 +17,7 @@ export class ApiError extends Error {
   }
 }
 
-const listeners = {change: new Set(), event: new Set(), connection: new Set(), out: new Set()};
+const listeners = {change: new Set(), event: new Set(), connection: new Set(), out: new Set(), pause: new Set()};
 
 function on(kind, listener) {
   listeners[kind].add(listener);
@@ -57,14 +57,15 @@ export async function write(verb, path, body) {
 }
 
 // Yields batches of lines from a streaming response until it ends or `signal` aborts it.
-// Throws an ApiError if the stream is idle for too long.
-export async function* streamLines(path, signal, headers = {}) {
+// Throws an ApiError if the stream is idle for too long. With a `body`, the request is a POST.
+export async function* streamLines(path, signal, headers = {}, body = undefined) {
   const controller = new AbortController();
   const stop = () => controller.abort();
   let timer = setTimeout(stop, STREAM_IDLE_TIMEOUT);
   signal.addEventListener("abort", stop);
   try {
-    const response = await request("GET", path, {signal: controller.signal, headers});
+    const options = {signal: controller.signal, headers, body: JSON.stringify(body)};
+    const response = await request(body ? "POST" : "GET", path, options);
     const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
     let rest = "";
     for (;;) {
@@ -152,14 +153,22 @@ export function useVisible() {
   return visible;
 }
 
+// Closes the event stream, for a page that needs its connection. Returns the function that resumes it.
+export function pauseStream() {
+  emit("pause", true);
+  return () => emit("pause", false);
+}
+
 export function useStream() {
   const visible = useVisible();
+  const [isPaused, setPaused] = useState(false);
+  useEffect(() => on("pause", setPaused), []);
   useEffect(() => {
-    if (!visible) return undefined;
+    if (!visible || isPaused) return undefined;
     const stream = new AbortController();
     follow(stream.signal);
     return () => stream.abort();
-  }, [visible]);
+  }, [visible, isPaused]);
 }
 
 export function useConnection() {
