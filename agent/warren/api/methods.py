@@ -76,6 +76,7 @@ METHODS: tuple[Method, ...] = (
     Method("Control", "ResumeRollout", DEPLOYERS, changes=True),
     Method("Control", "AbortRollout", DEPLOYERS, changes=True),
     Method("Control", "RollBackService", DEPLOYERS, changes=True),
+    Method("Control", "RestartService", DEPLOYERS, changes=True),
     Method("Control", "RunJob", DEPLOYERS, changes=True),
     Method("Control", "CancelRun", DEPLOYERS, changes=True),
     Method("Control", "GetRun", READERS),

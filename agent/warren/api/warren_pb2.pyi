@@ -4869,6 +4869,7 @@ class Task(_message.Message):
     NODE_FIELD_NUMBER: _builtins.int
     PREEMPTION_FIELD_NUMBER: _builtins.int
     RUN_FIELD_NUMBER: _builtins.int
+    RESTART_QUEUED_FIELD_NUMBER: _builtins.int
     id: _builtins.str
     service: _builtins.str
     slot: _builtins.int
@@ -4879,6 +4880,7 @@ class Task(_message.Message):
     leaving: _builtins.bool
     node: _builtins.str
     run: _builtins.int
+    restart_queued: _builtins.bool
     @_builtins.property
     def template(self) -> Global___TaskTemplate: ...
     @_builtins.property
@@ -4910,10 +4912,11 @@ class Task(_message.Message):
         node: _builtins.str = ...,
         preemption: Global___Preemption | None = ...,
         run: _builtins.int = ...,
+        restart_queued: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_draining_since", b"_draining_since", "_preemption", b"_preemption", "_withdrawn_at", b"_withdrawn_at", "created_at", b"created_at", "draining_since", b"draining_since", "preemption", b"preemption", "status", b"status", "template", b"template", "withdrawn_at", b"withdrawn_at"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_draining_since", b"_draining_since", "_preemption", b"_preemption", "_withdrawn_at", b"_withdrawn_at", "created_at", b"created_at", "desired", b"desired", "draining_since", b"draining_since", "id", b"id", "leaving", b"leaving", "node", b"node", "node_id", b"node_id", "preemption", b"preemption", "revision", b"revision", "run", b"run", "service", b"service", "slot", b"slot", "status", b"status", "template", b"template", "version", b"version", "withdrawn_at", b"withdrawn_at"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_draining_since", b"_draining_since", "_preemption", b"_preemption", "_withdrawn_at", b"_withdrawn_at", "created_at", b"created_at", "desired", b"desired", "draining_since", b"draining_since", "id", b"id", "leaving", b"leaving", "node", b"node", "node_id", b"node_id", "preemption", b"preemption", "restart_queued", b"restart_queued", "revision", b"revision", "run", b"run", "service", b"service", "slot", b"slot", "status", b"status", "template", b"template", "version", b"version", "withdrawn_at", b"withdrawn_at"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__draining_since: _TypeAlias = _typing.Literal["draining_since"]  # noqa: Y015
     _WhichOneofArgType__draining_since: _TypeAlias = _typing.Literal["_draining_since", b"_draining_since"]  # noqa: Y015
@@ -8265,6 +8268,28 @@ class ReplaceTask(_message.Message):
 Global___ReplaceTask: _TypeAlias = ReplaceTask  # noqa: Y015
 
 @_typing.final
+class QueueRestart(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SERVICE_FIELD_NUMBER: _builtins.int
+    EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
+    service: _builtins.str
+    expected_version: _builtins.int
+    def __init__(
+        self,
+        *,
+        service: _builtins.str = ...,
+        expected_version: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["expected_version", b"expected_version", "service", b"service"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___QueueRestart: _TypeAlias = QueueRestart  # noqa: Y015
+
+@_typing.final
 class StartRollout(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -9419,6 +9444,7 @@ class Command(_message.Message):
     FINISH_KEY_ROTATION_FIELD_NUMBER: _builtins.int
     SET_HELD_PORTS_FIELD_NUMBER: _builtins.int
     REPLACE_TASK_FIELD_NUMBER: _builtins.int
+    QUEUE_RESTART_FIELD_NUMBER: _builtins.int
     START_ROLLOUT_FIELD_NUMBER: _builtins.int
     SET_ROLLOUT_FIELD_NUMBER: _builtins.int
     RECORD_ANALYSIS_FIELD_NUMBER: _builtins.int
@@ -9546,6 +9572,8 @@ class Command(_message.Message):
     def set_held_ports(self) -> Global___SetHeldPorts: ...
     @_builtins.property
     def replace_task(self) -> Global___ReplaceTask: ...
+    @_builtins.property
+    def queue_restart(self) -> Global___QueueRestart: ...
     @_builtins.property
     def start_rollout(self) -> Global___StartRollout: ...
     @_builtins.property
@@ -9719,6 +9747,7 @@ class Command(_message.Message):
         finish_key_rotation: Global___FinishKeyRotation | None = ...,
         set_held_ports: Global___SetHeldPorts | None = ...,
         replace_task: Global___ReplaceTask | None = ...,
+        queue_restart: Global___QueueRestart | None = ...,
         start_rollout: Global___StartRollout | None = ...,
         set_rollout: Global___SetRollout | None = ...,
         record_analysis: Global___RecordAnalysis | None = ...,
@@ -9791,11 +9820,11 @@ class Command(_message.Message):
         set_file_import: Global___SetFileImport | None = ...,
         transaction: Global___Transaction | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["accept_invitation", b"accept_invitation", "add_join_token", b"add_join_token", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "batch", b"batch", "begin_store_move", b"begin_store_move", "begin_volume_move", b"begin_volume_move", "cancel_volume_move", b"cancel_volume_move", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "expire_ranking", b"expire_ranking", "finish_custom_resource_deletion", b"finish_custom_resource_deletion", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_service", b"forget_service", "forget_volume", b"forget_volume", "forget_volume_leftover", b"forget_volume_leftover", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_admission_policy", b"put_admission_policy", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_custom_resource", b"put_custom_resource", "put_custom_resource_definition", b"put_custom_resource_definition", "put_image", b"put_image", "put_import", b"put_import", "put_invitation", b"put_invitation", "put_node_spec", b"put_node_spec", "put_peering_spec", b"put_peering_spec", "put_ranking", b"put_ranking", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "record_analysis", b"record_analysis", "redeem_invitation", b"redeem_invitation", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_admission_policy", b"remove_admission_policy", "remove_config", b"remove_config", "remove_custom_resource", b"remove_custom_resource", "remove_custom_resource_definition", b"remove_custom_resource_definition", "remove_image", b"remove_image", "remove_import", b"remove_import", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_peering", b"remove_peering", "remove_ranking", b"remove_ranking", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "scale_service", b"scale_service", "set_autoscale_problem", b"set_autoscale_problem", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_custom_resource_status", b"set_custom_resource_status", "set_dialer_credential", b"set_dialer_credential", "set_edge_problems", b"set_edge_problems", "set_export_numbers", b"set_export_numbers", "set_file_import", b"set_file_import", "set_held_ports", b"set_held_ports", "set_identity_ca", b"set_identity_ca", "set_image_copies", b"set_image_copies", "set_image_pruning", b"set_image_pruning", "set_links", b"set_links", "set_node_conditions", b"set_node_conditions", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_peering_catalog", b"set_peering_catalog", "set_peering_problem", b"set_peering_problem", "set_preemption", b"set_preemption", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "set_volume_move", b"set_volume_move", "set_webhook_problem", b"set_webhook_problem", "start_rollout", b"start_rollout", "start_run", b"start_run", "take_lease", b"take_lease", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["accept_invitation", b"accept_invitation", "add_join_token", b"add_join_token", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "batch", b"batch", "begin_store_move", b"begin_store_move", "begin_volume_move", b"begin_volume_move", "cancel_volume_move", b"cancel_volume_move", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "expire_ranking", b"expire_ranking", "finish_custom_resource_deletion", b"finish_custom_resource_deletion", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_service", b"forget_service", "forget_volume", b"forget_volume", "forget_volume_leftover", b"forget_volume_leftover", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_admission_policy", b"put_admission_policy", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_custom_resource", b"put_custom_resource", "put_custom_resource_definition", b"put_custom_resource_definition", "put_image", b"put_image", "put_import", b"put_import", "put_invitation", b"put_invitation", "put_node_spec", b"put_node_spec", "put_peering_spec", b"put_peering_spec", "put_ranking", b"put_ranking", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "queue_restart", b"queue_restart", "record_analysis", b"record_analysis", "redeem_invitation", b"redeem_invitation", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_admission_policy", b"remove_admission_policy", "remove_config", b"remove_config", "remove_custom_resource", b"remove_custom_resource", "remove_custom_resource_definition", b"remove_custom_resource_definition", "remove_image", b"remove_image", "remove_import", b"remove_import", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_peering", b"remove_peering", "remove_ranking", b"remove_ranking", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "scale_service", b"scale_service", "set_autoscale_problem", b"set_autoscale_problem", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_custom_resource_status", b"set_custom_resource_status", "set_dialer_credential", b"set_dialer_credential", "set_edge_problems", b"set_edge_problems", "set_export_numbers", b"set_export_numbers", "set_file_import", b"set_file_import", "set_held_ports", b"set_held_ports", "set_identity_ca", b"set_identity_ca", "set_image_copies", b"set_image_copies", "set_image_pruning", b"set_image_pruning", "set_links", b"set_links", "set_node_conditions", b"set_node_conditions", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_peering_catalog", b"set_peering_catalog", "set_peering_problem", b"set_peering_problem", "set_preemption", b"set_preemption", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "set_volume_move", b"set_volume_move", "set_webhook_problem", b"set_webhook_problem", "start_rollout", b"start_rollout", "start_run", b"start_run", "take_lease", b"take_lease", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["accept_invitation", b"accept_invitation", "add_join_token", b"add_join_token", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "batch", b"batch", "begin_store_move", b"begin_store_move", "begin_volume_move", b"begin_volume_move", "cancel_volume_move", b"cancel_volume_move", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "expire_ranking", b"expire_ranking", "finish_custom_resource_deletion", b"finish_custom_resource_deletion", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_service", b"forget_service", "forget_volume", b"forget_volume", "forget_volume_leftover", b"forget_volume_leftover", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_admission_policy", b"put_admission_policy", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_custom_resource", b"put_custom_resource", "put_custom_resource_definition", b"put_custom_resource_definition", "put_image", b"put_image", "put_import", b"put_import", "put_invitation", b"put_invitation", "put_node_spec", b"put_node_spec", "put_peering_spec", b"put_peering_spec", "put_ranking", b"put_ranking", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "record_analysis", b"record_analysis", "redeem_invitation", b"redeem_invitation", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_admission_policy", b"remove_admission_policy", "remove_config", b"remove_config", "remove_custom_resource", b"remove_custom_resource", "remove_custom_resource_definition", b"remove_custom_resource_definition", "remove_image", b"remove_image", "remove_import", b"remove_import", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_peering", b"remove_peering", "remove_ranking", b"remove_ranking", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "scale_service", b"scale_service", "set_autoscale_problem", b"set_autoscale_problem", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_custom_resource_status", b"set_custom_resource_status", "set_dialer_credential", b"set_dialer_credential", "set_edge_problems", b"set_edge_problems", "set_export_numbers", b"set_export_numbers", "set_file_import", b"set_file_import", "set_held_ports", b"set_held_ports", "set_identity_ca", b"set_identity_ca", "set_image_copies", b"set_image_copies", "set_image_pruning", b"set_image_pruning", "set_links", b"set_links", "set_node_conditions", b"set_node_conditions", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_peering_catalog", b"set_peering_catalog", "set_peering_problem", b"set_peering_problem", "set_preemption", b"set_preemption", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "set_volume_move", b"set_volume_move", "set_webhook_problem", b"set_webhook_problem", "start_rollout", b"start_rollout", "start_run", b"start_run", "take_lease", b"take_lease", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["accept_invitation", b"accept_invitation", "add_join_token", b"add_join_token", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "batch", b"batch", "begin_store_move", b"begin_store_move", "begin_volume_move", b"begin_volume_move", "cancel_volume_move", b"cancel_volume_move", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "expire_ranking", b"expire_ranking", "finish_custom_resource_deletion", b"finish_custom_resource_deletion", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_service", b"forget_service", "forget_volume", b"forget_volume", "forget_volume_leftover", b"forget_volume_leftover", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_admission_policy", b"put_admission_policy", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_custom_resource", b"put_custom_resource", "put_custom_resource_definition", b"put_custom_resource_definition", "put_image", b"put_image", "put_import", b"put_import", "put_invitation", b"put_invitation", "put_node_spec", b"put_node_spec", "put_peering_spec", b"put_peering_spec", "put_ranking", b"put_ranking", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "queue_restart", b"queue_restart", "record_analysis", b"record_analysis", "redeem_invitation", b"redeem_invitation", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_admission_policy", b"remove_admission_policy", "remove_config", b"remove_config", "remove_custom_resource", b"remove_custom_resource", "remove_custom_resource_definition", b"remove_custom_resource_definition", "remove_image", b"remove_image", "remove_import", b"remove_import", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_peering", b"remove_peering", "remove_ranking", b"remove_ranking", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "scale_service", b"scale_service", "set_autoscale_problem", b"set_autoscale_problem", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_custom_resource_status", b"set_custom_resource_status", "set_dialer_credential", b"set_dialer_credential", "set_edge_problems", b"set_edge_problems", "set_export_numbers", b"set_export_numbers", "set_file_import", b"set_file_import", "set_held_ports", b"set_held_ports", "set_identity_ca", b"set_identity_ca", "set_image_copies", b"set_image_copies", "set_image_pruning", b"set_image_pruning", "set_links", b"set_links", "set_node_conditions", b"set_node_conditions", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_peering_catalog", b"set_peering_catalog", "set_peering_problem", b"set_peering_problem", "set_preemption", b"set_preemption", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "set_volume_move", b"set_volume_move", "set_webhook_problem", b"set_webhook_problem", "start_rollout", b"start_rollout", "start_run", b"start_run", "take_lease", b"take_lease", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    _WhichOneofReturnType_command: _TypeAlias = _typing.Literal["create_cluster", "put_cluster_spec", "put_service", "remove_service", "forget_service", "add_node", "put_node_spec", "set_node_description", "set_node_status", "set_node_public_key", "remove_node", "create_task", "assign_task", "set_task_desired", "set_task_status", "remove_task", "add_join_token", "remove_join_token", "batch", "withdraw_task", "set_service_vip", "set_node_seen_address", "request_key_rotation", "offer_node_key", "allow_key_switch", "finish_key_rotation", "set_held_ports", "replace_task", "start_rollout", "set_rollout", "record_analysis", "set_secret_keys", "put_secret", "remove_secret", "put_config", "remove_config", "add_secret_key", "reseal_secrets", "put_volume", "remove_volume", "forget_volume", "release_volume", "begin_volume_move", "set_volume_move", "cancel_volume_move", "forget_volume_leftover", "lock_secret_keys", "set_image_pruning", "put_access", "remove_access", "set_ca", "set_identity_ca", "set_preemption", "start_run", "set_calendar", "add_run_tasks", "end_run", "take_lease", "renew_lease", "release_lease", "put_route", "remove_route", "put_import", "remove_import", "put_custom_resource_definition", "remove_custom_resource_definition", "put_custom_resource", "remove_custom_resource", "set_custom_resource_status", "finish_custom_resource_deletion", "put_ranking", "expire_ranking", "remove_ranking", "put_admission_policy", "remove_admission_policy", "set_webhook_problem", "put_certificate", "forget_certificate", "rename_node", "set_edge_problems", "set_node_conditions", "begin_store_move", "scale_service", "set_autoscale_problem", "put_image", "remove_image", "set_image_copies", "set_links", "set_export_numbers", "set_peering_catalog", "set_peering_problem", "set_dialer_credential", "accept_invitation", "put_invitation", "put_peering_spec", "redeem_invitation", "remove_peering", "set_file_import", "transaction"]  # noqa: Y015
+    _WhichOneofReturnType_command: _TypeAlias = _typing.Literal["create_cluster", "put_cluster_spec", "put_service", "remove_service", "forget_service", "add_node", "put_node_spec", "set_node_description", "set_node_status", "set_node_public_key", "remove_node", "create_task", "assign_task", "set_task_desired", "set_task_status", "remove_task", "add_join_token", "remove_join_token", "batch", "withdraw_task", "set_service_vip", "set_node_seen_address", "request_key_rotation", "offer_node_key", "allow_key_switch", "finish_key_rotation", "set_held_ports", "replace_task", "queue_restart", "start_rollout", "set_rollout", "record_analysis", "set_secret_keys", "put_secret", "remove_secret", "put_config", "remove_config", "add_secret_key", "reseal_secrets", "put_volume", "remove_volume", "forget_volume", "release_volume", "begin_volume_move", "set_volume_move", "cancel_volume_move", "forget_volume_leftover", "lock_secret_keys", "set_image_pruning", "put_access", "remove_access", "set_ca", "set_identity_ca", "set_preemption", "start_run", "set_calendar", "add_run_tasks", "end_run", "take_lease", "renew_lease", "release_lease", "put_route", "remove_route", "put_import", "remove_import", "put_custom_resource_definition", "remove_custom_resource_definition", "put_custom_resource", "remove_custom_resource", "set_custom_resource_status", "finish_custom_resource_deletion", "put_ranking", "expire_ranking", "remove_ranking", "put_admission_policy", "remove_admission_policy", "set_webhook_problem", "put_certificate", "forget_certificate", "rename_node", "set_edge_problems", "set_node_conditions", "begin_store_move", "scale_service", "set_autoscale_problem", "put_image", "remove_image", "set_image_copies", "set_links", "set_export_numbers", "set_peering_catalog", "set_peering_problem", "set_dialer_credential", "accept_invitation", "put_invitation", "put_peering_spec", "redeem_invitation", "remove_peering", "set_file_import", "transaction"]  # noqa: Y015
     _WhichOneofArgType_command: _TypeAlias = _typing.Literal["command", b"command"]  # noqa: Y015
     def WhichOneof(self, oneof_group: _WhichOneofArgType_command) -> _WhichOneofReturnType_command | None: ...
 
@@ -12801,21 +12830,25 @@ class RunActed(_message.Message):
     CHANGED_FIELD_NUMBER: _builtins.int
     VIEW_FIELD_NUMBER: _builtins.int
     WARNINGS_FIELD_NUMBER: _builtins.int
+    PLAN_FIELD_NUMBER: _builtins.int
     changed: _builtins.bool
     @_builtins.property
     def view(self) -> Global___RunView: ...
     @_builtins.property
     def warnings(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def plan(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
         changed: _builtins.bool = ...,
         view: Global___RunView | None = ...,
         warnings: _abc.Iterable[_builtins.str] | None = ...,
+        plan: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["view", b"view"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["changed", b"changed", "view", b"view", "warnings", b"warnings"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["changed", b"changed", "plan", b"plan", "view", b"view", "warnings", b"warnings"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -12829,6 +12862,7 @@ class RolloutActed(_message.Message):
     VIEW_FIELD_NUMBER: _builtins.int
     PLAN_FIELD_NUMBER: _builtins.int
     WARNINGS_FIELD_NUMBER: _builtins.int
+    CHANGES_FIELD_NUMBER: _builtins.int
     changed: _builtins.bool
     @_builtins.property
     def view(self) -> Global___RolloutView: ...
@@ -12836,6 +12870,8 @@ class RolloutActed(_message.Message):
     def plan(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
     def warnings(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def changes(self) -> _containers.RepeatedCompositeFieldContainer[Global___Change]: ...
     def __init__(
         self,
         *,
@@ -12843,10 +12879,11 @@ class RolloutActed(_message.Message):
         view: Global___RolloutView | None = ...,
         plan: _abc.Iterable[_builtins.str] | None = ...,
         warnings: _abc.Iterable[_builtins.str] | None = ...,
+        changes: _abc.Iterable[Global___Change] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["view", b"view"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["changed", b"changed", "plan", b"plan", "view", b"view", "warnings", b"warnings"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["changed", b"changed", "changes", b"changes", "plan", b"plan", "view", b"view", "warnings", b"warnings"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -14894,6 +14931,7 @@ class RolloutActRequest(_message.Message):
     FULL_FIELD_NUMBER: _builtins.int
     REVISION_FIELD_NUMBER: _builtins.int
     REASON_FIELD_NUMBER: _builtins.int
+    EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
     service: _builtins.str
     rollout: _builtins.str
     dry_run: _builtins.bool
@@ -14901,6 +14939,8 @@ class RolloutActRequest(_message.Message):
     full: _builtins.bool
     revision: _builtins.int
     reason: _builtins.str
+    expected_version: _builtins.int
+    """The version of the service."""
     def __init__(
         self,
         *,
@@ -14911,10 +14951,11 @@ class RolloutActRequest(_message.Message):
         full: _builtins.bool = ...,
         revision: _builtins.int = ...,
         reason: _builtins.str = ...,
+        expected_version: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "full", b"full", "reason", b"reason", "revision", b"revision", "rollout", b"rollout", "service", b"service", "step", b"step"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "expected_version", b"expected_version", "full", b"full", "reason", b"reason", "revision", b"revision", "rollout", b"rollout", "service", b"service", "step", b"step"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -14951,10 +14992,12 @@ class RunJobRequest(_message.Message):
     ARGS_FIELD_NUMBER: _builtins.int
     DRY_RUN_FIELD_NUMBER: _builtins.int
     KEY_FIELD_NUMBER: _builtins.int
+    EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
     service: _builtins.str
     dry_run: _builtins.bool
     key: _builtins.str
     """No run starts while one with this key is retained."""
+    expected_version: _builtins.int
     @_builtins.property
     def env(self) -> _containers.ScalarMap[_builtins.str, _builtins.str]:
         """Added to the service's environment."""
@@ -14971,10 +15014,11 @@ class RunJobRequest(_message.Message):
         args: _abc.Iterable[_builtins.str] | None = ...,
         dry_run: _builtins.bool = ...,
         key: _builtins.str = ...,
+        expected_version: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["args", b"args", "dry_run", b"dry_run", "env", b"env", "key", b"key", "service", b"service"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["args", b"args", "dry_run", b"dry_run", "env", b"env", "expected_version", b"expected_version", "key", b"key", "service", b"service"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -17157,6 +17201,7 @@ class ApplyNodeResponse(_message.Message):
     CHANGES_FIELD_NUMBER: _builtins.int
     PINNED_FIELD_NUMBER: _builtins.int
     MOVING_VOLUMES_FIELD_NUMBER: _builtins.int
+    PLAN_FIELD_NUMBER: _builtins.int
     changed: _builtins.bool
     @_builtins.property
     def before(self) -> Global___NodeSpec: ...
@@ -17172,6 +17217,10 @@ class ApplyNodeResponse(_message.Message):
     def moving_volumes(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """For a drained node: the volumes that the drain has yet to move."""
 
+    @_builtins.property
+    def plan(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """For a dry run that changes the availability: the tasks that start, stop or move."""
+
     def __init__(
         self,
         *,
@@ -17181,10 +17230,11 @@ class ApplyNodeResponse(_message.Message):
         changes: _abc.Iterable[Global___Change] | None = ...,
         pinned: _abc.Iterable[Global___PinnedService] | None = ...,
         moving_volumes: _abc.Iterable[_builtins.str] | None = ...,
+        plan: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["after", b"after", "before", b"before"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["after", b"after", "before", b"before", "changed", b"changed", "changes", b"changes", "moving_volumes", b"moving_volumes", "pinned", b"pinned"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["after", b"after", "before", b"before", "changed", b"changed", "changes", b"changes", "moving_volumes", b"moving_volumes", "pinned", b"pinned", "plan", b"plan"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -19307,21 +19357,77 @@ class StopTaskResponse(_message.Message):
 
     CHANGED_FIELD_NUMBER: _builtins.int
     TASK_ID_FIELD_NUMBER: _builtins.int
+    PLAN_FIELD_NUMBER: _builtins.int
     changed: _builtins.bool
     task_id: _builtins.str
+    @_builtins.property
+    def plan(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """Only in a dry run."""
+
     def __init__(
         self,
         *,
         changed: _builtins.bool = ...,
         task_id: _builtins.str = ...,
+        plan: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["changed", b"changed", "task_id", b"task_id"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["changed", b"changed", "plan", b"plan", "task_id", b"task_id"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___StopTaskResponse: _TypeAlias = StopTaskResponse  # noqa: Y015
+
+@_typing.final
+class RestartServiceRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SERVICE_FIELD_NUMBER: _builtins.int
+    EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
+    DRY_RUN_FIELD_NUMBER: _builtins.int
+    service: _builtins.str
+    expected_version: _builtins.int
+    dry_run: _builtins.bool
+    def __init__(
+        self,
+        *,
+        service: _builtins.str = ...,
+        expected_version: _builtins.int = ...,
+        dry_run: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "expected_version", b"expected_version", "service", b"service"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___RestartServiceRequest: _TypeAlias = RestartServiceRequest  # noqa: Y015
+
+@_typing.final
+class ServiceRestarted(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    CHANGED_FIELD_NUMBER: _builtins.int
+    PLAN_FIELD_NUMBER: _builtins.int
+    changed: _builtins.bool
+    @_builtins.property
+    def plan(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """Only in a dry run."""
+
+    def __init__(
+        self,
+        *,
+        changed: _builtins.bool = ...,
+        plan: _abc.Iterable[_builtins.str] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["changed", b"changed", "plan", b"plan"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ServiceRestarted: _TypeAlias = ServiceRestarted  # noqa: Y015
 
 @_typing.final
 class ExecRequest(_message.Message):

@@ -104,6 +104,11 @@ class ControlStub:
                 request_serializer=warren_dot_api_dot_warren__pb2.RolloutActRequest.SerializeToString,
                 response_deserializer=warren_dot_api_dot_warren__pb2.RolloutActed.FromString,
                 _registered_method=True)
+        self.RestartService = channel.unary_unary(
+                '/warren.v1.Control/RestartService',
+                request_serializer=warren_dot_api_dot_warren__pb2.RestartServiceRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.ServiceRestarted.FromString,
+                _registered_method=True)
         self.RunJob = channel.unary_unary(
                 '/warren.v1.Control/RunJob',
                 request_serializer=warren_dot_api_dot_warren__pb2.RunJobRequest.SerializeToString,
@@ -751,6 +756,12 @@ class ControlServicer:
         raise NotImplementedError('Method not implemented!')
 
     def RollBackService(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def RestartService(self, request, context):
         """Missing associated documentation comment in .proto file."""
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -1515,6 +1526,11 @@ def add_ControlServicer_to_server(servicer, server):
                     servicer.RollBackService,
                     request_deserializer=warren_dot_api_dot_warren__pb2.RolloutActRequest.FromString,
                     response_serializer=warren_dot_api_dot_warren__pb2.RolloutActed.SerializeToString,
+            ),
+            'RestartService': grpc.unary_unary_rpc_method_handler(
+                    servicer.RestartService,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.RestartServiceRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.ServiceRestarted.SerializeToString,
             ),
             'RunJob': grpc.unary_unary_rpc_method_handler(
                     servicer.RunJob,
@@ -2455,6 +2471,33 @@ class Control:
             '/warren.v1.Control/RollBackService',
             warren_dot_api_dot_warren__pb2.RolloutActRequest.SerializeToString,
             warren_dot_api_dot_warren__pb2.RolloutActed.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def RestartService(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/RestartService',
+            warren_dot_api_dot_warren__pb2.RestartServiceRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.ServiceRestarted.FromString,
             options,
             channel_credentials,
             insecure,

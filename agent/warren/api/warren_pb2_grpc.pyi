@@ -52,6 +52,7 @@ class ControlStub:
     ResumeRollout: _grpc.UnaryUnaryMultiCallable[_warren_pb2.RolloutActRequest, _warren_pb2.RolloutActed]
     AbortRollout: _grpc.UnaryUnaryMultiCallable[_warren_pb2.RolloutActRequest, _warren_pb2.RolloutActed]
     RollBackService: _grpc.UnaryUnaryMultiCallable[_warren_pb2.RolloutActRequest, _warren_pb2.RolloutActed]
+    RestartService: _grpc.UnaryUnaryMultiCallable[_warren_pb2.RestartServiceRequest, _warren_pb2.ServiceRestarted]
     RunJob: _grpc.UnaryUnaryMultiCallable[_warren_pb2.RunJobRequest, _warren_pb2.RunActed]
     CancelRun: _grpc.UnaryUnaryMultiCallable[_warren_pb2.CancelRunRequest, _warren_pb2.RunActed]
     GetRun: _grpc.UnaryUnaryMultiCallable[_warren_pb2.GetRunRequest, _warren_pb2.RunView]
@@ -204,6 +205,7 @@ class ControlAsyncStub(ControlStub):
     ResumeRollout: _aio.UnaryUnaryMultiCallable[_warren_pb2.RolloutActRequest, _warren_pb2.RolloutActed]  # type: ignore[assignment]
     AbortRollout: _aio.UnaryUnaryMultiCallable[_warren_pb2.RolloutActRequest, _warren_pb2.RolloutActed]  # type: ignore[assignment]
     RollBackService: _aio.UnaryUnaryMultiCallable[_warren_pb2.RolloutActRequest, _warren_pb2.RolloutActed]  # type: ignore[assignment]
+    RestartService: _aio.UnaryUnaryMultiCallable[_warren_pb2.RestartServiceRequest, _warren_pb2.ServiceRestarted]  # type: ignore[assignment]
     RunJob: _aio.UnaryUnaryMultiCallable[_warren_pb2.RunJobRequest, _warren_pb2.RunActed]  # type: ignore[assignment]
     CancelRun: _aio.UnaryUnaryMultiCallable[_warren_pb2.CancelRunRequest, _warren_pb2.RunActed]  # type: ignore[assignment]
     GetRun: _aio.UnaryUnaryMultiCallable[_warren_pb2.GetRunRequest, _warren_pb2.RunView]  # type: ignore[assignment]
@@ -437,6 +439,13 @@ class ControlServicer(metaclass=_abc_1.ABCMeta):
         request: _warren_pb2.RolloutActRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_warren_pb2.RolloutActed, _abc.Awaitable[_warren_pb2.RolloutActed]]: ...
+
+    @_abc_1.abstractmethod
+    def RestartService(
+        self,
+        request: _warren_pb2.RestartServiceRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.ServiceRestarted, _abc.Awaitable[_warren_pb2.ServiceRestarted]]: ...
 
     @_abc_1.abstractmethod
     def RunJob(

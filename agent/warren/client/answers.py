@@ -41,6 +41,8 @@ class NodeApplied:
     pinned: tuple[PinnedService, ...] = ()
     moving_volumes: tuple[str, ...] = ()
     """The volumes that the node's drain has yet to move."""
+    plan: tuple[str, ...] = ()
+    """The tasks that start, stop or move, for a dry run that changes the availability."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -148,3 +150,14 @@ class StoppedTask:
 
     task_id: str
     changed: bool
+    plan: tuple[str, ...] = ()
+    """The tasks that start and stop, for a dry run."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ServiceRestarted:
+    """The result of requesting a restart. `changed` is False if the service has no tasks."""
+
+    changed: bool
+    plan: tuple[str, ...] = ()
+    """The replacements in their order, for a dry run."""

@@ -29,7 +29,7 @@ def remaining_tasks(state: ClusterState, node: Node) -> tuple[Departure, ...]:
         if not task.status.state.terminal:
             by_service.setdefault(task.service, []).append(task)
     services = (
-        Departure(service=name, tasks=len(tasks), reason=_reason(state, tasks))
+        Departure(service=name, tasks=len(tasks), reason=reason(state, tasks))
         for name, tasks in sorted(by_service.items())
     )
     volumes = (
@@ -67,7 +67,7 @@ def _is_kept_by_min_healthy(service: Service) -> bool:
     return bool(least) and amounts.to_slots(least, service.spec.replicas) >= service.spec.replicas
 
 
-def _reason(state: ClusterState, tasks: Sequence[Task]) -> str:
+def reason(state: ClusterState, tasks: Sequence[Task]) -> str:
     """Returns what the first task that is not stopping yet waits for, or how many are stopping."""
     wanted = [task for task in tasks if task.wanted]
     if not wanted:

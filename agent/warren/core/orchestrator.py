@@ -35,7 +35,7 @@ from collections.abc import Callable, Collection, Container, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 
-from warren.core import index, slot_order, slot_volumes
+from warren.core import index, restarts, slot_order, slot_volumes
 from warren.core.decisions import Decision, earliest, merge_decisions
 from warren.core.index import TasksByService
 from warren.core.placement import eligibility, pinning, slots
@@ -124,7 +124,10 @@ def decide_slots(
         if len(reconciler.commands) >= limit:
             break
         reconciler.reconcile(slot, desired)
-    return Decision(commands=tuple(reconciler.commands), wake_at=earliest(reconciler.wake_ups))
+    decision = Decision(commands=tuple(reconciler.commands), wake_at=earliest(reconciler.wake_ups))
+    if decision.commands:
+        return decision
+    return merge_decisions((decision, restarts.decide(service, all_slots, now, unreported)))
 
 
 def obsolete_tasks(state: ClusterState, service: Service) -> frozenset[str]:

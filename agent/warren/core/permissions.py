@@ -34,6 +34,7 @@ DEPLOYER_KINDS = frozenset(
 """The kinds of declared objects that a deployer may change."""
 _NAMED_OBJECTS: Mapping[type, tuple[ObjectKind, str]] = {
     c.RemoveService: (ObjectKind.SERVICE, "name"),
+    c.QueueRestart: (ObjectKind.SERVICE, "service"),
     c.RemoveRoute: (ObjectKind.ROUTE, "name"),
     c.RemoveImport: (ObjectKind.IMPORT, "name"),
     c.RemoveSecret: (ObjectKind.SECRET, "name"),

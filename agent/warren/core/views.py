@@ -117,6 +117,7 @@ def service_status(
     complete = slots.completed_tasks(service, others, within)
     settled = not service.removing and not vips.explain_none(state, service)
     settled = settled and service.live_rollout is None
+    settled = settled and not any(task.restart_queued for task in up_to_date)
     converged = len(up_to_date) == live == desired - len(complete) and settled and not behind
     return ServiceStatus(
         desired=desired,
@@ -292,6 +293,8 @@ def _reason(
     obstacle = vips.explain_none(state, service) or _first_blocker(state, service, tasks, within)
     if not obstacle and service.live_rollout is not None:
         obstacle = f"rollout {service.live_rollout.id} has not finished yet"
+    if not obstacle and (queued := sum(task.restart_queued and task.wanted for task in live)):
+        obstacle = f"the restart has {names.count(queued, 'task')} left"
     if not obstacle and behind:
         late = ", ".join(node.spec.name for node in behind) if len(behind) < 4 else ""
         obstacle = (

@@ -260,7 +260,7 @@ def _is_steady(state: ClusterState, service: Service, tasks: Iterable[Task]) -> 
     revision, leaving = service.revision, eligibility.leaving_nodes(state)
     return len({task.slot for task in live}) == len(live) and all(
         task.wanted
-        and not task.leaving
+        and not (task.leaving or task.restart_queued)
         and task.revision == revision
         and task.node_id not in leaving
         for task in live

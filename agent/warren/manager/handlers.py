@@ -41,6 +41,7 @@ from warren.manager.api.peerings import PeeringsApi
 from warren.manager.api.pushed_images import PushedImagesApi
 from warren.manager.api.rankings import RankingsApi
 from warren.manager.api.rebalancing import RebalancingApi
+from warren.manager.api.restarts import RestartsApi
 from warren.manager.api.rollouts import RolloutsApi
 from warren.manager.api.route_certificates import RouteCertificatesApi
 from warren.manager.api.routes import RoutesApi
@@ -144,6 +145,7 @@ def api_handlers(
         PushedImagesApi(context, sessions, image_keeper or ImageKeeper(context, sessions)),
         RankingsApi(context),
         RebalancingApi(context),
+        RestartsApi(context),
         RolloutsApi(context, prepuller),
         RouteCertificatesApi(context),
         SecretKeysApi(context),

@@ -130,6 +130,8 @@ class Task:
     """
     leaving: bool = False
     """True if a user requested a replacement for the task."""
+    restart_queued: bool = False
+    """True if a restart of the service replaces the task when its turn comes."""
     node: str = ""
     """The name of the only node that a global service's task may run on. It is set at creation."""
     preemption: Preemption | None = None

@@ -173,15 +173,26 @@ class RolloutPlan:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class Change:
+    """A human-readable difference between two specs. Secrets appear as `(hidden)`."""
+
+    path: str
+    before: str
+    after: str
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class RolloutActed:
     """The result of promote, pause, resume, abort or rollback, or of a dry run."""
 
     changed: bool
     view: RolloutView
     plan: tuple[str, ...] = ()
-    """The plan, for a rollback to an earlier revision."""
+    """The plan, for a rollback to an earlier revision and for every dry run."""
     warnings: tuple[str, ...] = ()
     """The problems that a rollback leaves behind, such as a caller that is locked out."""
+    changes: tuple[Change, ...] = ()
+    """The changes to the service's spec, for an abort or a rollback."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -228,6 +239,8 @@ class RunActed:
     view: RunView
     warnings: tuple[str, ...] = ()
     """The warnings of admission policies about the run's `env` and `args`."""
+    plan: tuple[str, ...] = ()
+    """The tasks that start and stop, for a dry run."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -439,15 +452,6 @@ class MeshView:
     """True if the cluster is too large to probe all links, so `links` is a sample."""
     skipped: tuple[str, ...] = ()
     """The nodes that probed no peers, because their agents are too old to probe a sample."""
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Change:
-    """A human-readable difference between two specs. Secrets appear as `(hidden)`."""
-
-    path: str
-    before: str
-    after: str
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -43,6 +43,7 @@ _ACTIONS: Mapping[type, tuple[str, str, str]] = {
     c.CreateTask: ("created", "task", "task.id"),
     c.AssignTask: ("assigned", "task", "task_id"),
     c.ReplaceTask: ("replaced", "task", "task_id"),
+    c.QueueRestart: ("restarted", "service", "service"),
     c.SetTaskDesired: ("stopped", "task", "task_id"),
     c.AddJoinToken: ("created", "join-token", "token.id"),
     c.RemoveJoinToken: ("removed", "join-token", "token_id"),

@@ -167,6 +167,7 @@ FIELDS_SINCE: Mapping[tuple[type, str], int] = {
     (ServiceSpec, "open_ports"): 5,
     (NodeSpec, "edge"): 5,
     (Task, "run"): 5,
+    (Task, "restart_queued"): 6,
     (ClusterSpec, "default_access"): 5,
     (ClusterSpec, "acme"): 5,
     (ClusterSpec, "trusted_proxies"): 5,

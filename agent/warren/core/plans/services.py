@@ -54,6 +54,7 @@ from warren.state.commands import PutService, RemoveService, StartRollout
 
 Template = TypeVar("Template", bound=TaskTemplate)
 PLAN_LINES_MAX = 200
+TRUNCATED = "and so on"
 PENDING_TASKS_MAX = 100
 """The number of pending tasks up to which a plan also places those of other services. With more,
 each call during a large deployment would repeat the scheduler's work on the entire backlog.
@@ -216,7 +217,7 @@ def plan(
     before = state.services.get(change.spec.name)
     volumes = slot_volumes.plan_lines(state, before.spec if before else None, change.spec)
     if isinstance(change, PutService):
-        return (*volumes, *_lines(after, change.spec.name, now, new_id)), None
+        return (*volumes, *simulate(after, change.spec.name, now, new_id)[0]), None
     rollout_plan = rollout_plans.plan_rollout(after, change.spec.name, now)
     return (*volumes, *rollout_plans.lines(rollout_plan)), rollout_plan
 
@@ -242,27 +243,31 @@ def removal_plan(
     if service.spec.is_job:
         return tuple(f"run {run.number}  stop" for run in service.live_runs)
     volumes = slot_volumes.plan_lines(state, service.spec, None)
-    return (*volumes, *_lines(apply(state, remove)[0], name, now, new_id))
+    return (*volumes, *simulate(apply(state, remove)[0], name, now, new_id)[0])
 
 
-def _lines(
-    state: ClusterState, name: str, now: datetime, new_id: Callable[[], str]
-) -> tuple[str, ...]:
-    """Returns one line per changed slot for each round of the simulation."""
+def simulate(
+    state: ClusterState,
+    name: str,
+    now: datetime,
+    new_id: Callable[[], str],
+    lines_max: int = PLAN_LINES_MAX,
+) -> tuple[tuple[str, ...], ClusterState]:
+    """Returns one line per changed slot for each round of a simulation, and its last state."""
     lines: list[str] = []
     has_backlog = len(loads.for_state(state).pending) > PENDING_TASKS_MAX
     simulation = Simulation(state, name, now, new_id, ignore_other_services=has_backlog)
     simulation.start_all()
-    while len(lines) < PLAN_LINES_MAX:
+    while len(lines) < lines_max:
         found = simulation.step()
         if found is None:
-            return tuple(lines)
+            return tuple(lines), simulation.state
         by_slot = {task.slot: (task, move) for task, move in _moves(simulation.state, found)}
         mode = simulation.service.spec.mode
         for _, (task, move) in sorted(by_slot.items()):
             lines.append(f"{names.slot(task)}  {rollout_plans.describe_move(move, mode)}")
         simulation.start_all()
-    return (*lines[:PLAN_LINES_MAX], "and so on")
+    return (*lines[:lines_max], TRUNCATED), simulation.state
 
 
 def _moves(state: ClusterState, found: SimulationRound) -> Iterator[tuple[Task, PlanMove]]:

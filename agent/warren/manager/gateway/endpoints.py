@@ -141,6 +141,7 @@ ENDPOINTS: tuple[RestEndpoint, ...] = (
     _post("/services/{service}/resume", "ResumeRollout"),
     _post("/services/{service}/abort", "AbortRollout"),
     _post("/services/{service}/rollback", "RollBackService"),
+    _post("/services/{service}/restart", "RestartService"),
     _post("/services/{service}/run", "RunJob"),
     _get("/services/{service}/runs", "ListRuns"),
     _get("/services/{service}/runs/{run}", "GetRun"),

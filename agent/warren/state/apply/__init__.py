@@ -142,6 +142,8 @@ def _apply(state: ClusterState, command: c.Command) -> ClusterState:  # noqa: C9
             draft = maps.Draft(state.tasks)
             tasks.change(state, draft, command)
             return replace(state, tasks=draft.mapping())
+        case c.QueueRestart():
+            return tasks.queue_restart(state, command)
         case c.SetServiceVip():
             return services.set_vip(state, command)
         case c.AddJoinToken():

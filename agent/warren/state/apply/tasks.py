@@ -1,4 +1,4 @@
-"""Applies the commands that change a single task."""
+"""Applies the commands that change tasks."""
 
 from typing import assert_never
 
@@ -44,6 +44,30 @@ def change(state: ClusterState, tasks: maps.Draft[Task], command: c.TaskCommand)
             assert_never(command)
 
 
+def queue_restart(state: ClusterState, command: c.QueueRestart) -> ClusterState:
+    """Returns the state in which all tasks of the service are due to be replaced."""
+    service = existing(state.services, command.service, "service")
+    if command.expected_version not in (0, service.version):
+        raise Rejection(
+            "Conflict",
+            f"service {command.service} was modified: its version is {service.version}, "
+            f"expected {command.expected_version}",
+        )
+    changed = {
+        task.id: replace(task, restart_queued=True, version=state.index)
+        if task.wanted
+        else replace(task, desired=DesiredState.STOPPED, version=state.index)
+        for task in filter(is_restartable, state.tasks_of(command.service))
+    }
+    return replace(state, tasks=maps.updated(state.tasks, changed))
+
+
+def is_restartable(task: Task) -> bool:
+    """Returns whether the task is desired to run, or has failed permanently."""
+    has_failed = task.desired is DesiredState.RUNNING and task.status.state is TaskState.FAILED
+    return task.wanted or has_failed
+
+
 def _create_task(state: ClusterState, tasks: maps.Draft[Task], command: c.CreateTask) -> None:
     task = command.task
     if tasks.get(task.id) is not None:
@@ -66,7 +90,11 @@ def _assign_task(state: ClusterState, tasks: maps.Draft[Task], command: c.Assign
     if node.status.state is NodeState.DOWN:
         raise Rejection("Conflict", f"node {node.spec.name} is down")
     status = replace(task.status, state=TaskState.ASSIGNED, since=command.now, message="")
-    tasks.put(task.id, replace(task, node_id=node.id, status=status, version=state.index))
+    # A task that starts after a restart was requested does not need one.
+    placed = replace(
+        task, node_id=node.id, status=status, restart_queued=False, version=state.index
+    )
+    tasks.put(task.id, placed)
 
 
 def _set_task_desired(

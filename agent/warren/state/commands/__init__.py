@@ -101,6 +101,7 @@ from warren.state.commands.services import RemoveService as RemoveService
 from warren.state.commands.services import SetServiceVip as SetServiceVip
 from warren.state.commands.tasks import AssignTask as AssignTask
 from warren.state.commands.tasks import CreateTask as CreateTask
+from warren.state.commands.tasks import QueueRestart as QueueRestart
 from warren.state.commands.tasks import RemoveTask as RemoveTask
 from warren.state.commands.tasks import ReplaceTask as ReplaceTask
 from warren.state.commands.tasks import SetPreemption as SetPreemption
@@ -273,5 +274,6 @@ Command = (
     | PutRanking
     | ExpireRanking
     | RemoveRanking
+    | QueueRestart
     | Transaction
 )

@@ -1,4 +1,4 @@
-"""Defines the commands that change a single task."""
+"""Defines the commands that change tasks."""
 
 from dataclasses import dataclass
 from datetime import datetime
@@ -62,6 +62,18 @@ class ReplaceTask:
     """Marks a task to be replaced by a new one and then stopped. Proposed by the API."""
 
     task_id: str
+
+
+@since(6)
+@dataclass(frozen=True, slots=True, kw_only=True)
+class QueueRestart:
+    """Queues a service's tasks for replacement, and frees the slots of those that failed
+    permanently. Proposed by the API.
+    """
+
+    service: str
+    expected_version: int
+    """The version that the service must have, or 0 for any."""
 
 
 @since(5)

@@ -1,0 +1,116 @@
+"""Predicts what happens to tasks after a restart, a stopped task, a run or a change of a node.
+
+Each function takes a copy of the state to which the action has been applied, and runs the real
+controllers on it. A plan has at least one line, so that a client can tell it from the empty plan of
+an older leader.
+"""
+
+from collections.abc import Callable, Iterator
+from datetime import datetime
+
+from warren.core import drain_status, names
+from warren.core.jobs import runs
+from warren.core.placement import eligibility, loads, scheduler
+from warren.core.plans import services
+from warren.core.plans.services import PLAN_LINES_MAX, TRUNCATED
+from warren.model.nodes import Node
+from warren.model.tasks import Task
+from warren.state.apply import apply
+from warren.state.cluster import ClusterState
+from warren.state.commands import AssignTask, Batch
+
+NewId = Callable[[], str]
+
+NO_CHANGE = "no task starts or stops now"
+RESTART_LINES_MAX = 25
+"""The length of a restart's plan. Each line costs several rounds over all slots."""
+
+
+def of_restart(state: ClusterState, name: str, now: datetime, new_id: NewId) -> tuple[str, ...]:
+    """Returns the replacements in their order, and says if the restart would not finish."""
+    if (rollout := state.services[name].live_rollout) is not None:
+        return (f"waits for rollout {rollout.id}, and then replaces the tasks that it has left",)
+    lines, after = services.simulate(state, name, now, new_id, RESTART_LINES_MAX)
+    left = [t for t in after.tasks_of(name) if t.restart_queued and t.wanted and t.node_id]
+    if left and TRUNCATED not in lines:
+        held = names.count(len(left), "task")
+        lines += (f"blocked  {held} cannot be replaced yet: the restart waits for a ready task",)
+    return lines or (NO_CHANGE,)
+
+
+def of_service(state: ClusterState, name: str, now: datetime, new_id: NewId) -> tuple[str, ...]:
+    """Returns the tasks of one service or job that start and stop."""
+    return _settle(state, name, now, new_id)[0] or (NO_CHANGE,)
+
+
+def of_node(state: ClusterState, node_id: str, now: datetime, new_id: NewId) -> tuple[str, ...]:
+    """Returns the tasks that start, stop or move because of the node's availability."""
+    node = state.nodes[node_id]
+    is_leaving = eligibility.is_leaving(node)
+    lines, after = ((), state) if is_leaving else _place_pending(state, node, now)
+    here = {task.service for task in state.tasks_on(node_id) if task.wanted}
+    everywhere = {name for name, each in state.services.items() if each.spec.is_global}
+    ranks = scheduler.service_ranks(state, here if is_leaving else everywhere)
+    # The tasks of global services are the last to leave a node.
+    for name in sorted(ranks, key=lambda each: (each in everywhere, ranks[each])):
+        if len(lines) > PLAN_LINES_MAX:
+            return (*lines[:PLAN_LINES_MAX], TRUNCATED)
+        found, after = _settle(after, name, now, new_id)
+        lines += found
+    if is_leaving:
+        lines += tuple(_remaining(after, node, lines))[:PLAN_LINES_MAX]
+    return lines or (NO_CHANGE,)
+
+
+def _place_pending(
+    state: ClusterState, node: Node, now: datetime
+) -> tuple[tuple[str, ...], ClusterState]:
+    if not loads.for_state(state).pending:
+        return (), state
+    commands = scheduler.decide(state, now).commands
+    lines = sorted(
+        f"{state.tasks[each.task_id].name}  +task on {node.spec.name}"
+        for each in commands
+        if isinstance(each, AssignTask) and each.node_id == node.id
+    )
+    return tuple(lines), apply(state, Batch(commands=commands))[0]
+
+
+def _remaining(state: ClusterState, node: Node, lines: tuple[str, ...]) -> Iterator[str]:
+    """Yields the tasks that a drain would leave on the node, unless a line already has them."""
+    mentioned = {line.partition("  ")[0] for line in lines}
+    for task in sorted(state.tasks_on(node.id), key=lambda each: (each.service, each.slot)):
+        if task.wanted and task.name not in mentioned:
+            why = drain_status.reason(state, [task])
+            yield f"{task.name}  stays on {node.spec.name} for now: {why}"
+
+
+def _settle(
+    state: ClusterState, name: str, now: datetime, new_id: NewId
+) -> tuple[tuple[str, ...], ClusterState]:
+    """Returns the lines for one service or job, and the state that they leave."""
+    if not state.services[name].spec.is_job:
+        return services.simulate(state, name, now, new_id)
+    after = state
+    for _ in range(2):  # A task is replaced in the round after the one that stops it.
+        decision = runs.decide_service(
+            after, after.services[name], after.tasks_of(name), now, new_id
+        )
+        after = apply(after, Batch(commands=decision.commands))[0]
+    pending = {task.id: task for task in after.tasks_of(name) if loads.is_pending(task)}
+    after = apply(after, Batch(commands=scheduler.decide(after, now, {name: pending}).commands))[0]
+    tasks = sorted(after.tasks_of(name), key=lambda task: (task.run, task.slot))
+    lines = [line for task in tasks if (line := _job_line(state, after, task))]
+    cut = (TRUNCATED,) if len(lines) > PLAN_LINES_MAX else ()
+    return (*lines[:PLAN_LINES_MAX], *cut), after
+
+
+def _job_line(before: ClusterState, after: ClusterState, task: Task) -> str:
+    known, node = before.tasks.get(task.id), names.node_name(after, task)
+    if known is None and task.node_id:
+        return f"{task.name}  +task on {node}"
+    if known is None:
+        return f"{task.name}  stays pending: {task.status.message}"
+    if known.wanted and not task.wanted:
+        return f"{task.name}  -task on {node}" if task.node_id else f"{task.name}  -task"
+    return ""
