@@ -7339,9 +7339,15 @@ class CertificateView(_message.Message):
     RENEWS_AT_FIELD_NUMBER: _builtins.int
     REASON_FIELD_NUMBER: _builtins.int
     ROUTES_FIELD_NUMBER: _builtins.int
+    FROM__FIELD_NUMBER: _builtins.int
+    ISSUER_FIELD_NUMBER: _builtins.int
+    EXPIRING_FIELD_NUMBER: _builtins.int
     secret: _builtins.str
     state: Global___CertificateState.ValueType
     reason: _builtins.str
+    from_: _builtins.str
+    issuer: _builtins.str
+    expiring: _builtins.bool
     @_builtins.property
     def hosts(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
@@ -7360,10 +7366,13 @@ class CertificateView(_message.Message):
         renews_at: _timestamp_pb2.Timestamp | None = ...,
         reason: _builtins.str = ...,
         routes: _abc.Iterable[_builtins.str] | None = ...,
+        from_: _builtins.str = ...,
+        issuer: _builtins.str = ...,
+        expiring: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_expires_at", b"_expires_at", "_renews_at", b"_renews_at", "expires_at", b"expires_at", "renews_at", b"renews_at"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_expires_at", b"_expires_at", "_renews_at", b"_renews_at", "expires_at", b"expires_at", "hosts", b"hosts", "reason", b"reason", "renews_at", b"renews_at", "routes", b"routes", "secret", b"secret", "state", b"state"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_expires_at", b"_expires_at", "_renews_at", b"_renews_at", "expires_at", b"expires_at", "expiring", b"expiring", "from_", b"from_", "hosts", b"hosts", "issuer", b"issuer", "reason", b"reason", "renews_at", b"renews_at", "routes", b"routes", "secret", b"secret", "state", b"state"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__expires_at: _TypeAlias = _typing.Literal["expires_at"]  # noqa: Y015
     _WhichOneofArgType__expires_at: _TypeAlias = _typing.Literal["_expires_at", b"_expires_at"]  # noqa: Y015

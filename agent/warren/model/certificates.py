@@ -67,7 +67,7 @@ class CertificateState(Enum):
     FAILED = "failed"
     """The CA rejected the order or did not respond; `reason` has the details."""
     OWN = "own"
-    """The user provided the certificate, so it is never ordered."""
+    """A user or a peered cluster provides the certificate, so it is never ordered."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -148,6 +148,12 @@ class CertificateView:
     reason: str = ""
     routes: tuple[str, ...] = field(default=())
     """The routes that use the certificate."""
+    from_: str = ""
+    """The peer that the certificate is imported from, and that renews it. Its state is OWN."""
+    issuer: str = ""
+    """The name of the CA that signed it. It is empty while the manager is locked."""
+    expiring: bool = False
+    """True if the certificate expires soon or has expired."""
 
 
 def covers(names: Collection[str], host: str) -> bool:
