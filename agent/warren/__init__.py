@@ -5,4 +5,4 @@ data), `core` (decision logic), `api` (wire schema), `client` and `cli` (for use
 replicated log), `manager` and `worker` (the daemons' loops), and `drivers` (host integration).
 """
 
-__version__ = "0.2.0"
+__version__ = "0.3.0"

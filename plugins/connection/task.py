@@ -47,6 +47,7 @@ options:
     type: str
     vars:
       - name: ansible_warren_user
+    version_added: 0.3.0
   context:
     description:
       - Name of a context that M(warren.core.warren_context) created. By default, the cluster is

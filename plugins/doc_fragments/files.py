@@ -28,7 +28,7 @@ options:
           - Environment variable that receives the value, for programs that cannot read it from a
             file. The secret is then mounted only if O(secrets[].target) is also set.
         type: str
-        version_added: 0.2.0
+        version_added: 0.3.0
       target:
         description:
           - Path in the container. A relative path is under C(/run/secrets). Defaults to the name of

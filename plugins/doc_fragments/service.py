@@ -135,7 +135,7 @@ options:
         such image.
       - Defaults to V(false) when the service is created.
     type: bool
-    version_added: 0.2.0
+    version_added: 0.3.0
   stack:
     description:
       - Stack that the service belongs to; its tasks resolve services in the same
@@ -147,7 +147,7 @@ options:
       - Additional names that each task resolves to its own address.
     type: list
     elements: str
-    version_added: 0.2.0
+    version_added: 0.3.0
   network_mode:
     description:
       - 'Network of the tasks: cluster gives each task its own address, and host
@@ -157,7 +157,7 @@ options:
     choices:
       - cluster
       - host
-    version_added: 0.2.0
+    version_added: 0.3.0
   sidecars:
     description:
       - Additional containers of each task, which start in this order before the
@@ -165,7 +165,7 @@ options:
       - The whole value is replaced, not merged.
     type: list
     elements: dict
-    version_added: 0.2.0
+    version_added: 0.3.0
     suboptions:
       name:
         description:
@@ -344,26 +344,26 @@ options:
         resolve before the task is healthy, and per-slot volumes.
       - Defaults to V(false) when the service is created.
     type: bool
-    version_added: 0.2.0
+    version_added: 0.3.0
   placeholders:
     description:
       - Replace placeholders such as $(WARREN_SLOT) in command, args, env and hostname.
       - Defaults to V(false) when the service is created.
     type: bool
-    version_added: 0.2.0
+    version_added: 0.3.0
   host_pid:
     description:
       - Share the PID namespace of the node, if the node allows privileged tasks.
       - Defaults to V(false) when the service is created.
     type: bool
-    version_added: 0.2.0
+    version_added: 0.3.0
   host_ipc:
     description:
       - Share the IPC namespace and /dev/shm of the node, if the node allows privileged
         tasks.
       - Defaults to V(false) when the service is created.
     type: bool
-    version_added: 0.2.0
+    version_added: 0.3.0
   identity:
     description:
       - Give each task a short-lived X.509 certificate in /run/warren/identity;
@@ -377,7 +377,7 @@ options:
       - The key C(gid) is the group of key.pem (default V(0)).
       - The key C(mode) is the mode of key.pem; 0600 with uid, and otherwise 0640.
     type: raw
-    version_added: 0.2.0
+    version_added: 0.3.0
   proxy:
     description:
       - Give each task a sidecar proxy for mutual TLS and traffic policies; true,
@@ -389,7 +389,7 @@ options:
       - The key C(threads) is the number of threads of each task's proxy (default
         V(1)).
     type: raw
-    version_added: 0.2.0
+    version_added: 0.3.0
   resolve:
     description:
       - Resolve the image's tag to a digest at each apply, and run that digest.
@@ -745,7 +745,7 @@ options:
       - 'The key C(condition) is the state to wait for: service_started (the default),
         service_healthy or service_completed_successfully.'
     type: raw
-    version_added: 0.2.0
+    version_added: 0.3.0
   slot_order:
     description:
       - Whether slots start all at once, or each when the lower ones are ready;
@@ -755,13 +755,13 @@ options:
     choices:
       - parallel
       - ordered
-    version_added: 0.2.0
+    version_added: 0.3.0
   autoscale:
     description:
       - Adjust the number of replicas to the load, between min and max.
       - The whole value is replaced, not merged.
     type: dict
-    version_added: 0.2.0
+    version_added: 0.3.0
     suboptions:
       min:
         description:
@@ -840,14 +840,14 @@ options:
     choices:
       - permissive
       - strict
-    version_added: 0.2.0
+    version_added: 0.3.0
   traffic_policy:
     description:
       - Timeout, retries, circuit breaker and concurrency limit for calls to the
         service; requires proxy.
       - The whole value is replaced, not merged.
     type: dict
-    version_added: 0.2.0
+    version_added: 0.3.0
     suboptions:
       timeout:
         description:
@@ -898,5 +898,5 @@ options:
       - The peered clusters that may call the service, by peering name.
     type: list
     elements: str
-    version_added: 0.2.0
+    version_added: 0.3.0
 """

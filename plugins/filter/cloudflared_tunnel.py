@@ -23,7 +23,7 @@ from ansible_collections.warren.core.plugins.module_utils.cloudflare_plans impor
 DOCUMENTATION = r"""
 name: cloudflared_tunnel
 short_description: Generate the configuration of a Cloudflare tunnel
-version_added: 0.2.0
+version_added: 0.3.0
 author:
   - The Warren authors
 description:

@@ -11,7 +11,7 @@ from typing import Any
 DOCUMENTATION = r"""
 name: etcd_plan
 short_description: Plan the changes to the etcd that Warren installs
-version_added: 0.2.0
+version_added: 0.3.0
 author:
   - The Warren authors
 description:

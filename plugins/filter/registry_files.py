@@ -37,6 +37,7 @@ options:
     description: Directory from which containerd reads the files.
     type: str
     default: /etc/containerd/certs.d
+    version_added: 0.3.0
 """
 
 EXAMPLES = r"""

@@ -14,7 +14,7 @@ from ansible_collections.warren.core.plugins.filter.inventory_problems import in
 DOCUMENTATION = r"""
 name: room_for_hosts
 short_description: Check that the networks of a cluster have room for new hosts
-version_added: 0.2.0
+version_added: 0.3.0
 author:
   - The Warren authors
 description:

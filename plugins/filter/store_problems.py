@@ -16,7 +16,7 @@ from ansible_collections.warren.core.plugins.lookup import answers
 DOCUMENTATION = r"""
 name: store_problems
 short_description: Validate the storage engine settings of an inventory
-version_added: 0.2.0
+version_added: 0.3.0
 author:
   - The Warren authors
 description:

@@ -8,7 +8,7 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 name: context_name
 short_description: Select the context that a playbook connects with
-version_added: 0.2.0
+version_added: 0.3.0
 author:
   - The Warren authors (@warren)
 description:

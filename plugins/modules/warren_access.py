@@ -45,6 +45,7 @@ options:
     type: list
     elements: str
     default: []
+    version_added: 0.3.0
   valid:
     description:
       - Lifetime of the credential. Use a long lifetime for clients that cannot rewrite their file

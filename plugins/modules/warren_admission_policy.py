@@ -8,7 +8,7 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: warren_admission_policy
 short_description: Manage an admission policy of a Warren cluster
-version_added: 0.2.0
+version_added: 0.3.0
 description:
   - Creates, updates or removes an admission policy, which is a CEL rule or a validating webhook
     that users' changes to services, routes, volumes or custom resources must pass.

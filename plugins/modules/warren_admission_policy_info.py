@@ -8,7 +8,7 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: warren_admission_policy_info
 short_description: Get information about the admission policies of a Warren cluster
-version_added: 0.2.0
+version_added: 0.3.0
 description:
   - Returns one admission policy or all of them, and the existing objects that violate their rules.
     No webhook is called.

@@ -62,13 +62,13 @@ options:
         M(warren.core.warren_admission_policy), with C(message) in place of C(msg).
       - The other changes of the same task must already pass them.
     type: raw
-    version_added: 0.2.0
+    version_added: 0.3.0
   custom_resource_definitions:
     description:
       - Custom resource definitions, as a list or a dictionary by name. The keys are the options of
         M(warren.core.warren_custom_resource_definition).
     type: raw
-    version_added: 0.2.0
+    version_added: 0.3.0
   custom_resources:
     description:
       - Custom resources, as a list or a dictionary by C(KIND/NAME). The keys are C(kind), C(name)
@@ -76,14 +76,14 @@ options:
       - The module does not wait for their controllers. Pruning an object of a controlled kind only
         starts its deletion, and RV(pruned) then has C(removing).
     type: raw
-    version_added: 0.2.0
+    version_added: 0.3.0
   imports:
     description:
       - Services that are imported from peered clusters, as a list or a dictionary by name. The keys
         are C(from), C(service), C(allow_from) and C(share), as in M(warren.core.warren_import).
       - The module never waits for a peer. It warns if a peer does not export the service yet.
     type: raw
-    version_added: 0.2.0
+    version_added: 0.3.0
   secrets:
     description:
       - Secret manifests. The keys are the options of M(warren.core.warren_secret), such as C(value)
@@ -159,6 +159,7 @@ options:
       - Applications that control Docker, such as Portainer, are rejected in either case.
     type: bool
     default: false
+    version_added: 0.3.0
   take_over:
     description: Whether to transfer declared objects that belong to another owner to O(owner).
     type: bool
@@ -170,13 +171,13 @@ options:
       - Without this option, such keys keep their values and cause a warning.
     type: bool
     default: false
-    version_added: 0.2.0
+    version_added: 0.3.0
   forget_keys:
     description:
       - Keep the values of the keys that O(owner) no longer declares, and stop reporting them.
     type: bool
     default: false
-    version_added: 0.2.0
+    version_added: 0.3.0
 extends_documentation_fragment:
   - warren.core.build
   - warren.core.connection
@@ -283,7 +284,7 @@ undeclared_keys:
   type: list
   elements: dict
   sample: [{"object": "service web", "keys": ["ports", "routes"]}]
-  version_added: 0.2.0
+  version_added: 0.3.0
 drift:
   description:
     - The objects that differ from the manifests. C(changed_at), C(changed_by) and C(origin)
@@ -320,7 +321,7 @@ builds:
   returned: success
   type: list
   elements: dict
-  version_added: 0.2.0
+  version_added: 0.3.0
 duration:
   description: Time that the module took, in seconds.
   returned: always

@@ -52,19 +52,19 @@ options:
     type: list
     elements: str
     choices: [amd64, arm64]
-    version_added: 0.2.0
+    version_added: 0.3.0
   mirror:
     description:
       URL of the Debian archive from which the portable runtime is built. Defaults to the mirror of
       this machine's apt, and otherwise to C(https://deb.debian.org/debian).
     type: str
     default: ""
-    version_added: 0.2.0
+    version_added: 0.3.0
   security_mirror:
     description: URL of Debian's security archive. Its default is chosen like that of O(mirror).
     type: str
     default: ""
-    version_added: 0.2.0
+    version_added: 0.3.0
   packages:
     description: Debian packages to include, together with their dependencies.
     type: list

@@ -30,7 +30,7 @@ options:
     description: Debian architecture name of the host. Defaults to the bundle's first architecture.
     type: str
     choices: [amd64, arm64]
-    version_added: 0.2.0
+    version_added: 0.3.0
   path:
     description: Destination directory on the host.
     type: path
@@ -68,7 +68,7 @@ files:
   returned: success
   type: list
   elements: str
-  version_added: 0.2.0
+  version_added: 0.3.0
 digest:
   description: Digest of the host's part of the bundle.
   returned: success

@@ -73,7 +73,7 @@ ca_peerings_left:
   returned: success
   type: list
   elements: str
-  version_added: 0.2.0
+  version_added: 0.3.0
 ca_rotation:
   description:
     - Progress of the current rotation, with C(phase), C(since), C(users_until), C(nodes_left) and

@@ -8,7 +8,7 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: warren_cloudflare
 short_description: Manage the DNS records and WAF rules of a Cloudflare tunnel
-version_added: 0.2.0
+version_added: 0.3.0
 description:
   - Points host names at a tunnel, and manages the tunnel's WAF custom rules, through Cloudflare's
     API. The role C(cloudflared) uses this module.

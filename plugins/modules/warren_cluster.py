@@ -53,7 +53,7 @@ options:
         M(warren.core.warren_store) to move it.
     type: str
     choices: [raft, etcd]
-    version_added: 0.2.0
+    version_added: 0.3.0
   mesh_network:
     description: Network from which nodes get their mesh addresses. Defaults to V(10.86.0.0/16).
     type: str
@@ -70,7 +70,7 @@ options:
         has a subnet in it.
     type: list
     elements: str
-    version_added: 0.2.0
+    version_added: 0.3.0
   task_subnet_prefix:
     description: Prefix length of each node's subnet in O(task_network). Defaults to V(24).
     type: int
@@ -100,19 +100,19 @@ options:
       - Lifetime of the certificates of tasks that have an identity or a proxy, from V(30s) to
         V(365d). Nodes renew them after a seventh of it. The default, V(0s), means seven days.
     type: str
-    version_added: 0.2.0
+    version_added: 0.3.0
   link_network:
     description:
       - Private IPv4 network for the links to peered clusters. Each link uses a /24 that is in the
         link networks of both clusters. The default, an empty string, means V(10.94.0.0/15).
       - A change interrupts the links whose blocks are outside the new network.
     type: str
-    version_added: 0.2.0
+    version_added: 0.3.0
   border_port:
     description:
       - UDP port for links on border nodes. The default, V(0), means V(51821).
     type: int
-    version_added: 0.2.0
+    version_added: 0.3.0
   default_access:
     description:
       - Default network policy for services without O(warren.core.warren_service#module:allow_from).
@@ -132,7 +132,7 @@ options:
     description:
       Ingress proxy settings that apply to all routes. Replaces all current ingress settings.
     type: dict
-    version_added: 0.2.0
+    version_added: 0.3.0
     suboptions:
       proxy_protocol_from:
         description: Networks of load balancers that send a PROXY protocol header.

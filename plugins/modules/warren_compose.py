@@ -59,6 +59,7 @@ options:
       - Applications that control Docker, such as Portainer, are rejected in either case.
     type: bool
     default: false
+    version_added: 0.3.0
   take_over:
     description: Whether to transfer objects that belong to another owner to this application.
     type: bool
@@ -158,7 +159,7 @@ builds:
   returned: success
   type: list
   elements: dict
-  version_added: 0.2.0
+  version_added: 0.3.0
 duration:
   description: Time that the module took, in seconds.
   returned: always

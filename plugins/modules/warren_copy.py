@@ -33,17 +33,20 @@ options:
       - Name of a volume. It does not have to be mounted by a task. Paths in the volume start with
         C(/).
     type: str
+    version_added: 0.3.0
   node:
     description:
       - Node to use for a O(volume) that is not placed on a node yet. By default, the cluster
         selects one.
     type: str
+    version_added: 0.3.0
   user:
     description:
       - User that reads or writes a single file in the O(task), as C(USER) or C(USER:GROUP), by name
         or numeric ID. Defaults to the task's user.
       - For a directory, this is the default for O(owner) and O(group).
     type: str
+    version_added: 0.3.0
   src:
     description:
       - File or directory to copy. A relative path is searched for in the C(files) directories of

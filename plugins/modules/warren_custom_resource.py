@@ -8,7 +8,7 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: warren_custom_resource
 short_description: Manage a custom resource in a Warren cluster
-version_added: 0.2.0
+version_added: 0.3.0
 description:
   - Creates, updates or removes an object of a kind that
     M(warren.core.warren_custom_resource_definition) has defined. The cluster validates its spec

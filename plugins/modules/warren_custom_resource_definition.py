@@ -8,7 +8,7 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: warren_custom_resource_definition
 short_description: Define a kind of custom resource in a Warren cluster
-version_added: 0.2.0
+version_added: 0.3.0
 description:
   - Creates, updates or removes a custom resource definition, which names a kind and gives the JSON
     Schema for the specs of its objects.

@@ -8,7 +8,7 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: warren_custom_resource_info
 short_description: Get information about custom resources in a Warren cluster
-version_added: 0.2.0
+version_added: 0.3.0
 description:
   - Returns one custom resource, those of one kind, or all, each with its spec and status.
   - The module fails if O(kind) is not defined, so that a controller cannot mistake a misspelled

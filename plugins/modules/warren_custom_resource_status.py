@@ -8,7 +8,7 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: warren_custom_resource_status
 short_description: Report the status of a custom resource in a Warren cluster
-version_added: 0.2.0
+version_added: 0.3.0
 description:
   - Writes the status of a custom resource, or finishes its deletion. Use it in a playbook that is
     the controller of a kind.

@@ -8,7 +8,7 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: warren_etcd_cluster
 short_description: Enable authentication in etcd, remove members, and free space
-version_added: 0.2.0
+version_added: 0.3.0
 author:
   - The Warren authors (@warren)
 extends_documentation_fragment:

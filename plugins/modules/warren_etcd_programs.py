@@ -8,7 +8,7 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: warren_etcd_programs
 short_description: Install the programs of an etcd member from a bundle
-version_added: 0.2.0
+version_added: 0.3.0
 author:
   - The Warren authors (@warren)
 extends_documentation_fragment:

@@ -8,7 +8,7 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: warren_etcd_user
 short_description: Grant or revoke a manager's access to etcd
-version_added: 0.2.0
+version_added: 0.3.0
 author:
   - The Warren authors (@warren)
 extends_documentation_fragment:

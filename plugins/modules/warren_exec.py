@@ -27,6 +27,7 @@ options:
   container:
     description: Name of a sidecar to run the command in. Defaults to the service's own container.
     type: str
+    version_added: 0.3.0
   cmd:
     description:
       The command as a string, which is split into arguments by shell rules. Exactly one of O(cmd)
@@ -54,6 +55,7 @@ options:
         Defaults to the task's user.
       - Nodes that run an older Warren release reject this option.
     type: str
+    version_added: 0.3.0
   stdin:
     description: Standard input of the command.
     type: str

@@ -8,7 +8,7 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: warren_firewall
 short_description: Allow Warren's traffic in firewalld, ufw and Docker's forwarding rules
-version_added: 0.2.0
+version_added: 0.3.0
 description:
   - Adds the rules that a host needs to whichever of firewalld, ufw and Docker it uses, and tells
     NetworkManager not to manage Warren's interfaces.

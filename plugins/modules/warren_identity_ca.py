@@ -8,7 +8,7 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: warren_identity_ca
 short_description: Rotate the CA that signs the identities of tasks
-version_added: 0.2.0
+version_added: 0.3.0
 description:
   - Creates a new identity CA, reissues the certificates of all tasks that have an identity or a
     proxy, and discards the old CA. No task restarts, and no connection is interrupted.

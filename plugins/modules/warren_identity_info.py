@@ -8,7 +8,7 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: warren_identity_info
 short_description: Get the identity CA and the identities of tasks
-version_added: 0.2.0
+version_added: 0.3.0
 description:
   - Returns the CA that signs the certificates of tasks, and the certificate that each task with an
     identity or a proxy is using. Keys are never returned.

@@ -8,7 +8,7 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: warren_image
 short_description: Push an image to a Warren cluster, without a registry
-version_added: 0.2.0
+version_added: 0.3.0
 description:
   - Sends an image from Docker, Podman, buildah or an archive to the cluster, which keeps it on two
     nodes. Only the layers that the cluster lacks are sent.

@@ -31,11 +31,11 @@ options:
     description: Name or path of containerd's client.
     type: str
     default: ctr
-    version_added: 0.2.0
+    version_added: 0.3.0
   address:
     description: Path of containerd's socket. If omitted, the client uses its default.
     type: path
-    version_added: 0.2.0
+    version_added: 0.3.0
 attributes:
   check_mode:
     description: Can run in check mode and return changed status without importing.

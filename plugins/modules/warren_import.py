@@ -8,7 +8,7 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: warren_import
 short_description: Import a service from peered Warren clusters
-version_added: 0.2.0
+version_added: 0.3.0
 description:
   - Creates, updates or removes an import, which is a local name and virtual IP for a service that a
     peered cluster exports with O(warren.core.warren_service#module:export_to).

@@ -8,7 +8,7 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: warren_import_info
 short_description: Get information about imported services in a Warren cluster
-version_added: 0.2.0
+version_added: 0.3.0
 description:
   - Returns one import or all imports, each with its virtual IP, who serves it, and the status of
     each of its peers. No peer is asked.

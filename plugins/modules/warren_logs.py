@@ -31,6 +31,7 @@ options:
   container:
     description: Name of a sidecar to get the logs of. Defaults to the service's own container.
     type: str
+    version_added: 0.3.0
   since:
     description:
       - Return only lines from this time on. Accepts a timestamp such as V(2026-06-01T12:00), which
@@ -93,7 +94,7 @@ lines:
         Revision of the task, which distinguishes a canary from the task that it runs alongside.
       type: int
       returned: always
-      version_added: 0.2.0
+      version_added: 0.3.0
     stream:
       description: The output stream, V(stdout) or V(stderr).
       type: str

@@ -27,6 +27,7 @@ options:
     type: list
     elements: str
     default: []
+    version_added: 0.3.0
   timeout:
     description: Timeout for each API call, in seconds. Probing takes up to 16 seconds.
     type: float

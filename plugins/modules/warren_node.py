@@ -67,7 +67,7 @@ options:
       - O(wait) and O(wait_drained) then also wait for the volumes, so allow for that in
         O(wait_timeout). The setting is cleared when the drain ends.
     type: bool
-    version_added: 0.2.0
+    version_added: 0.3.0
   weight:
     description:
       - Load balancing weight of this node's tasks relative to those on other nodes, from 0 to 1000.
@@ -90,13 +90,13 @@ options:
       - Whether this is a border node, which carries the traffic to and from peered clusters. A
         cluster has at most two.
     type: bool
-    version_added: 0.2.0
+    version_added: 0.3.0
   border_address:
     description:
       - IPv4 address at which peered clusters reach this border node, for example behind port
         forwarding. An empty string means the node's own address.
     type: str
-    version_added: 0.2.0
+    version_added: 0.3.0
   lease:
     description:
       - Claim returned by M(warren.core.warren_lease). The node is changed only if the lease is
@@ -121,14 +121,14 @@ options:
       - A node whose agent is too old to report conditions only has to be ready.
     type: bool
     default: false
-    version_added: 0.2.0
+    version_added: 0.3.0
   wait_drained:
     description:
       - With O(availability=drain), whether to wait until the node has no tasks. Unlike O(wait),
         this also succeeds if the node is down or goes down.
     type: bool
     default: false
-    version_added: 0.2.0
+    version_added: 0.3.0
   wait_timeout:
     description:
       - Maximum time to wait, in seconds. With O(state=joined), this also limits the wait for a
@@ -220,13 +220,13 @@ pinned:
   returned: success with O(state=present)
   type: list
   elements: dict
-  version_added: 0.2.0
+  version_added: 0.3.0
 moving_volumes:
   description: The volumes that the drain moves to other nodes. Also returned in check mode.
   returned: success with O(state=present)
   type: list
   elements: str
-  version_added: 0.2.0
+  version_added: 0.3.0
 membership:
   description:
     - The membership information stored on this host. Empty in check mode if the host is not a

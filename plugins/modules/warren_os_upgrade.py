@@ -8,7 +8,7 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: warren_os_upgrade
 short_description: Upgrade all packages of a host with apt or dnf
-version_added: 0.2.0
+version_added: 0.3.0
 description:
   - Runs C(apt-get upgrade --with-new-pkgs) or C(dnf upgrade), and reports whether the host needs a
     reboot. It needs no Python bindings of the package manager.

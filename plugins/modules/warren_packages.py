@@ -33,7 +33,7 @@ options:
       - The keys are the package names. A value tells the user what it means to lack the package.
     type: dict
     default: {}
-    version_added: 0.2.0
+    version_added: 0.3.0
   source:
     description: Directory that contains C(.deb) files and their C(Packages) index.
     type: path

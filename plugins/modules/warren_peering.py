@@ -8,7 +8,7 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: warren_peering
 short_description: Peer a Warren cluster with another cluster
-version_added: 0.2.0
+version_added: 0.3.0
 description:
   - Manages this cluster's side of a peering, through which two clusters share services, secrets and
     configs.

@@ -8,7 +8,7 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: warren_peering_info
 short_description: Get information about the peerings of a Warren cluster
-version_added: 0.2.0
+version_added: 0.3.0
 description:
   - Returns one peering or all peerings, each with its links, its problems and the peer's catalog.
   - The module does not contact the peers. A catalog is the last one that was received.

@@ -48,13 +48,13 @@ options:
       - The UDP port for links if the host will be a border node, and otherwise V(0).
     type: int
     default: 0
-    version_added: 0.2.0
+    version_added: 0.3.0
   proxies:
     description:
       - Whether the host will run tasks with a proxy. What prevents that causes only a warning.
     type: bool
     default: false
-    version_added: 0.2.0
+    version_added: 0.3.0
   networks:
     description:
       - Networks that the cluster will use, by name.
@@ -68,7 +68,7 @@ options:
     type: list
     elements: str
     default: []
-    version_added: 0.2.0
+    version_added: 0.3.0
   releases:
     description: Codenames of the Debian releases that can use the system runtime.
     type: list
@@ -83,7 +83,7 @@ options:
     type: str
     choices: [auto, system, portable]
     default: auto
-    version_added: 0.2.0
+    version_added: 0.3.0
   packages:
     description:
       - Debian packages that the system runtime will install. No installed package may conflict with
@@ -111,7 +111,7 @@ options:
         are not FIPS validated.
     type: bool
     default: false
-    version_added: 0.2.0
+    version_added: 0.3.0
   foreign_firewalls:
     description: How to handle other firewalls on the host that drop forwarded traffic.
     type: str
@@ -123,7 +123,7 @@ options:
         for O(edge). The options are those of M(warren.core.warren_firewall).
       - Without this option, they are treated like any other firewall.
     type: dict
-    version_added: 0.2.0
+    version_added: 0.3.0
     suboptions:
       managed:
         description:

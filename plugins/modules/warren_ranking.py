@@ -8,7 +8,7 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: warren_ranking
 short_description: Rank and exclude nodes for the placement of tasks in a Warren cluster
-version_added: 0.2.0
+version_added: 0.3.0
 description:
   - Writes or removes a ranking, which has scores for nodes and excludes others. New tasks of the
     services that name it in C(placement.ranking) are placed accordingly.

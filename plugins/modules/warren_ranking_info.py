@@ -8,7 +8,7 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: warren_ranking_info
 short_description: Get information about the node rankings in a Warren cluster
-version_added: 0.2.0
+version_added: 0.3.0
 description:
   - Returns one ranking or all rankings, each with its scores, its exclusions, its expiry and the
     services that follow it.

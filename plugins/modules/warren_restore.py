@@ -98,7 +98,7 @@ options:
     type: str
     choices: [raft, etcd]
     default: raft
-    version_added: 0.2.0
+    version_added: 0.3.0
   config:
     description: Path of the agent's configuration file on this host.
     type: path

@@ -45,6 +45,7 @@ options:
         and the warnings report any problems with it.
     type: bool
     default: true
+    version_added: 0.3.0
 extends_documentation_fragment:
   - warren.core.route
   - warren.core.connection

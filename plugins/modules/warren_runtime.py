@@ -8,7 +8,7 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: warren_runtime
 short_description: Install the portable runtime from a bundle
-version_added: 0.2.0
+version_added: 0.3.0
 description:
   - The portable runtime contains Python, containerd, runc, crun, the CNI plugins, unbound, HAProxy
     and WireGuard's tools, with all libraries that they need.

@@ -54,7 +54,7 @@ options:
       - A peer that is removed from the list keeps the versions that it has received.
     type: list
     elements: str
-    version_added: 0.2.0
+    version_added: 0.3.0
   from:
     description:
       - Import the secret from this peer cluster, which must export a secret with the same name.
@@ -64,13 +64,13 @@ options:
       - V("") ends the import and keeps the current version. V(null) changes nothing, because
         Ansible treats it as an omitted option.
     type: str
-    version_added: 0.2.0
+    version_added: 0.3.0
   delay:
     description:
       - Time that a new version from O(from) waits before it is stored, such as V(10m). A newer
         version starts the delay again. The first version is not delayed.
     type: str
-    version_added: 0.2.0
+    version_added: 0.3.0
   expected_version:
     description:
       - Fail unless the secret still has this C(expected_version), as returned earlier in

@@ -8,7 +8,7 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: warren_security_check
 short_description: Check a Warren cluster for unsafe settings
-version_added: 0.2.0
+version_added: 0.3.0
 description:
   - Checks the managers, credentials, nodes, services and routes of a cluster, as
     C(warren security check) does. It needs the role C(viewer), and changes nothing in the cluster.

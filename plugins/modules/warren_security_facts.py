@@ -8,7 +8,7 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: warren_security_facts
 short_description: Read the security settings of a host
-version_added: 0.2.0
+version_added: 0.3.0
 description:
   - Reads the settings of SSH, the firewall, the kernel and containerd, the listening ports, the
     pending security updates, and the permissions of Warren's files. It must run as root.

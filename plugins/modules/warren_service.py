@@ -48,7 +48,7 @@ options:
         C(context), C(dockerfile), C(args) and C(target). See C(docs/building-images.md).
       - O(image) is then the name of the built image, and optional. A sidecar can have this key too.
     type: raw
-    version_added: 0.2.0
+    version_added: 0.3.0
   command:
     description:
       - Overrides the entrypoint of the image. Must be a list of strings. An empty list uses the
@@ -112,14 +112,14 @@ options:
           port is then the first one of its range.
         type: int
         default: 0
-        version_added: 0.2.0
+        version_added: 0.3.0
       address:
         description:
           IPv4 address of the nodes to publish the port on, such as V(127.0.0.1). By default, it is
           published on all addresses except loopback.
         type: str
         default: ""
-        version_added: 0.2.0
+        version_added: 0.3.0
       protocol:
         description:
           - Protocol of the port. V(http), V(http2) and V(grpc) mean TCP, and let a O(proxy)
@@ -131,7 +131,7 @@ options:
         description: Application protocol of a TCP port, as an alternative to O(ports[].protocol).
         type: str
         choices: [tcp, http, http2, grpc]
-        version_added: 0.2.0
+        version_added: 0.3.0
       mode:
         description:
           V(mesh) publishes the port on every node. V(host) publishes it only on nodes that run a
@@ -267,13 +267,13 @@ options:
               Number of NVIDIA GPUs for each task, or V(all) for all GPUs of its node. This is short
               for the entry C(nvidia.com/gpu) in O(resources.reservations.devices).
             type: str
-            version_added: 0.2.0
+            version_added: 0.3.0
           devices:
             description:
               Number of devices for each task, or V(all), by CDI kind, such as C(amd.com/gpu). No
               two tasks get the same device.
             type: dict
-            version_added: 0.2.0
+            version_added: 0.3.0
   restart:
     description:
       Restart policy, which applies when the process of a task exits. Replaces the entire current
@@ -360,13 +360,13 @@ options:
           Name of the ranking whose scores and exclusions new tasks follow. See
           M(warren.core.warren_ranking).
         type: str
-        version_added: 0.2.0
+        version_added: 0.3.0
       ranking_required:
         description:
           Whether new tasks stay pending while the ranking is missing or has expired. By default,
           they are placed without it.
         type: bool
-        version_added: 0.2.0
+        version_added: 0.3.0
   pull:
     description: Pull policy, which determines whether the image is pulled before a task starts.
     type: str
@@ -596,7 +596,7 @@ builds:
   returned: on success, if O(state=present)
   type: list
   elements: dict
-  version_added: 0.2.0
+  version_added: 0.3.0
 duration:
   description: Time that the module took, in seconds.
   returned: always

@@ -8,7 +8,7 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: warren_store
 short_description: Move a running Warren cluster to another storage engine
-version_added: 0.2.0
+version_added: 0.3.0
 description:
   - Moves the cluster state between the managers' embedded Raft log and etcd. No daemon or task
     restarts, and writes wait until the move is complete.

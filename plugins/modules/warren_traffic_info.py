@@ -8,7 +8,7 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: warren_traffic_info
 short_description: Measure the calls between the services of a Warren cluster
-version_added: 0.2.0
+version_added: 0.3.0
 description:
   - Returns which services call which, whether they use mutual TLS, and the rate, success rate and
     latency of the calls, as C(warren service traffic) does.

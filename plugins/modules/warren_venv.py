@@ -41,18 +41,18 @@ options:
     type: list
     elements: str
     default: []
-    version_added: 0.2.0
+    version_added: 0.3.0
   discard_packages:
     description:
       - Names of packages that were installed by hand, and that the new environment may lack.
     type: list
     elements: str
     default: []
-    version_added: 0.2.0
+    version_added: 0.3.0
   python:
     description: Interpreter of the environment. Defaults to the one that runs the module.
     type: path
-    version_added: 0.2.0
+    version_added: 0.3.0
   imports:
     description:
       - Python modules that must be importable before the environment becomes the current one.
@@ -60,12 +60,12 @@ options:
     type: list
     elements: str
     default: []
-    version_added: 0.2.0
+    version_added: 0.3.0
   use_index:
     description: Whether packages that are not in O(wheels) may come from the host's package index.
     type: bool
     default: false
-    version_added: 0.2.0
+    version_added: 0.3.0
   pinned:
     description:
       - Requirements with hashes, in the format of a pip requirements file, to install before

@@ -59,7 +59,7 @@ options:
       - If the move fails, the volume stays in use on its old node.
     type: bool
     default: false
-    version_added: 0.2.0
+    version_added: 0.3.0
   uid:
     description: User ID that owns the directory when it is created. Immutable.
     type: int
@@ -167,7 +167,7 @@ moved:
       stop, and the C(size) in bytes. Also returned in check mode.
   returned: when O(move=true) changes the node of the volume
   type: dict
-  version_added: 0.2.0
+  version_added: 0.3.0
 duration:
   description: Time that the module took, in seconds.
   returned: always

@@ -301,7 +301,7 @@ class TaskTemplate:
         bool,
         FieldDoc(
             "require an image that was pushed to the cluster; Warren sets it for every such image",
-            since="0.2.0",
+            since="0.3.0",
         ),
     ] = False
     stack: Annotated[
@@ -315,14 +315,14 @@ class TaskTemplate:
     ] = ""
     hostname_aliases: Annotated[
         tuple[Annotated[str, HOST_NAME], ...],
-        FieldDoc("additional names that each task resolves to its own address", since="0.2.0"),
+        FieldDoc("additional names that each task resolves to its own address", since="0.3.0"),
     ] = ()
     network_mode: Annotated[
         NetworkMode,
         FieldDoc(
             "network of the tasks: cluster gives each task its own address, and host uses the "
             "network of the node, if the node allows that",
-            since="0.2.0",
+            since="0.3.0",
         ),
     ] = NetworkMode.CLUSTER
     sidecars: Annotated[
@@ -330,7 +330,7 @@ class TaskTemplate:
         FieldDoc(
             "additional containers of each task, which start in this order before the service's "
             "own container and share its address",
-            since="0.2.0",
+            since="0.3.0",
         ),
     ] = ()
     stateful: Annotated[
@@ -338,28 +338,28 @@ class TaskTemplate:
         FieldDoc(
             "give each slot a stable identity, with one task at a time, DNS names that resolve "
             "before the task is healthy, and per-slot volumes",
-            since="0.2.0",
+            since="0.3.0",
         ),
     ] = False
     placeholders: Annotated[
         bool,
         FieldDoc(
             "replace placeholders such as $(WARREN_SLOT) in command, args, env and hostname",
-            since="0.2.0",
+            since="0.3.0",
         ),
     ] = False
     host_pid: Annotated[
         bool,
         FieldDoc(
             "share the PID namespace of the node, if the node allows privileged tasks",
-            since="0.2.0",
+            since="0.3.0",
         ),
     ] = False
     host_ipc: Annotated[
         bool,
         FieldDoc(
             "share the IPC namespace and /dev/shm of the node, if the node allows privileged tasks",
-            since="0.2.0",
+            since="0.3.0",
         ),
     ] = False
     identity: Annotated[
@@ -367,7 +367,7 @@ class TaskTemplate:
         FieldDoc(
             "give each task a short-lived X.509 certificate in /run/warren/identity; true, or a "
             "mapping of settings",
-            since="0.2.0",
+            since="0.3.0",
         ),
     ] = None
     proxy: Annotated[
@@ -375,7 +375,7 @@ class TaskTemplate:
         FieldDoc(
             "give each task a sidecar proxy for mutual TLS and traffic policies; true, or a "
             "mapping of settings",
-            since="0.2.0",
+            since="0.3.0",
         ),
     ] = None
 
@@ -454,7 +454,7 @@ class ServiceSpec(TaskTemplate):
         FieldDoc(
             "services to wait for before the first start and before each rollout, as a list or "
             "a mapping by name, as in Compose",
-            since="0.2.0",
+            since="0.3.0",
         ),
     ] = ()
     slot_order: Annotated[
@@ -462,19 +462,19 @@ class ServiceSpec(TaskTemplate):
         FieldDoc(
             "whether slots start all at once, or each when the lower ones are ready; ordered also "
             "scales down one slot at a time",
-            since="0.2.0",
+            since="0.3.0",
         ),
     ] = SlotOrder.PARALLEL
     autoscale: Annotated[
         AutoscalePolicy | None,
-        FieldDoc("adjust the number of replicas to the load, between min and max", since="0.2.0"),
+        FieldDoc("adjust the number of replicas to the load, between min and max", since="0.3.0"),
     ] = None
     mtls: Annotated[
         MtlsMode,
         FieldDoc(
             "whether other services may also connect without mutual TLS (permissive), or only "
             "with it (strict); requires proxy",
-            since="0.2.0",
+            since="0.3.0",
         ),
     ] = MtlsMode.PERMISSIVE
     traffic_policy: Annotated[
@@ -482,13 +482,13 @@ class ServiceSpec(TaskTemplate):
         FieldDoc(
             "timeout, retries, circuit breaker and concurrency limit for calls to the service; "
             "requires proxy",
-            since="0.2.0",
+            since="0.3.0",
         ),
     ] = None
     export_to: Annotated[
         tuple[Annotated[str, DNS_LABEL], ...],
         ONE_OR_MORE,
-        FieldDoc("the peered clusters that may call the service, by peering name", since="0.2.0"),
+        FieldDoc("the peered clusters that may call the service, by peering name", since="0.3.0"),
     ] = ()
 
     def __post_init__(self) -> None:
