@@ -70,7 +70,7 @@ def of_service(state: ClusterState, name: str) -> Scope:
 
 def of_stack(state: ClusterState, name: str) -> Scope:
     """Returns the scope of the services that are in a stack now. Raises NotFound."""
-    services = [each for each in state.services.values() if each.spec.template.stack == name]
+    services = [each for each in state.services.values() if each.spec.stack == name]
     if not services:
         raise NotFound(f"there is no stack {name}")
     return _of_services(state, services)
@@ -176,7 +176,7 @@ def _of_services(state: ClusterState, services: Sequence[Service]) -> Scope:
     tasks = _placed(known)
     is_routed = any(routes.has_route(state, each.spec) for each in services)
     edges = _ingress_node_ids(state) if is_routed else frozenset()
-    proxied = [each.spec.name for each in services if each.spec.template.proxy is not None]
+    proxied = [each.spec.name for each in services if each.spec.proxy is not None]
     callers = _proxied_callers(state, proxied)
     cpus, memory = _bounds_of_tasks([task.template for task in tasks])
     return Scope(
