@@ -121,10 +121,10 @@ async def response_of(reader: asyncio.StreamReader) -> HttpResponse:
 
 
 @asynccontextmanager
-async def a_site() -> AsyncIterator[Site]:
-    """Starts a new cluster, and yields its gateway."""
+async def a_site(ports: tuple[int, int] = (0, 0)) -> AsyncIterator[Site]:
+    """Starts a new cluster, and yields its gateway. `ports` are as for `running_manager`."""
     address = an_address()
-    async with running_manager(address, gateway_port=PORT) as manager:
+    async with running_manager(address, ports, gateway_port=PORT) as manager:
         await manager.manager.gateway.wait_open()
         control = warren_pb2_grpc.ControlStub(manager.channel)
         sign_in = await control.CreateSignIn(warren_pb2.CreateSignInRequest())
