@@ -77,7 +77,7 @@ class DeclarationDraft:
     ) -> list[WriteIntent[Any]]:
         """Adds the parts' commands and returns their intents, or raises the first part's error."""
         intents: dict[int, WriteIntent[Any]] = {}
-        pending = dict(enumerate(parts))
+        pending = {position: parts[position] for position in _order(parts)}
         may_release, slicer = self._is_atomic, TimeSlicer()
         while pending:
             errors: dict[int, WarrenError] = {}
@@ -122,3 +122,15 @@ class DeclarationDraft:
         self._released[position] = provenances.stored(self.state, key).spec
         self.add(command)
         return True
+
+
+def _order(parts: Sequence[DeclarationPart]) -> list[int]:
+    """Returns the positions of the parts, with hook jobs before the services that run them.
+
+    A missing hook job only blocks the plan of a rollout, so no rejection would correct the order.
+    """
+    services = {at: part for at, part in enumerate(parts) if part.kind is ObjectKind.SERVICE}
+    policies = [part.request.spec.update for part in services.values()]
+    hooks = {hook.job for policy in policies for hook in (policy.before, policy.after)}
+    hooks_first = iter(sorted(services, key=lambda at: services[at].name not in hooks))
+    return [next(hooks_first) if at in services else at for at in range(len(parts))]

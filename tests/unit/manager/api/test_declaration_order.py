@@ -126,3 +126,20 @@ async def test_a_real_conflict_is_rejected_and_changes_nothing():
             await apply(kit, services={"a": two, "b": two})
 
         assert kit.state is before
+
+
+@pytest.mark.parametrize("when", ["before", "after"])
+@pytest.mark.parametrize("order", [("shop", "migrate"), ("migrate", "shop")])
+async def test_the_plan_of_a_rollout_knows_a_hook_job_that_is_declared_with_it(when, order):
+    manifests = {
+        "shop": service(image="shop:2", update={when: {"job": "migrate"}}),
+        "migrate": {"image": "shop:2", "mode": "job"},
+    }
+    async with a_kit() as kit:
+        await apply(kit, services={"shop": service()})
+
+        alone = await apply(kit, services={"shop": manifests["shop"]}, dry_run=True)
+        both = await apply(kit, services={name: manifests[name] for name in order}, dry_run=True)
+
+    assert "there is no job migrate" in str(alone)
+    assert "there is no job migrate" not in str(both)
