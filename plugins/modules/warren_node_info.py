@@ -23,6 +23,13 @@ options:
         is empty and C(trouble) gives the reason.
     type: bool
     default: false
+  usage:
+    description:
+      - Whether to also return the last hour of CPU, memory, network, requests and errors of each
+        host. This takes one request for each of them.
+    type: bool
+    default: false
+    version_added: 0.3.0
 extends_documentation_fragment:
   - warren.core.connection
   - warren.core.selectors
@@ -68,6 +75,8 @@ nodes:
       the number in use by kind.
     - With O(images=true), C(images) has the same format as a node's entry in the result of
       M(warren.core.warren_prune).
+    - With O(usage=true), C(usage) has the output of C(warren usage -o json). Each list in its
+      C(series) has a value for every 30 seconds up to C(end), or null if nothing was measured.
   returned: success
   type: list
   elements: dict
@@ -110,12 +119,18 @@ from ansible_collections.warren.core.plugins.module_utils.warren import (
 )
 
 with contextlib.suppress(ImportError):  # module_utils/warren.py reports the error.
-    from warren.client import reports
+    from warren.client import reports, usage_history_reports
 
 
 def main() -> None:
     """Runs the module."""
-    module = WarrenModule({**INFO_ARGUMENTS, "images": {"type": "bool", "default": False}})
+    module = WarrenModule(
+        {
+            **INFO_ARGUMENTS,
+            "images": {"type": "bool", "default": False},
+            "usage": {"type": "bool", "default": False},
+        }
+    )
     run(module, lambda: read(module))
 
 
@@ -128,6 +143,10 @@ def read(module: WarrenModule) -> dict[str, Any]:
             listed = client.list_images([node["name"] for node in nodes])
             images = {view.node: reports.node_images(view) for view in listed}
             nodes = [{**node, "images": images[node["name"]]} for node in nodes]
+        if module.params["usage"]:
+            for node in nodes:
+                history = client.get_usage_history(node=node["name"])
+                node["usage"] = usage_history_reports.history(history)
     return {"changed": False, "exists": bool(nodes), "nodes": nodes}
 
 

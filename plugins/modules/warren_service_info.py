@@ -17,6 +17,13 @@ options:
   name:
     description: Name of the service. If omitted, all services are selected.
     type: str
+  usage:
+    description:
+      - Whether to also return the last hour of CPU, memory, network, requests and errors of each
+        service. This takes one request for each of them.
+    type: bool
+    default: false
+    version_added: 0.3.0
 extends_documentation_fragment:
   - warren.core.connection
   - warren.core.selectors
@@ -49,6 +56,8 @@ services:
       M(warren.core.warren_service) returns them.
     - For a job, C(service.status.last_run) has the C(number), C(state) and C(reason) of the latest
       run that succeeded or failed, or is null. It does not affect C(converged).
+    - With O(usage=true), C(usage) has the output of C(warren usage -o json). Each list in its
+      C(series) has a value for every 30 seconds up to C(end), or null if nothing was measured.
     - Empty if there is no service with that name.
   returned: success
   type: list
@@ -69,6 +78,7 @@ path:
   type: str
 """
 
+import contextlib
 from typing import Any
 
 from ansible_collections.warren.core.plugins.module_utils.services import current_of_all
@@ -79,10 +89,13 @@ from ansible_collections.warren.core.plugins.module_utils.warren import (
     run,
 )
 
+with contextlib.suppress(ImportError):  # module_utils/warren.py reports the error.
+    from warren.client import usage_history_reports
+
 
 def main() -> None:
     """Runs the module."""
-    module = WarrenModule(INFO_ARGUMENTS)
+    module = WarrenModule({**INFO_ARGUMENTS, "usage": {"type": "bool", "default": False}})
     run(module, lambda: read(module))
 
 
@@ -94,6 +107,10 @@ def read(module: WarrenModule) -> dict[str, Any]:
             module, client.get_service, client.list_services, lambda view: view.service.spec
         )
         services = current_of_all(client, views)
+        if module.params["usage"]:
+            for each in services:
+                history = client.get_usage_history(service=each["service"]["name"])
+                each["usage"] = usage_history_reports.history(history)
     return {"changed": False, "exists": bool(services), "services": services}
 
 

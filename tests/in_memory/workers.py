@@ -25,6 +25,7 @@ from warren.model.nodes import Node, NodeMesh
 from warren.model.pushed_images import HoldOrder
 from warren.model.service_graph import NodeCalls, PairCalls
 from warren.model.tasks import DesiredState, Task, TaskState, TaskStatus
+from warren.model.usage_history import NodeSamples
 from warren.model.usages import NodeUsage
 from warren.model.views import MeshLink, NodeImages
 from warren.testing.builders import a_mesh_key
@@ -53,6 +54,8 @@ class Hosts:
     """The registry's metadata for each image."""
     usages: dict[str, list[NodeUsage]] = field(default_factory=dict)
     """The next measurements, by node."""
+    samples: dict[tuple[str, str], NodeSamples] = field(default_factory=dict)
+    """The usage history by node ID and key."""
     calls: list[PairCalls] = field(default_factory=list)
     """The calls that every node with a task of the caller reports."""
     cut_links: set[tuple[str, str]] = field(default_factory=set)
@@ -113,6 +116,7 @@ class SimulatedWorker:
                 guards=True,
                 examines_images=True,
                 measures_usage=True,
+                keeps_usage_history=True,
                 incremental=True,
                 samples_mesh=True,
             )
@@ -265,6 +269,10 @@ class SimulatedWorker:
                 scripted = self._hosts.usages.get(self._node.id)
                 usage = scripted.pop(0) if scripted else NodeUsage(node="")
                 return "usage", warren_pb2.UsageAnswer(usage=convert.to_message(usage))
+            case "read_samples":
+                none = NodeSamples(age=timedelta(), uptime=timedelta(days=1))
+                samples = self._hosts.samples.get((self._node.id, request.keys[0]), none)
+                return "samples", warren_pb2.SamplesAnswer(samples=convert.to_message(samples))
             case "measure_calls":
                 return "calls", warren_pb2.CallsAnswer(calls=self._calls(request.services))
         raise AssertionError(f"the simulated worker does not know the request {kind}")

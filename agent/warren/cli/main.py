@@ -52,6 +52,7 @@ from warren.cli.commands import (
     token,
     top,
     ui,
+    usage,
     volume,
 )
 from warren.cli.output import terminal
@@ -91,6 +92,7 @@ _COMMANDS = (
     security,
     shortcuts,
     top,
+    usage,
     logs,
     execute,
     cp,

@@ -568,6 +568,7 @@ def test_an_issued_context_is_added_and_removed(warren: Run, tmp_path: Path) -> 
                 "ps",
                 "restart",
                 "top",
+                "usage",
                 "logs",
                 "exec",
                 "cp",

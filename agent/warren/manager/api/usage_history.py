@@ -80,7 +80,8 @@ class UsageHistoryApi:
         """Returns the last hour. A node that does not respond is listed as a problem."""
         kind, name = subject = _subject(request)
         await self._context.read(stale=False)
-        entry = self._entries[subject] = self._entries.pop(subject, None) or _Entry()
+        entry = self._entries.pop(subject, _Entry())
+        self._entries[subject] = entry
         if len(self._entries) > SUBJECTS_MAX:
             del self._entries[next(iter(self._entries))]
         async with entry.lock:

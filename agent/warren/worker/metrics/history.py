@@ -27,6 +27,8 @@ from warren.worker.metrics.sample_rings import SampleRings
 log = logging.getLogger(__name__)
 
 READ_TIMEOUT_SECONDS = 5.0
+_CONTAINER_UPLINKS = ("eth", "en", "host", "venet")
+"""The prefixes of the uplinks of a host that is itself a container, and so has no devices."""
 _STEP_SECONDS = STEP.total_seconds()
 _TIMER_SLACK_SECONDS = 0.05
 """The time by which a timer may fire early and still count for its slot."""
@@ -142,8 +144,7 @@ def _uplinks(root: Path) -> Mapping[str, tuple[int, int]]:
     rows = (line.partition(":") for line in (root / "proc/net/dev").read_text().splitlines())
     counters = {name.strip(): rest for name, separator, rest in rows if separator}
     names = [name for name in counters if (root / f"sys/class/net/{name}/device").exists()]
-    # A host that is itself a container has no devices.
-    names = names or [name for name in counters if name.startswith(("eth", "en"))]
+    names = names or [name for name in counters if name.startswith(_CONTAINER_UPLINKS)]
     return {
         name: (int(counters[name].split()[0]), int(counters[name].split()[8])) for name in names
     }

@@ -46,7 +46,8 @@ class SampleRings:
         """Stores a sample. Slots must not decrease, and those that are skipped become gaps."""
         self.slot = slot
         for key, values in sample.items():
-            rings = self._rings[key] = self._rings.pop(key, None) or _Rings(slot)
+            rings = self._rings.pop(key, _Rings(slot))
+            self._rings[key] = rings
             rings.advance(slot)
             for metric, value in values.items():
                 if metric not in rings.values:

@@ -23,6 +23,7 @@ export function Chart({chart, bounds, end, step, cursor, onCursor}) {
   const top = axisTop(Math.max(peak, ...drawn.map(each => each.value)), chart.isBinary);
   const time = clock(end - (last - at) * step, "medium");
   const readout = line => line.values[at] === null ? "no data" : format(line.values[at]);
+  const spoken = lines.map(line => `${line.label} ${readout(line)}`).join(", ");
   return html`<figure class=${`chart ${chart.isBad ? "errors" : ""}`} aria-label=${title}>
     <figcaption><h3>${title}</h3><span class="quiet">${time}</span></figcaption>
     <ul class="readout">${lines.map(line => html`<li key=${line.label}>
@@ -30,8 +31,7 @@ export function Chart({chart, bounds, end, step, cursor, onCursor}) {
     <div class="plot">
       <div class="scale" aria-hidden="true">${[top, top / 2, 0].map(value => html`<span>${format(value)}</span>`)}</div>
       <svg role="slider" tabindex="0" aria-label=${`${title} over time`} aria-valuemin="0" aria-valuemax=${last}
-        aria-valuenow=${at} aria-valuetext=${`${time}: ${lines.map(line => `${line.label} ${readout(line)}`).join(", ")}`}
-        ...${cursorHandlers(at, last, onCursor)}>
+        aria-valuenow=${at} aria-valuetext=${`${time}: ${spoken}`} ...${cursorHandlers(at, last, onCursor)}>
         ${[0, 0.5, 1].map(share => html`<${Level} class="grid" share=${share} />`)}
         <${TimeAxis} start=${end - last * step} end=${end} />
         ${drawn.map(each => html`<${Level} class=${each.kind} share=${each.value / top} />`)}
@@ -49,7 +49,8 @@ export function Chart({chart, bounds, end, step, cursor, onCursor}) {
   </figure>`;
 }
 
-const Swatch = ({of}) => html`<svg class="swatch" aria-hidden="true"><line class=${of} x2="100%" y1="50%" y2="50%" /></svg>`;
+const Swatch = ({of}) =>
+  html`<svg class="swatch" aria-hidden="true"><line class=${of} x2="100%" y1="50%" y2="50%" /></svg>`;
 
 const Level = ({class: kind, share}) =>
   html`<line class=${kind} x2="100%" y1=${percent(1 - share)} y2=${percent(1 - share)} />`;
@@ -59,8 +60,8 @@ const ReferenceLabel = ({kind, share}) => html`<text class="reference" x=${kind 
   y=${percent(1 - share)} dy=${share > 0.85 ? 12 : -4}>${BOUND_LABELS[kind]}</text>`;
 
 function TimeAxis({start, end}) {
-  const ticks = [];
-  for (let time = Math.ceil(start / TICK_INTERVAL) * TICK_INTERVAL; time <= end; time += TICK_INTERVAL) ticks.push(time);
+  const ticks = [], first = Math.ceil(start / TICK_INTERVAL) * TICK_INTERVAL;
+  for (let time = first; time <= end; time += TICK_INTERVAL) ticks.push(time);
   return ticks.map(time => {
     const share = (time - start) / (end - start), x = percent(share);
     return html`<line class="grid" x1=${x} x2=${x} y2="100%" />

@@ -6,7 +6,8 @@ import {ErrorNotice} from "./parts.js";
 import {useUsageHistory} from "./node-loads.js";
 import {Chart} from "./chart.js";
 
-const number = value => value.toLocaleString("en", value < 100 ? {maximumSignificantDigits: 3} : {maximumFractionDigits: 0});
+const number = value =>
+  value.toLocaleString("en", value < 100 ? {maximumSignificantDigits: 3} : {maximumFractionDigits: 0});
 const cpus = value => `${number(Number(value.toFixed(3)))} CPU`;
 const rate = value => `${number(Number(value.toFixed(2)))}/s`;
 
