@@ -10,6 +10,7 @@ from datetime import timedelta
 
 from warren.client import renewal
 from warren.client.client import Client
+from warren.model import cluster_warnings
 from warren.model.certificates import CertificateState
 from warren.model.clusters import CaPhase
 from warren.model.errors import (
@@ -189,13 +190,7 @@ def replace_ca(
 
 def ca_warnings(view: ClusterView) -> tuple[str, ...]:
     """Returns a warning about the peer clusters that have not followed a CA rotation, if any."""
-    if not view.ca_peerings_left:
-        return ()
-    remedy = "each needs a new invitation to connect again"
-    if view.ca_rotation is not None:
-        remedy = "each must connect before the rotation ends, or it needs a new invitation"
-    names = ", ".join(view.ca_peerings_left)
-    return (f"peer clusters that have no certificate from the new CA: {names}; {remedy}",)
+    return cluster_warnings.of_ca(view)
 
 
 def _wait_peers_renewed(client: Client) -> None:

@@ -138,7 +138,8 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
 
 def info(options: Options) -> int:
     """Prints a summary of the cluster and a table of its managers."""
-    from warren.client import reports, rotations
+    from warren.client import reports
+    from warren.model import cluster_warnings
 
     with common.client(options) as client:
         view = client.get_cluster(stale=options.stale, members=True)
@@ -151,8 +152,7 @@ def info(options: Options) -> int:
     print()
     common.print_table(headers, [_member_row(each) for each in view.managers])
     store.print_endpoints(storage)
-    warnings = (storage.error, *storage.warnings, *view.network_warnings, *view.image_warnings)
-    for warning in filter(None, (*warnings, *view.identity_warnings, *rotations.ca_warnings(view))):
+    for warning in cluster_warnings.of_cluster(view):
         common.print_stderr(f"warning: {warning}")
     return 0
 

@@ -22,6 +22,7 @@ from warren.manager.gateway.error_responses import json_response
 from warren.manager.gateway.feed import ChangeFeed
 from warren.manager.gateway.guard import RequestGuard
 from warren.manager.gateway.logins import SignInCodes
+from warren.manager.gateway.problems import ProblemList
 from warren.manager.gateway.rate_limit import RateLimiter
 from warren.manager.gateway.rest import RestHandlers
 from warren.manager.gateway.terminals import Terminals
@@ -74,6 +75,7 @@ def create_app(
             methods=["POST"],
         ),
         Route(f"{PREFIX}/tasks", sessions.renewing(calls.tasks), methods=["GET"]),
+        Route(f"{PREFIX}/problems", sessions.renewing(ProblemList(calls).handle), methods=["GET"]),
         Route(
             f"{PREFIX}/security-check",
             sessions.renewing(partial(security_check.handle, calls)),

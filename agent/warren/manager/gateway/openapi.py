@@ -13,12 +13,14 @@ from google.protobuf.descriptor import Descriptor, FieldDescriptor
 
 import warren
 from warren.client import reports
+from warren.core.problems.problem import Kind, Problem, Severity
 from warren.core.security.reports import FAIL_ON
 from warren.manager.gateway import (
     conditions,
     field_types,
     lists,
     manifests,
+    problems,
     schema_inference,
     serialization,
     streams,
@@ -352,6 +354,15 @@ def _limits(notes: tuple[Any, ...]) -> Schema:
     return found
 
 
+def _problems_schema() -> Schema:
+    item, counts = schema_inference.schema_of(Problem, problems.to_plain), _SCALARS[int]
+    item["properties"] |= {"severity": _type_schema(Severity, {}), "kind": _type_schema(Kind, {})}
+    page = _page(item)
+    for name in ("severities", "kinds"):
+        page["properties"][name] = {"type": "object", "additionalProperties": counts}
+    return page
+
+
 def _extra_paths() -> dict[str, Schema]:
     """Returns the paths that do not correspond to an API method."""
     text: Schema = {"type": "string"}
@@ -376,6 +387,14 @@ def _extra_paths() -> dict[str, Schema]:
                 "summary": "list the tasks of all services",
                 "parameters": _list_parameters(),
                 "responses": _responses(_page(schema_inference.schema_of(TaskRow, lists.task))),
+            }
+        },
+        "/problems": {
+            "get": {
+                "operationId": "getProblems",
+                "summary": "list everything that needs attention, most severe first",
+                "parameters": _list_parameters(),
+                "responses": _responses(_problems_schema()),
             }
         },
         "/security-check": {

@@ -1,0 +1,32 @@
+"""Finds the volumes that no task can use, and the moves that are in progress or have failed."""
+
+from collections.abc import Iterator
+from datetime import datetime
+
+from warren.core import volumes
+from warren.core.problems.problem import RECENT, Kind, Problem, Severity, Subject
+from warren.model.volume_moves import MovePhase, VolumeMove
+from warren.state.cluster import ClusterState
+
+
+def find(state: ClusterState, now: datetime) -> Iterator[Problem]:
+    """Yields the problems of all volumes."""
+    if not state.volumes:  # The views cost time for each node, even without volumes.
+        return
+    for view in volumes.views(state, {}):
+        volume = view.volume
+        subject = Subject(Kind.VOLUME, volume.spec.name)
+        if volume.move is not None:
+            yield from _move(subject, volume.move, now)
+        if view.trouble and not (volume.move is not None and volume.move.blocks_tasks):
+            severity = Severity.CRITICAL if view.services else Severity.WARNING
+            yield subject.problem(severity, view.trouble)
+
+
+def _move(subject: Subject, move: VolumeMove, now: datetime) -> Iterator[Problem]:
+    if move.phase is MovePhase.COPYING:  # A large volume takes long, while its tasks run.
+        yield subject.info(move.summary, move.started_at)
+    elif move.live:
+        yield subject.unfinished(move.summary, move.stopped_at or move.started_at, now)
+    elif move.phase is MovePhase.FAILED and now - (move.ended_at or move.started_at) < RECENT:
+        yield subject.warning(move.summary, move.ended_at)

@@ -1,0 +1,136 @@
+"""Serves the list of everything that needs attention, from this manager's copy of the state.
+
+Every open overview requests it after each change, so concurrent requests share one computation.
+"""
+
+import asyncio
+import time
+from collections import Counter
+from dataclasses import dataclass, replace
+from typing import Any
+
+from starlette.requests import Request
+from starlette.responses import Response
+
+from warren.api import certificates, convert, methods, warren_pb2
+from warren.bootstrap import node_files
+from warren.client import reports
+from warren.core.problems import report
+from warren.core.problems.control_plane import ManagerFacts
+from warren.core.problems.problem import Problem, Severity
+from warren.manager import time_slices
+from warren.manager.authorization import ApiCaller
+from warren.manager.context import cluster_of
+from warren.manager.gateway import lists
+from warren.manager.gateway.error_responses import json_response
+from warren.manager.gateway.rest import RestHandlers
+from warren.model.errors import DeadlineExceeded, Unavailable
+from warren.model.views import ClusterView
+
+MAX_AGE = 3.0
+"""The seconds for which a result is reused. Time passes, and managers fail, without a new index."""
+LEADER_TIMEOUT = 3.0
+"""The seconds that the leader has to report on the managers."""
+_PERMISSION = methods.control("ListAccesses")
+"""The method with the fewest callers among those whose responses the list draws on."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class _Result:
+    """The problems in the state with this index, with facts from a monotonic time."""
+
+    index: int
+    problems: tuple[Problem, ...]
+    facts: ManagerFacts
+    facts_at: float
+    status: object
+    """The parts of the log's status whose change makes the facts obsolete."""
+
+
+class ProblemList:
+    """Handles `GET /problems`."""
+
+    def __init__(self, calls: RestHandlers) -> None:
+        self._calls = calls
+        self._context = calls.context
+        self._computing = asyncio.Lock()
+        self._latest: _Result | None = None
+
+    async def handle(self, request: Request) -> Response:
+        """Returns a page of problems, and the unfiltered counts by severity and by kind."""
+        caller = await self._calls.callers.of(request)
+        query = lists.parse_query(request.query_params, ("stale",))
+        state = await self._calls.router.read(_PERMISSION, caller, stale=True)
+        async with self._computing:
+            self._latest = await self._result(state.index, caller)
+            problems = self._latest.problems
+        severities = Counter(each.severity for each in problems)
+        return json_response(
+            {
+                **await lists.page_of(problems, query, to_plain),
+                "severities": {each.value: severities[each] for each in Severity},
+                "kinds": Counter(each.kind.value for each in problems),
+            }
+        )
+
+    async def _result(self, index: int, caller: ApiCaller) -> _Result:
+        """Returns a result for this index or a later one."""
+        context, latest, log = self._context, self._latest, self._context.store.status
+        status = (log.leader, log.reachable, log.trouble)
+        if (
+            latest is None
+            or latest.status != status
+            or time.monotonic() - latest.facts_at > MAX_AGE
+        ):
+            facts = await self._facts(caller)
+            facts_at = time.monotonic()
+        elif latest.index < index:
+            facts, facts_at = latest.facts, latest.facts_at
+        else:
+            return latest
+        state, now = time_slices.detached(context.store.state), context.now()
+        problems = await context.plan_executor.run(
+            lambda: report.find(state, facts, now), len(state.tasks) + len(state.services)
+        )
+        return _Result(
+            index=state.index, problems=problems, facts=facts, facts_at=facts_at, status=status
+        )
+
+    async def _facts(self, caller: ApiCaller) -> ManagerFacts:
+        context, state = self._context, self._context.store.state
+        facts = ManagerFacts(
+            name=context.membership.name,
+            cluster=await self._cluster(warren_pb2.GetClusterRequest(stale=True), caller),
+            store_error=context.store.status.trouble,
+            is_locked=context.keyring.is_locked(state.secret_keys),
+            ca_expires_at=certificates.valid_until(cluster_of(state).ca_certificate),
+            certificate_expires_at=certificates.read_expiry(
+                node_files.pki_path(context.config) / "node.crt"
+            ),
+        )
+        if not context.has_leader():
+            return replace(facts, leader_problem=context.no_leader_reason())
+        try:
+            view = await self._cluster(warren_pb2.GetClusterRequest(members=True), caller)
+        except (Unavailable, DeadlineExceeded) as error:
+            return replace(facts, leader_problem=str(error))
+        return replace(facts, cluster=view)
+
+    async def _cluster(
+        self, request: warren_pb2.GetClusterRequest, caller: ApiCaller
+    ) -> ClusterView:
+        answer = await self._calls.router.handle(
+            methods.control("GetCluster"), request.SerializeToString(), caller, LEADER_TIMEOUT
+        )
+        return convert.from_message(warren_pb2.ClusterView.FromString(answer), ClusterView)
+
+
+def to_plain(problem: Problem) -> dict[str, Any]:
+    """Returns a problem as plain data."""
+    return {
+        "severity": problem.severity.value,
+        "kind": problem.kind.value,
+        "name": problem.name,
+        "message": problem.message,
+        "since": reports.time_text(problem.since) if problem.since is not None else None,
+    }
