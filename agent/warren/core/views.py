@@ -114,7 +114,7 @@ def service_status(
     # In the usual case, every task is up to date, and so none has ended or is failing.
     others = () if len(up_to_date) == len(tasks) else tasks
     live = len(tasks) - sum([task.status.state.terminal for task in others])
-    complete = slots.completed_tasks(service, others, within)
+    complete = slots.completed_tasks(service, others, within) if others else ()
     settled = not service.removing and not vips.explain_none(state, service)
     settled = settled and service.live_rollout is None
     settled = settled and not any(task.restart_queued for task in up_to_date)
@@ -123,7 +123,7 @@ def service_status(
         desired=desired,
         running=len(running),
         up_to_date=len(up_to_date),
-        failing=len(_failing(service, others, within)),
+        failing=len(_failing(service, others, within)) if others else 0,
         converged=converged,
         converged_since=_converged_since(service, (*up_to_date, *complete)) if converged else None,
         reason="" if converged else _reason(state, service, _sort_tasks(tasks), within, behind),
@@ -136,7 +136,7 @@ def service_status(
             *import_plans.status_warnings(state, service.spec),
             *_autoscale_warnings(service),
             *rankings.service_warnings(state, service.spec),
-            *_global_warnings(state, service, desired, _sort_tasks(held)),
+            *_global_warnings(state, service, desired, held),
         ),
     )
 
@@ -218,14 +218,14 @@ def _autoscale_warnings(service: Service) -> Iterator[str]:
 
 
 def _global_warnings(
-    state: ClusterState, service: Service, desired: int, held: Iterable[Task]
+    state: ClusterState, service: Service, desired: int, held: Collection[Task]
 ) -> Iterator[str]:
     """Yields warnings if a global service has no eligible node, or has tasks held on paused
     nodes.
     """
     if service.spec.is_global and not desired and not service.removing:
         yield f"the service has no tasks: {eligibility.explain_none(state, service)}"
-    for task in held:
+    for task in _sort_tasks(held) if held else ():
         node = state.nodes[task.node_id]
         if node.spec.availability is Availability.PAUSE:
             at = f"stays at revision {task.revision}"

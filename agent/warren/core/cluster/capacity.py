@@ -5,6 +5,7 @@ virtual IP, so the usage follows from their numbers.
 """
 
 from collections.abc import Iterable
+from functools import lru_cache
 from ipaddress import IPv4Network
 
 from warren.model.clusters import ClusterSpec
@@ -58,6 +59,7 @@ def remedy(network: str) -> str:
     return _REMEDIES[network]
 
 
+@lru_cache(maxsize=16)
 def hosts_in(network: str) -> int:
     """Returns the number of usable addresses, excluding the network and broadcast addresses."""
     parsed = IPv4Network(network)

@@ -9,7 +9,8 @@ from contextlib import aclosing
 from dataclasses import dataclass, field
 from functools import partial
 from itertools import chain
-from typing import Any, Generic, TypeVar
+from operator import attrgetter
+from typing import Any, TypeVar
 
 from starlette.datastructures import QueryParams
 
@@ -26,7 +27,7 @@ T = TypeVar("T")
 
 LIMIT, LIMIT_MAX = 100, 1000
 PARAMETERS: Mapping[str, str] = {
-    "search": "text to search for in the name, image, message or node",
+    "search": "text to search for in the name, image, message, node or host",
     "selector": "label selector, such as `team=shop,tier`",
     "limit": f"maximum number of items to return (default {LIMIT}, at most {LIMIT_MAX})",
     "offset": "number of items to skip",
@@ -35,6 +36,7 @@ PARAMETERS: Mapping[str, str] = {
 `status.converged`.
 """
 _SEARCHED = ("name", "image", "message", "status.reason", "node", "service")
+_SEARCHED_IN_REPORTS = (*_SEARCHED, "host", "hosts", "secret", "key")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -48,14 +50,14 @@ class ListQuery:
     limit: int = LIMIT
     offset: int = 0
 
+    @property
+    def has_filters(self) -> bool:
+        """True if some items may not match."""
+        return bool(self.search or self.selector or self.values)
 
-@dataclass(frozen=True, slots=True)
-class Row(Generic[T]):
-    """An item that can be filtered before it is serialized."""
 
-    item: T
-    value_at: Callable[[str], object]
-    """Returns the value at a path, or raises KeyError."""
+ValueAt = Callable[[T, str], object]
+"""Returns the value at a path in an item that has not been serialized, or raises KeyError."""
 
 
 def parse_query(query: QueryParams, without: Iterable[str] = ()) -> ListQuery:
@@ -65,16 +67,18 @@ def parse_query(query: QueryParams, without: Iterable[str] = ()) -> ListQuery:
         search=query.get("search", "").lower(),
         selector=_selector(query.get("selector", "")),
         values=values,
-        limit=_number(query, "limit", 1, LIMIT_MAX, LIMIT),
-        offset=_number(query, "offset", 0, 2**31 - 1, 0),
+        limit=number(query, "limit", 1, LIMIT_MAX, LIMIT),
+        offset=number(query, "offset", 0, 2**31 - 1, 0),
     )
 
 
-def page(rows: Iterable[Row[T]], query: ListQuery, write: Callable[[T], Any]) -> dict[str, Any]:
+def page(
+    items: Sequence[T], value_at: ValueAt[T], query: ListQuery, write: Callable[[T], Any]
+) -> dict[str, Any]:
     """Returns the requested page, and the total number of matching items."""
-    found = [row for row in rows if _matches(row, query)]
+    found = [i for i in items if _matches(i, value_at, query)] if query.has_filters else items
     chosen = found[query.offset : query.offset + query.limit]
-    return {"items": [write(row.item) for row in chosen], "total": len(found)}
+    return {"items": [write(item) for item in chosen], "total": len(found)}
 
 
 async def page_of(
@@ -85,12 +89,12 @@ async def page_of(
     Without filters, only the items on the page are serialized.
     """
     end = query.offset + query.limit
-    if not (query.search or query.selector or query.values):
+    if not query.has_filters:
         return {"items": await map_sliced(write, items[query.offset : end]), "total": len(items)}
 
     def matching(item: T) -> list[Any]:
         data = write(item)
-        return [data] if _matches(Row(data, partial(_at, data)), query) else []
+        return [data] if _matches(data, _at, query, _SEARCHED_IN_REPORTS) else []
 
     found = list(chain.from_iterable(await map_sliced(matching, items)))
     return {"items": found[query.offset : end], "total": len(found)}
@@ -114,11 +118,8 @@ def services(state: ClusterState, query: ListQuery, *, is_short: bool = False) -
     def write(service: Service) -> dict[str, Any]:
         return report(ServiceView(service=service, status=_status(state, service)))
 
-    rows = (
-        Row(service, lambda path, service=service: _service_value(state, service, path))  # type: ignore[misc]
-        for _, service in sorted(state.services.items())
-    )
-    return page(rows, query, write)
+    found = [state.services[name] for name in sorted(state.services)]
+    return page(found, partial(_service_value, state), query, write)
 
 
 def short(view: ServiceView) -> dict[str, Any]:
@@ -156,16 +157,18 @@ class TaskRow:
 def tasks(state: ClusterState, query: ListQuery) -> dict[str, Any]:
     """Returns a page of the tasks of all services."""
     # One sort of all tasks would hold the GIL, and so stop the event loop, until it is done.
-    found = (
+    only = query.values.get("service")
+    found = [
         task
-        for name in sorted(state.services)
-        for task in sorted(state.tasks_of(name), key=lambda task: task.slot)
+        for name in (sorted(state.services) if only is None else (only,))
+        for task in sorted(state.tasks_of(name), key=attrgetter("slot"))
+    ]
+    return page(
+        found,
+        partial(_task_value, state),
+        query,
+        lambda each: task(TaskRow(each, names.node_name(state, each))),
     )
-    rows = (
-        Row(task, lambda path, task=task: _task_value(state, task, path))  # type: ignore[misc]
-        for task in found
-    )
-    return page(rows, query, lambda each: task(TaskRow(each, names.node_name(state, each))))
 
 
 def task(found: TaskRow) -> dict[str, Any]:
@@ -212,30 +215,32 @@ def _at(item: Any, path: str) -> object:
     return item
 
 
-def _matches(row: Row[Any], query: ListQuery) -> bool:
-    if any(_text(row, path) != value for path, value in query.values.items()):
+def _matches(
+    item: T, value_at: ValueAt[T], query: ListQuery, searched: Sequence[str] = _SEARCHED
+) -> bool:
+    if any(_text(item, value_at, path) != value for path, value in query.values.items()):
         return False
     if query.selector:
-        labels = _value(row, "labels")
+        labels = _value(item, value_at, "labels")
         if not isinstance(labels, Mapping):
             return False
         for key, value in query.selector.items():
             if key not in labels or value not in (None, labels[key]):
                 return False
     return not query.search or any(
-        query.search in (_text(row, path) or "").lower() for path in _SEARCHED
+        query.search in (_text(item, value_at, path) or "").lower() for path in searched
     )
 
 
-def _value(row: Row[Any], path: str) -> object:
+def _value(item: T, value_at: ValueAt[T], path: str) -> object:
     try:
-        return row.value_at(path)
+        return value_at(item, path)
     except (AttributeError, KeyError, TypeError, IndexError):
         return None
 
 
-def _text(row: Row[Any], path: str) -> str | None:
-    value = _value(row, path)
+def _text(item: T, value_at: ValueAt[T], path: str) -> str | None:
+    value = _value(item, value_at, path)
     value = getattr(value, "value", value)
     if isinstance(value, bool):
         return "true" if value else "false"
@@ -254,7 +259,7 @@ def _selector(text: str) -> dict[str, str | None]:
     return found
 
 
-def _number(query: QueryParams, name: str, low: int, high: int, default: int) -> int:
+def number(query: QueryParams, name: str, low: int, high: int, default: int) -> int:
     text = query.get(name, str(default))
     if text.isascii() and text.isdecimal() and len(text) < 12 and low <= int(text) <= high:
         return int(text)
