@@ -76,6 +76,11 @@ def add_dry_run_option(parser: argparse.ArgumentParser) -> None:
     )
 
 
+def print_plan(result: str, plan: Sequence[str]) -> None:
+    """Prints the result of a dry run, followed by the indented lines of its plan."""
+    print(result, *(f"  {line}" for line in plan), sep="\n")
+
+
 def client(options: Options) -> "Client":
     """Returns a client for the cluster selected by the options, the environment, or this host."""
     from warren.client import connect

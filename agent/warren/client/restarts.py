@@ -7,7 +7,7 @@ from datetime import timedelta
 from warren.client import waits, watching
 from warren.client.client import Client
 from warren.client.waits import ServiceWaitFailed
-from warren.model.errors import InvalidInput
+from warren.model.errors import InvalidInput, Unsupported
 from warren.model.views import ServiceView
 
 Progress = Callable[[ServiceView], None]
@@ -19,9 +19,20 @@ def restart(
     """Replaces the service's current tasks and waits until it has converged.
 
     Raises ServiceWaitFailed if the replacements keep failing or `timeout` expires. Tasks that have
-    not been replaced by then keep running.
+    not been replaced by then keep running, and the leader continues once the replacement is ready.
     """
     deadline = time.monotonic() + timeout.total_seconds()
+    try:
+        client.restart_service(name)
+    except Unsupported:
+        _replace_tasks(client, name, deadline, on_progress)
+    return waits.wait_service(client, name, timeout=_time_left(deadline), on_progress=on_progress)
+
+
+def _replace_tasks(
+    client: Client, name: str, deadline: float, on_progress: Progress | None
+) -> None:
+    """Replaces the tasks from the client, for a cluster whose managers cannot do it yet."""
     view = client.get_service(name)
     if view.service.spec.is_job:
         raise InvalidInput(f"{name} is a job: start a run with warren job run {name}")
@@ -29,7 +40,6 @@ def restart(
         if task.wanted:
             client.stop_task(task.id)
             _wait_replaced(client, name, task.id, _time_left(deadline), on_progress)
-    return waits.wait_service(client, name, timeout=_time_left(deadline), on_progress=on_progress)
 
 
 def _time_left(deadline: float) -> timedelta:

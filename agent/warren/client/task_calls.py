@@ -9,7 +9,7 @@ from warren.client.rpc import RpcCalls
 
 
 class TaskCalls(RpcCalls):
-    """Reads task logs and stops tasks."""
+    """Reads task logs, and stops and restarts tasks."""
 
     def logs(
         self,
@@ -50,5 +50,19 @@ class TaskCalls(RpcCalls):
 
     def stop_task(self, task: str, *, dry_run: bool = False) -> answers.StoppedTask:
         """Stops a task, given by ID or as `web.3`, once a replacement has taken over."""
-        response = self._send("StopTask", task=task, dry_run=dry_run)
-        return answers.StoppedTask(task_id=response.task_id, changed=response.changed)
+        return self._rpc("StopTask", answers.StoppedTask, task=task, dry_run=dry_run)
+
+    def restart_service(
+        self, name: str, *, expected_version: int = 0, dry_run: bool = False
+    ) -> answers.ServiceRestarted:
+        """Makes the leader replace a service's tasks one at a time. `restarts.restart` also waits.
+
+        Raises Unsupported until all managers are upgraded.
+        """
+        return self._rpc(
+            "RestartService",
+            answers.ServiceRestarted,
+            service=name,
+            expected_version=expected_version,
+            dry_run=dry_run,
+        )

@@ -233,7 +233,7 @@ def _print_result(options: Options, response: RunActed, done: str) -> int:
         print(f"{view.service}: unchanged, run {view.run.number} {state}")
     else:
         would = "would be " if options.dry_run else ""
-        print(f"{view.service}: run {view.run.number} {would}{done}")
+        common.print_plan(f"{view.service}: run {view.run.number} {would}{done}", response.plan)
     return 0
 
 

@@ -260,7 +260,7 @@ def drain(options: Options) -> int:
         _warn_about_pinned(applied)
         if options.dry_run:
             moves = "".join(f"; volume {each} would move" for each in applied.moving_volumes)
-            print(f"{name}: would be drained{moves}")
+            common.print_plan(f"{name}: would be drained{moves}", applied.plan)
             return 0
         before = applied.before.availability
         try:

@@ -87,6 +87,7 @@ def register_restart(commands: Subparsers, shared: argparse.ArgumentParser) -> N
     summary = "restart services by replacing their tasks one after another"
     parser = common.add_command(commands, shared, "restart", summary, restart)
     parser.add_argument("service", nargs="+", metavar="SERVICE")
+    common.add_dry_run_option(parser)
     parser.add_argument(
         "--wait-timeout",
         type=common.duration,
@@ -276,6 +277,11 @@ def restart(options: Options) -> int:
         for name in options.service:
             client.get_service(name)  # Fail on an unknown name before restarting anything.
         for name in options.service:
+            if options.dry_run:
+                planned = client.restart_service(name, dry_run=True)
+                result = "would be restarted" if planned.changed else "unchanged, it has no tasks"
+                common.print_plan(f"{name}: {result}", planned.plan)
+                continue
             with ProgressLine() as progress:
                 view = restarts.restart(
                     client, name, timeout=options.wait_timeout, on_progress=progress.report

@@ -15,12 +15,18 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "task", nargs="+", metavar="TASK", help="task ID, or service and slot, such as web.3"
     )
+    common.add_dry_run_option(parser)
 
 
 def stop(options: Options) -> int:
     """Requests that tasks stop, and prints the ID of each."""
     with common.client(options) as client:
         for name in options.task:
-            stopped = client.stop_task(name)
-            print(stopped.task_id if stopped.changed else f"{stopped.task_id} is already stopping")
+            stopped = client.stop_task(name, dry_run=options.dry_run)
+            if not stopped.changed:
+                print(f"{stopped.task_id} is already stopping")
+            elif options.dry_run:
+                common.print_plan(f"{stopped.task_id}: would be stopped", stopped.plan)
+            else:
+                print(stopped.task_id)
     return 0

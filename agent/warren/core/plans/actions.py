@@ -43,19 +43,25 @@ def of_service(state: ClusterState, name: str, now: datetime, new_id: NewId) -> 
     return _settle(state, name, now, new_id)[0] or (NO_CHANGE,)
 
 
-def of_node(state: ClusterState, node_id: str, now: datetime, new_id: NewId) -> tuple[str, ...]:
+def of_task(state: ClusterState, task: str, now: datetime, new_id: NewId) -> tuple[str, ...]:
+    """Returns the replacement of a stopped task, given by its ID or name."""
+    service = state.tasks[task].service if task in state.tasks else task.partition(".")[0]
+    return of_service(state, service, now, new_id)
+
+
+def of_node(state: ClusterState, name: str, now: datetime, new_id: NewId) -> tuple[str, ...]:
     """Returns the tasks that start, stop or move because of the node's availability."""
-    node = state.nodes[node_id]
+    node = state.node_named(name) or state.nodes[name]
     is_leaving = eligibility.is_leaving(node)
     lines, after = ((), state) if is_leaving else _place_pending(state, node, now)
-    here = {task.service for task in state.tasks_on(node_id) if task.wanted}
-    everywhere = {name for name, each in state.services.items() if each.spec.is_global}
+    here = {task.service for task in state.tasks_on(node.id) if task.wanted}
+    everywhere = {each.spec.name for each in state.services.values() if each.spec.is_global}
     ranks = scheduler.service_ranks(state, here if is_leaving else everywhere)
     # The tasks of global services are the last to leave a node.
-    for name in sorted(ranks, key=lambda each: (each in everywhere, ranks[each])):
+    for service in sorted(ranks, key=lambda each: (each in everywhere, ranks[each])):
         if len(lines) > PLAN_LINES_MAX:
             return (*lines[:PLAN_LINES_MAX], TRUNCATED)
-        found, after = _settle(after, name, now, new_id)
+        found, after = _settle(after, service, now, new_id)
         lines += found
     if is_leaving:
         lines += tuple(_remaining(after, node, lines))[:PLAN_LINES_MAX]

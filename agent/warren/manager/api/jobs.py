@@ -5,10 +5,12 @@ from dataclasses import dataclass
 
 from warren.api import convert, status, warren_pb2
 from warren.core.jobs import runs, views
+from warren.core.plans import actions
 from warren.core.specs import file_references
 from warren.manager import time_slices
 from warren.manager.api import watches
-from warren.manager.api.writes import WriteIntent, WriteOptions, execute_write
+from warren.manager.api.action_plans import execute_planned
+from warren.manager.api.writes import WriteIntent, WriteOptions
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
 from warren.model.errors import FailedPrecondition, InvalidInput, NotFound
@@ -35,7 +37,7 @@ class JobsApi:
         self, request: warren_pb2.RunJobRequest, caller: ApiCaller
     ) -> warren_pb2.RunActed:
         """Starts a run. Retries of a call, and calls with the same key, start only one run."""
-        options = WriteOptions(caller=caller, dry_run=request.dry_run)
+        options = WriteOptions.of(request, caller)
         key = _key(request.key) or f"{caller.name}/{caller.mark or self._context.new_id()}"
         command = StartRun(
             service=request.service,
@@ -52,10 +54,13 @@ class JobsApi:
             service = _job(state, request.service)
             if any(run.key == key for run in service.runs):
                 return self._intent(state, target, None)
+            options.as_first_attempt().require_version(service.version, f"job {request.service}")
             file_references.require(state, service.spec, f"job {request.service}")
             return self._intent(_simulate(state, command), target, command, "started")
 
-        return await execute_write(self._context, options, decide)
+        return await execute_planned(
+            self._context, options, decide, actions.of_service, request.service
+        )
 
     async def cancel_run(
         self, request: warren_pb2.CancelRunRequest, caller: ApiCaller
@@ -76,7 +81,9 @@ class JobsApi:
             command = runs.finish_run(service, run, progress, RunState.CANCELLED, reason, now)
             return self._intent(_simulate(state, command), target, command, "cancelled")
 
-        return await execute_write(self._context, options, decide)
+        return await execute_planned(
+            self._context, options, decide, actions.of_service, request.service
+        )
 
     async def get_run(
         self, request: warren_pb2.GetRunRequest, caller: ApiCaller

@@ -14,10 +14,12 @@ from warren.core import drain_status, views
 from warren.core.cluster import managers
 from warren.core.federation import link_settings
 from warren.core.images import views as image_views
+from warren.core.plans import actions
 from warren.core.specs import merging
 from warren.core.specs.merging import SpecEdit
 from warren.manager import time_slices
 from warren.manager.api import pages
+from warren.manager.api.action_plans import execute_planned
 from warren.manager.api.writes import (
     Decide,
     WriteIntent,
@@ -62,6 +64,10 @@ class NodesApi:
         options, decide = WriteOptions.of(request, caller), self.decider(request)
         if "roles" in request.fields and warren_pb2.NODE_ROLE_MANAGER not in request.spec.roles:
             await self._wait_other_managers(request.name)
+        if self._changes_availability(request):
+            return await execute_planned(
+                self._context, options, decide, actions.of_node, request.name
+            )
         return await execute_write(self._context, options, decide)
 
     def decider(self, request: warren_pb2.ApplyNodeRequest) -> Decide[warren_pb2.ApplyNodeResponse]:
@@ -121,6 +127,12 @@ class NodesApi:
             )
 
         return decide
+
+    def _changes_availability(self, request: warren_pb2.ApplyNodeRequest) -> bool:
+        node = _lookup(self._context.store.state, request.name)
+        if node is None or "availability" not in request.fields:
+            return False
+        return convert.from_message(request.spec, NodeSpec).availability != node.spec.availability
 
     async def _wait_other_managers(self, name: str) -> None:
         """Waits briefly for contact with the other managers if the named node is a manager."""

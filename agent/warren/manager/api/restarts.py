@@ -1,16 +1,13 @@
 """Handles RestartService, which queues a service's tasks. `core/restarts.py` replaces them."""
 
-from functools import partial
-
 from warren.api import warren_pb2
 from warren.core.plans import actions
-from warren.manager import planning
-from warren.manager.api.writes import WriteIntent, WriteOptions, execute_write
+from warren.manager.api.action_plans import execute_planned
+from warren.manager.api.writes import WriteIntent, WriteOptions
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
 from warren.model.errors import FailedPrecondition, InvalidInput, Unsupported
 from warren.state import versions
-from warren.state.apply import apply
 from warren.state.apply.tasks import is_restartable
 from warren.state.cluster import ClusterState
 from warren.state.commands import QueueRestart
@@ -29,7 +26,7 @@ class RestartsApi:
         if not context.store.knows(versions.SINCE[QueueRestart]):
             raise Unsupported("this restart requires that all managers are upgraded")
 
-        async def decide(
+        def decide(
             state: ClusterState, options: WriteOptions
         ) -> WriteIntent[warren_pb2.ServiceRestarted]:
             service = state.require_service(name)
@@ -40,17 +37,12 @@ class RestartsApi:
                 raise FailedPrecondition(f"service {name} is being removed")
             command = QueueRestart(service=name, expected_version=options.expected_version)
             needed = any(map(is_restartable, state.tasks_of(name)))
-            plan: tuple[str, ...] = ()
-            if needed and options.dry_run:
-                after = apply(planning.fork_state(state, service.spec), command)[0]
-                make = partial(actions.of_restart, after, name, context.now(), context.new_id)
-                size = planning.plan_size(state, service.spec, is_rollout=True)
-                plan = await context.plan_executor.run(make, size)
             return WriteIntent(
                 command=command if needed else None,
                 version=state.index,
-                respond=lambda changed, _: warren_pb2.ServiceRestarted(changed=changed, plan=plan),
+                respond=lambda changed, _: warren_pb2.ServiceRestarted(changed=changed),
                 summary=f"service {name} restarted",
             )
 
-        return await execute_write(context, WriteOptions.of(request, caller), decide)
+        options = WriteOptions.of(request, caller)
+        return await execute_planned(context, options, decide, actions.of_restart, name)

@@ -6,7 +6,7 @@ from datetime import datetime
 from functools import partial
 
 from warren.api import convert, warren_pb2
-from warren.core.plans import rollouts, service_mesh
+from warren.core.plans import rollouts, service_mesh, services
 from warren.core.rollouts import actions, contexts, prepull, starts, views
 from warren.core.rollouts.contexts import RolloutContext
 from warren.core.specs import file_references
@@ -113,7 +113,8 @@ class RolloutsApi:
         self, request: warren_pb2.RolloutActRequest, caller: ApiCaller
     ) -> warren_pb2.RolloutActed:
         """Reverses the active rollout, or starts one if none is active or the target differs."""
-        options = WriteOptions(caller=caller, dry_run=request.dry_run)
+        options = WriteOptions.of(request, caller)
+        name = request.service
         new_id, now = caller.mark or self._context.new_id(), self._context.now()
         started: ClusterState | None = None
 
@@ -130,12 +131,15 @@ class RolloutsApi:
                 self._require_newest(service, actions.find(service, request.rollout))
             if live is not None and _is_rollback_to(live, request.revision):
                 return self._unchanged(state, service, live)
+            options.as_first_attempt().require_version(service.version, f"service {name}")
             if live is not None and request.revision in (0, live.from_revision):
 
                 def act(rollout_context: RolloutContext) -> Rollout:
                     return actions.abort(rollout_context, caller.name, request.reason)
 
-                return self._intent(state, service, live, act, "rolled back")
+                intent = self._intent(state, service, live, act, "rolled back")
+                started = _continued(state, intent, name) if request.dry_run else None
+                return intent
             if live is None and request.revision == service.revision:
                 newest = actions.find(service, "")
                 return self._unchanged(state, service, newest)
@@ -167,7 +171,7 @@ class RolloutsApi:
         return acted
 
     async def _plan(self, state: ClusterState, name: str, now: datetime) -> tuple[str, ...]:
-        """Returns the plan of the rollout that has just started."""
+        """Returns the plan of the rollout that has just started, or of its remainder."""
         spec = state.services[name].spec
         make = partial(rollouts.plan_rollout, planning.fork_state(state, spec), name, now)
         size = planning.plan_size(state, spec, is_rollout=True)
@@ -180,14 +184,23 @@ class RolloutsApi:
         act: RolloutAction,
         done: str,
     ) -> warren_pb2.RolloutActed:
-        options = WriteOptions(caller=caller, dry_run=request.dry_run)
+        options, name = WriteOptions.of(request, caller), request.service
+        continued: ClusterState | None = None
 
         def decide(state: ClusterState, _: WriteOptions) -> WriteIntent[warren_pb2.RolloutActed]:
-            service = _require_not_removing(state, request.service)
+            nonlocal continued
+            service = _require_not_removing(state, name)
             newest = actions.find(service, request.rollout)
-            return self._intent(state, service, newest, act, done)
+            intent = self._intent(state, service, newest, act, done)
+            if intent.needed:
+                options.as_first_attempt().require_version(service.version, f"service {name}")
+            continued = _continued(state, intent, name) if request.dry_run else None
+            return intent
 
-        return await execute_write(self._context, options, decide)
+        acted = await execute_write(self._context, options, decide)
+        if continued is not None:
+            acted.plan[:0] = await self._plan(continued, name, self._context.now())
+        return acted
 
     def _intent(
         self, state: ClusterState, service: Service, before: Rollout, act: RolloutAction, done: str
@@ -241,8 +254,9 @@ class RolloutsApi:
     ) -> warren_pb2.RolloutActed:
         view = self._view(state, service, rollout)
         plan, warnings = service_mesh.of_rollback(before or state, state, service.spec.name)
+        changes = services.changes((before or state).services[service.spec.name].spec, service.spec)
         message: warren_pb2.RolloutActed = convert.to_message(
-            RolloutActed(changed=changed, view=view, plan=plan, warnings=warnings)
+            RolloutActed(changed=changed, view=view, plan=plan, warnings=warnings, changes=changes)
         )
         return message
 
@@ -258,6 +272,17 @@ class RolloutsApi:
     def _message(self, view: RolloutView) -> warren_pb2.RolloutView:
         message: warren_pb2.RolloutView = convert.to_message(view)
         return message
+
+
+def _continued(
+    state: ClusterState, intent: WriteIntent[warren_pb2.RolloutActed], name: str
+) -> ClusterState | None:
+    """Returns the state after an action, or None if the action lets no rollout continue."""
+    if intent.command is None:
+        return None
+    after = apply(state.fork(), intent.command)[0]
+    live = after.services[name].live_rollout
+    return after if live is not None and live.state is not RolloutState.PAUSED else None
 
 
 def _is_rollback_to(live: Rollout, revision: int) -> bool:

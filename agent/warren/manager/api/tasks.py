@@ -8,9 +8,11 @@ from datetime import UTC, timedelta
 from warren.api import warren_pb2
 from warren.core import log_sources
 from warren.core.log_sources import LogSelector
+from warren.core.plans import actions
 from warren.manager.api import log_lines
+from warren.manager.api.action_plans import execute_planned
 from warren.manager.api.log_reader import LogStreamOpener, not_connected
-from warren.manager.api.writes import WriteIntent, WriteOptions, execute_write
+from warren.manager.api.writes import WriteIntent, WriteOptions
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
 from warren.manager.workers.sessions import Sessions
@@ -102,7 +104,7 @@ class TasksApi:
                 summary=f"task {task.name} ({task.id}) stopped",
             )
 
-        return await execute_write(self._context, options, decide)
+        return await execute_planned(self._context, options, decide, actions.of_task, request.task)
 
     def _time_left(self, period: warren_pb2.LogPeriod) -> timedelta | None:
         """Returns how long lines of the period may still arrive, or None if it has no end."""

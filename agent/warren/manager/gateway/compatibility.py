@@ -30,6 +30,10 @@ def _newer_features(message: Any) -> str:
             return "rankings"
         case warren_pb2.ApplyServiceRequest() if message.update_override:
             return "update overrides"
+        case warren_pb2.RolloutActRequest() | warren_pb2.RunJobRequest() if (
+            message.expected_version
+        ):
+            return "actions with expected_version"
         case warren_pb2.CreateTokenRequest() if message.role == warren_pb2.ACCESS_ROLE_DEPLOYER:
             return "deployers"
         case warren_pb2.CreateTokenRequest() if message.controls:
