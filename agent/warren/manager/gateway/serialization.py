@@ -39,6 +39,7 @@ from warren.model.imports import ImportSpec, ImportView
 from warren.model.leases import LeaseView
 from warren.model.nodes import NodeSpec
 from warren.model.peerings import PeeringView
+from warren.model.provenance import Provenance
 from warren.model.rankings import RankingSpec, RankingView
 from warren.model.rollouts import Rollout
 from warren.model.route_views import RouteView
@@ -74,7 +75,28 @@ Report = Callable[[Any], object]
 def service(view: ServiceView) -> dict[str, Any]:
     """Returns the report of a service, with its tasks and its latest rollout."""
     rollout = reports.rollout(view.rollout) if view.rollout is not None else None
-    return {**reports.service(view), "tasks": reports.tasks(view), "rollout": rollout}
+    return {
+        **reports.service(view),
+        "provenance": _provenance(view.service.provenance),
+        "tasks": reports.tasks(view),
+        "rollout": rollout,
+    }
+
+
+def _node(view: NodeView) -> dict[str, Any]:
+    return {**reports.node(view), "provenance": _provenance(view.node.provenance)}
+
+
+def _provenance(found: Provenance | None) -> dict[str, Any]:
+    """Returns who owns an object and who last changed it. Unknown values are empty."""
+    known = found or Provenance()
+    return {
+        "owner": known.owner,
+        "declared_keys": list(known.declared_keys),
+        "changed_at": reports.time_text(known.changed_at) if known.changed_at else None,
+        "changed_by": known.changed_by,
+        "origin": known.origin,
+    }
 
 
 _REPORT_BY_TYPE: Mapping[type, Report] = {
@@ -104,7 +126,7 @@ _REPORT_BY_TYPE: Mapping[type, Report] = {
     NamedRoute: manifest.to_dict,
     NodeImages: reports.node_images,
     NodeSpec: manifest.to_dict,
-    NodeView: reports.node,
+    NodeView: _node,
     PeeringView: peering_reports.peering,
     RankingSpec: manifest.to_dict,
     RankingView: ranking_reports.report,

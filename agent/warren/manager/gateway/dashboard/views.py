@@ -36,6 +36,7 @@ GROUPS: dict[str, tuple[View, ...]] = {
     ),
     "Cluster": (
         View("/nodes", "nodes.js", "Nodes", "Nodes"),
+        View("/nodes/{name}", "node.js", "Node"),
         View("/events", "events.js", "EventsView", "Events"),
     ),
     "Security": (

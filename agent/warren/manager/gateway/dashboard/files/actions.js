@@ -1,51 +1,51 @@
-// Buttons that change the cluster after a confirmation.
+// Buttons that change the cluster. Each opens a dialog that shows the server's plan and asks for confirmation.
 import {html, useContext, useEffect, useRef, useState} from "./preact.js";
-import {write} from "./live.js";
 import {SessionContext} from "./parts.js";
+import {ActionDialog} from "./action-dialog.js";
 
-// A deployer can change workloads, but not nodes.
-const canWrite = (who, nodes) => who.roles.some(role => role === "operator" || role === "manager" || (role === "deployer" && !nodes));
-
-export function ReadOnlyNotice({nodes = false}) {
+// Explains why a page has no buttons to a user whose role may not call the API method.
+export function ReadOnlyNotice({method}) {
   const who = useContext(SessionContext);
-  if (canWrite(who, nodes)) return null;
+  if (who.methods.includes(method)) return null;
   return html`<p class="quiet">Read-only access: ${who.name} has the role ${who.roles.join(", ")}.</p>`;
 }
 
-// Renders buttons that ask for confirmation. Each action has a label, a description and a request.
-// `quiet` omits the read-only notice, for pages that already show it. `nodes` marks actions on nodes.
-export function Actions({actions, quiet = false, nodes = false}) {
+// Shows the actions that the user's role allows, and skips false entries. `quiet` omits the read-only notice.
+//
+// An action has these properties:
+//   text, title, description, done   the button, the dialog's heading and introduction, and the message on success
+//   method                           the API method, which decides who sees the button
+//   verb, path, body                 the request, by default a POST. Without a path, the dialog only explains.
+//   input                            a number that the user enters: {name, label, value}
+//   object                           the path of the object, whose owner the dialog warns about
+//   versioned                        true to send the object's version as expected_version
+//   emptyPlan                        the text for a plan without lines, if the leader can return one
+//   variant                          the button's class: main or danger
+export function Actions({actions, quiet = false}) {
   const who = useContext(SessionContext);
-  const [pending, setPending] = useState(null);
+  const [opened, setOpened] = useState(null);  // Live updates must not change the action that is being confirmed.
   const [status, setStatus] = useState(null);
-  if (!canWrite(who, nodes)) return quiet ? null : html`<${ReadOnlyNotice} nodes=${nodes} />`;
-  const execute = async action => {
-    setPending(null);
-    setStatus({text: `${action.text} …`});
-    try {
-      await write("POST", action.path, action.body);
-      setStatus({text: action.done});
-    } catch (error) {
-      setStatus({text: `Failed: ${error.message}.`, bad: true});
-    }
+  const message = useRef(), opener = useRef();
+  useEffect(() => {
+    // An action often removes its own button, which would send the focus to the top of the page.
+    if (opened || !opener.current || opener.current.isConnected) return;
+    opener.current = null;
+    if (document.activeElement === document.body) message.current?.focus();
+  });
+  const offered = actions.filter(Boolean), allowed = offered.filter(each => who.methods.includes(each.method));
+  if (!allowed.length && !opened && !status) {
+    return !quiet && offered.length > 0 && html`<${ReadOnlyNotice} method=${offered[0].method} />`;
+  }
+  const open = (event, action) => {
+    opener.current = event.currentTarget;
+    setStatus(null);
+    setOpened(action);
   };
   return html`<div class="actions">
-    ${actions.map(action => html`<button key=${action.text} type="button" class=${action.variant || ""}
-      onClick=${() => setPending(action)}>${action.text}</button>`)}
-    <span role="status" class=${status?.bad ? "bad" : ""}>${status?.text}</span>
-    ${pending && html`<${ConfirmDialog} action=${pending} onYes=${() => execute(pending)} onNo=${() => setPending(null)} />`}
+    ${allowed.map(action => html`<button key=${action.text} type="button" class=${action.variant || ""}
+      aria-haspopup="dialog" onClick=${event => open(event, action)}>${action.text}</button>`)}
+    <span key="status" ref=${message} role="status" tabindex="-1" class=${status?.bad ? "bad" : ""}>${status?.text}</span>
+    ${opened && html`<${ActionDialog} key="dialog" action=${opened} onResult=${setStatus}
+      onClose=${() => setOpened(null)} />`}
   </div>`;
-}
-
-function ConfirmDialog({action, onYes, onNo}) {
-  const ref = useRef();
-  useEffect(() => ref.current.showModal(), []);
-  return html`<dialog ref=${ref} aria-labelledby="question" onClose=${onNo}>
-    <h2 id="question">${action.text}?</h2>
-    <p>${action.description}</p>
-    <div class="actions">
-      <button type="button" class=${action.variant || ""} onClick=${onYes}>${action.text}</button>
-      <button type="button" onClick=${() => ref.current.close()}>Cancel</button>
-    </div>
-  </dialog>`;
 }

@@ -4,6 +4,7 @@ import {useEffect, useState} from "./preact.js";
 const API = "/api/v1";
 const STREAM_IDLE_TIMEOUT = 40_000;  // The manager sends a keepalive every 15 seconds.
 const REQUEST_TIMEOUT = 15_000;
+const WRITE_TIMEOUT = 35_000;        // The manager gives up after 30 seconds.
 const MIN_REFETCH_DELAY = 400;
 const REFETCH_DELAY_FACTOR = 10;     // The delay is at least this multiple of the last response time.
 // The status of the storage engine is polled, because it changes without a change of the cluster state.
@@ -50,9 +51,10 @@ export async function read(path) {
 }
 
 // Each write has an idempotency key, so a request that is sent twice is applied once.
-export async function write(verb, path, body) {
-  const headers = {"content-type": "application/json", "idempotency-key": crypto.randomUUID()};
-  const response = await request(verb, path, {headers, body: JSON.stringify(body ?? {})});
+export async function write(verb, path, body, {key = crypto.randomUUID(), origin = "dashboard"} = {}) {
+  const headers = {"content-type": "application/json", "idempotency-key": key, "warren-origin": origin};
+  const signal = AbortSignal.timeout(WRITE_TIMEOUT);
+  const response = await request(verb, path, {headers, signal, body: JSON.stringify(body ?? {})});
   return response.status === 204 ? null : response.json();
 }
 
