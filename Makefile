@@ -27,7 +27,7 @@ START ?= 1
 
 .PHONY: help setup apt generate lock lint types contracts unit simulation modules sanity molecule applications \
         vm test test-quick test-full test-repeat dashboard bench bench-quick bench-edge bench-federation bench-extensions bench-install bench-scale bench-service-mesh bench-store bench-workloads simulate simulate-rollouts simulate-jobs \
-        chaos demo demo-down demo-federation demo-federation-down example example-bench example-down fleet fleet-down drill traffic rollouts bundle terraform-provider release release-bundles site test-release test-core format clean
+        chaos soak demo demo-down demo-federation demo-federation-down example example-bench example-down fleet fleet-down drill traffic rollouts bundle terraform-provider release release-bundles site test-release test-core format clean
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -134,6 +134,11 @@ chaos: setup ## Inject faults into a real cluster for MINUTES=5 or by PLAN=count
 
 calm: setup ## Run an idle real cluster for MINUTES=60 under CPU load, and count elections
 	@tools/chaos.py --store $(STORE) --calm $(MINUTES)
+
+soak: MINUTES = 60
+soak: setup ## Use many features together under faults for MINUTES=60, and look for leaks; VM=0 omits the VM, KEEP=1 keeps the hosts
+	@PYTHONPATH=collections python -m tests.soak --minutes $(MINUTES) --vm $(or $(VM),1) \
+	  $(if $(SEED),--seed $(SEED)) $(if $(KEEP),--keep)
 
 lint: setup ## Run ruff, yamllint, ansible-lint, shellcheck and the changelog linter
 	@tools/run-tests lint

@@ -3,6 +3,7 @@
     /                 the task's name, VERSION, the Warren-Caller header and the peer address
     /status/503       the same, with that status
     /sleep/0.5        the same, after that many seconds
+    /call/api:8080    what that service answers to this task, or 502
     /healthz          always 200, and not counted
     /control?status=503&delay=0.5
                       sets how all requests are answered, and returns and resets the counters
@@ -16,7 +17,9 @@ import json
 import os
 import signal
 import socket
+import urllib.request
 from contextlib import suppress
+from http.client import HTTPException
 from urllib.parse import parse_qsl
 
 TASK = socket.gethostname()
@@ -87,12 +90,22 @@ class Application:
             self.requests = self.most_concurrent = 0
             return 200, counters
         await self.count(float(value) if kind == "sleep" else 0)
+        if kind == "call":
+            return await asyncio.to_thread(call_service, value)
         answer = {**describe(headers), "peer": peer}
         return int(value) if kind == "status" else self.status, answer
 
 
 def describe(headers):
     return {"task": TASK, "version": VERSION, "caller": headers.get("warren-caller", "")}
+
+
+def call_service(address):
+    try:
+        with urllib.request.urlopen(f"http://{address}/", timeout=10) as response:
+            return 200, json.load(response)
+    except (OSError, HTTPException) as error:
+        return 502, {"error": str(error)}
 
 
 async def echo(reader, writer):

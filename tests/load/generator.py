@@ -17,6 +17,7 @@ import argparse
 import asyncio
 import json
 import resource
+import ssl
 import sys
 import time
 from collections import Counter
@@ -65,12 +66,15 @@ Connection = tuple[asyncio.StreamReader, asyncio.StreamWriter]
 class Target:
     """One URL and its idle connections."""
 
-    def __init__(self, url: str, name: str = "") -> None:
-        """Uses `name` as the Host header, for a URL that has only an address."""
+    def __init__(self, url: str, name: str = "", ca: str = "") -> None:
+        """Uses `name` as the Host header and for TLS, for a URL that has only an address."""
         parts = urlsplit(url)
         assert parts.hostname, f"{url} has no host"
         self.url = url
-        self.host, self.port = parts.hostname, parts.port or 80
+        is_secure = parts.scheme == "https"
+        self.host, self.port = parts.hostname, parts.port or (443 if is_secure else 80)
+        self._trust = ssl.create_default_context(cafile=ca or None) if is_secure else None
+        self._server_name = (name or self.host) if is_secure else None
         self.head = f"GET {parts.path or '/'} HTTP/1.1\r\nHost: {name or parts.netloc}\r\n"
         self.idle: list[Connection] = []
 
@@ -87,7 +91,9 @@ class Target:
         return await self._exchange(await self._connect(), keep=True), False
 
     async def _connect(self) -> Connection:
-        return await asyncio.open_connection(self.host, self.port)
+        return await asyncio.open_connection(
+            self.host, self.port, ssl=self._trust, server_hostname=self._server_name
+        )
 
     async def _exchange(self, connection: Connection, *, keep: bool) -> str:
         reader, writer = connection
@@ -188,7 +194,7 @@ def _allow_many_files() -> None:
 
 async def _main(options: argparse.Namespace) -> Tally:
     generator = Generator(
-        [Target(url, options.host) for url in options.targets],
+        [Target(url, options.host, options.ca) for url in options.targets],
         rate=options.rate,
         keep=options.mode == "keep",
         timeout=options.timeout,
@@ -209,6 +215,7 @@ def main() -> None:
     parser.add_argument("--rate", type=float, default=500.0, help="requests a second")
     parser.add_argument("--mode", choices=("new", "keep"), default="new")
     parser.add_argument("--host", default="", help="its name, if the URLs have addresses")
+    parser.add_argument("--ca", default="", help="the PEM file of the CA to trust for HTTPS")
     parser.add_argument("--seconds", type=float, default=0.0, help="0: until standard input ends")
     parser.add_argument("--timeout", type=float, default=5.0, help="seconds for one request")
     _allow_many_files()

@@ -26,6 +26,8 @@ class Stream:
     where: str = ""
     host: str = ""
     """The Host header to send to all addresses."""
+    ca: str = ""
+    """The PEM file of the CA to trust for HTTPS."""
     seconds: float = 0.0
 
 
@@ -96,6 +98,7 @@ def finish(streams: Sequence[Stream], ssh_config: Path | None = None) -> Report:
 def _process(stream: Stream, ssh_config: Path | None) -> Iterator[subprocess.Popen[str]]:
     options = ["--rate", str(stream.rate), "--mode", stream.mode]
     options += ["--host", stream.host] if stream.host else []
+    options += ["--ca", stream.ca] if stream.ca else []
     options += ["--seconds", str(stream.seconds), *stream.urls]
     if stream.where:
         assert ssh_config is not None, "hosts are reached by the fleet's ssh configuration"

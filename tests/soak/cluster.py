@@ -1,10 +1,16 @@
 """Installs the cluster of the soak test on its own fleet, and pushes the images that it runs."""
 
+import shutil
 import sys
 import tempfile
 import time
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from datetime import timedelta
 from pathlib import Path
+from typing import TypeVar
+
+from warren.model.errors import DeadlineExceeded, OutcomeUnknown, Unavailable
 
 from tests import etcd_service
 from tests.vm.cluster import ROOT, Cluster
@@ -19,6 +25,13 @@ SPARED = ("m1", "w1")
 GATEWAY_PORT = 7442
 NODE_DOWN_SECONDS = 45
 CLUSTER = Cluster(name=NAME, subnet=SUBNET, directory=ROOT / "inventory" / f".{NAME}")
+_REGISTRY = SUBNET.replace(".0/24", ".1:5000")
+IMAGE, ETCD_IMAGE = f"{_REGISTRY}/meshapp:1", f"{_REGISTRY}/etcd:debian"
+PATIENCE = timedelta(minutes=8)
+"""The time after which something counts as stuck. The machine may be busy, and the VM is slow."""
+_INSTALLED = CLUSTER.directory / "installed"
+
+Result = TypeVar("Result")
 
 
 def create(*, vm: bool) -> None:
@@ -44,6 +57,11 @@ def create(*, vm: bool) -> None:
         images = pool.submit(_push_images)
         CLUSTER.play("site.yml")
         images.result()
+    _INSTALLED.touch()
+
+
+def is_installed() -> bool:
+    return _INSTALLED.exists()
 
 
 def start() -> None:
@@ -55,6 +73,19 @@ def start() -> None:
 
 def remove() -> None:
     CLUSTER.fleet_command("down")
+    shutil.rmtree(CLUSTER.directory, ignore_errors=True)
+
+
+def patiently(call: Callable[[], Result]) -> Result:
+    """Repeats a call for as long as a fault may keep the managers from answering it."""
+    deadline = time.monotonic() + PATIENCE.total_seconds()
+    while True:
+        try:
+            return call()
+        except (Unavailable, DeadlineExceeded, OutcomeUnknown):
+            if time.monotonic() > deadline:
+                raise
+            time.sleep(1)
 
 
 def say(text: str) -> None:
@@ -62,6 +93,6 @@ def say(text: str) -> None:
 
 
 def _push_images() -> None:
-    CLUSTER.run(sys.executable, "molecule/mesh_app/build.py", f"{CLUSTER.registry}/meshapp:1")
+    CLUSTER.run(sys.executable, "molecule/mesh_app/build.py", IMAGE)
     with tempfile.TemporaryDirectory() as directory:
-        etcd_service.push_image(f"{CLUSTER.registry}/etcd:debian", Path(directory))
+        etcd_service.push_image(ETCD_IMAGE, Path(directory))

@@ -1,0 +1,113 @@
+"""Decides whether the daemons' resource usage stays flat. All functions are pure.
+
+A restart hides a leak, so each lifetime of a process is judged separately. So are a manager's times
+as the leader and as a follower. Usage varies with the tasks that a node happens to run, but a leak
+also raises the low values. A trend therefore compares the lower quartiles of the first and the last
+third of the samples after the warm-up.
+"""
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+WARM_UP_SECONDS = 600.0
+SPAN_SECONDS_MIN = 600.0
+SAMPLES_MIN = 12
+GROWTH_MAX = {"memory": 8.0, "descriptors": 12, "threads": 6, "disk": 5.0}
+"""The growth that still counts as flat. Memory and disk use are in MB."""
+GROWING_DIRECTORIES = (
+    *("/var/lib/warren/raft", "/var/lib/warren/volumes"),
+    *("/var/log/warren/audit", "/var/log/warren/tasks"),
+)
+"""The directories that grow by design. All but the volumes have documented limits."""
+RETAINED_MAX = {
+    "Raft journal files": 4,
+    "Raft snapshots": 2,
+    "audit files": 100,
+    "MiB in the largest task log": 10,
+}
+"""The limits of docs/design/log.md, docs/audit.md and docs/log-shipping.md."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Sample:
+    """The output of `probe.py` on one host."""
+
+    at: float
+    """The seconds since the run began."""
+    host: str
+    leads: bool
+    daemons: Mapping[str, Mapping[str, Any]]
+    disk: Mapping[str, float]
+    objects: Mapping[str, int]
+    retained: Mapping[str, float]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True, order=True)
+class Series:
+    """One resource of a directory, or of a daemon during one of its lifetimes."""
+
+    host: str
+    subject: str
+    lifetime: str = ""
+    role: str = ""
+    resource: str
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Trend:
+    series: Series
+    minutes: float
+    early: float
+    late: float
+
+    @property
+    def is_flat(self) -> bool:
+        return self.late - self.early <= GROWTH_MAX[self.series.resource]
+
+    @property
+    def grows_by_design(self) -> bool:
+        return self.series.subject in GROWING_DIRECTORIES
+
+
+def trends(samples: Iterable[Sample]) -> list[Trend]:
+    """Returns the trend of each series that has enough samples after its warm-up."""
+    first_seen: dict[tuple[str, str, str], float] = {}
+    points: defaultdict[Series, list[tuple[float, float]]] = defaultdict(list)
+    for sample in samples:
+        for series, value in _values(sample):
+            began = first_seen.setdefault((series.host, series.subject, series.lifetime), sample.at)
+            if sample.at - began >= WARM_UP_SECONDS:
+                points[series].append((sample.at, value))
+    return [
+        _trend(series, each)
+        for series, each in sorted(points.items())
+        if len(each) >= SAMPLES_MIN and each[-1][0] - each[0][0] >= SPAN_SECONDS_MIN
+    ]
+
+
+def retained(samples: Sequence[Sample]) -> dict[str, float]:
+    """Returns the highest value on any host, in its last sample, of all that has a limit."""
+    last = {sample.host: sample for sample in samples}.values()
+    return {name: max((each.retained[name] for each in last), default=0) for name in RETAINED_MAX}
+
+
+def _values(sample: Sample) -> Iterator[tuple[Series, float]]:
+    for path, size in sample.disk.items():
+        yield Series(host=sample.host, subject=path, resource="disk"), size
+    for name, daemon in sample.daemons.items():
+        role = "leader" if sample.leads and name == "warren-manager" else ""
+        for resource, value in daemon["usage"].items():
+            process = {"host": sample.host, "subject": name, "lifetime": daemon["lifetime"]}
+            yield Series(**process, role=role, resource=resource), value
+
+
+def _trend(series: Series, points: Sequence[tuple[float, float]]) -> Trend:
+    values, third = [value for _, value in points], len(points) // 3
+    return Trend(
+        series=series,
+        minutes=(points[-1][0] - points[0][0]) / 60,
+        early=sorted(values[:third])[third // 4],
+        late=sorted(values[-third:])[third // 4],
+    )

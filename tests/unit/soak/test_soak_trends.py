@@ -1,0 +1,87 @@
+"""The trends that a soak test derives from its samples."""
+
+from collections.abc import Callable
+
+import pytest
+
+from tests.soak import trends, verdicts
+from tests.soak.trends import Sample
+
+
+def an_hour(
+    value: Callable[[int], float],
+    resource: str = "memory",
+    *,
+    lifetime: Callable[[int], object] = lambda _: 0,
+    leads: Callable[[int], bool] = lambda _: False,
+    directory: str = "",
+) -> list[Sample]:
+    """Returns a manager's samples, one for each minute. The functions take the minute."""
+    return [
+        Sample(
+            at=minute * 60,
+            host="m1",
+            leads=leads(minute),
+            daemons={}
+            if directory
+            else {
+                "warren-manager": {
+                    "lifetime": str(lifetime(minute)),
+                    "usage": {resource: value(minute)},
+                }
+            },
+            disk={directory: value(minute)} if directory else {},
+            objects={},
+            retained={},
+        )
+        for minute in range(61)
+    ]
+
+
+def growth(samples: list[Sample]) -> list[str]:
+    judged = trends.trends(samples)
+    assert judged
+    return verdicts.growth(judged)
+
+
+@pytest.mark.parametrize("resource", ["memory", "descriptors", "threads"])
+def test_a_steady_leak_is_found(resource: str) -> None:
+    assert growth(an_hour(lambda minute: 100 + minute / 2, resource)) == [
+        f"m1: {resource} of warren-manager grew from 107 to 124 within 50 minutes"
+    ]
+
+
+def test_growth_during_the_warm_up_is_not_a_leak() -> None:
+    assert growth(an_hour(lambda minute: 10 * min(minute, 10))) == []
+
+
+def test_late_peaks_are_not_a_leak() -> None:
+    assert growth(an_hour(lambda minute: 200 if minute > 40 and minute % 2 else 100)) == []
+
+
+def test_a_restart_does_not_hide_a_leak() -> None:
+    samples = an_hour(lambda minute: 100 + minute % 31, lifetime=lambda minute: minute // 31)
+
+    assert len(growth(samples)) == 2
+
+
+def test_a_manager_that_becomes_the_leader_has_not_leaked() -> None:
+    samples = an_hour(lambda minute: 150 if minute > 35 else 100, leads=lambda minute: minute > 35)
+
+    assert growth(samples) == []
+
+
+def test_short_lifetimes_are_not_judged_and_do_not_pass_for_a_spared_daemon() -> None:
+    judged = trends.trends(an_hour(float, lifetime=lambda m: m // 15, leads=lambda _: True))
+
+    assert judged == []
+    assert "m1: too few samples of warren-manager as the leader" in verdicts.unjudged(
+        judged, "m1", "w1"
+    )
+
+
+def test_only_directories_without_a_limit_of_their_own_must_be_flat() -> None:
+    assert growth(an_hour(float, directory="/var/lib/warren/raft")) == []
+    assert growth(an_hour(float, directory="/var/lib/containerd")) == [
+        "m1: disk of /var/lib/containerd grew from 14 to 48 within 50 minutes"
+    ]

@@ -1,0 +1,69 @@
+"""The verdicts of a soak test, each with a record that fails it."""
+
+from typing import Any
+
+from tests.soak import verdicts
+from tests.soak.trends import Sample
+
+RESTART = "m2 systemd[1]: warren-worker.service: Scheduled restart job, restart counter is at 1.\n"
+
+
+def a_sample(host: str = "w1", **parts: Any) -> Sample:
+    empty: dict[str, Any] = {"daemons": {}, "disk": {}, "objects": {}, "retained": {}}
+    return Sample(at=0, host=host, leads=False, **empty | parts)
+
+
+def test_every_replica_must_have_every_acknowledged_key() -> None:
+    stored = {1: {"a", "b", "unacknowledged"}, 2: {"a"}}
+
+    assert verdicts.lost_keys({"a", "b"}, stored) == ["replica 2 lacks 1 of 2 keys, such as b"]
+
+
+def test_a_restart_that_no_kill_explains_is_a_crash() -> None:
+    kills = {("m2", "warren-worker"): 1}
+
+    assert verdicts.crashes({"m2": RESTART}, kills) == []
+    assert verdicts.crashes({"m2": RESTART * 2, "m3": RESTART}, kills) == [
+        "m2: warren-worker exited 2 times, and was killed 1",
+        "m3: warren-worker exited 1 times, and was killed 0",
+    ]
+
+
+def test_a_traceback_fails_even_if_the_daemon_survives() -> None:
+    line = "m1 warren-manager[7]: Traceback (most recent call last):"
+
+    assert verdicts.crashes({"m1": f"fine\n{line}\n"}, {}) == [
+        f"m1: 1 tracebacks, the first at {line}"
+    ]
+
+
+def test_only_the_spared_hosts_must_keep_their_processes() -> None:
+    samples = [
+        a_sample(host, daemons={"containerd": {"lifetime": lifetime}})
+        for host in ("w1", "w2")
+        for lifetime in ("a", "b")
+    ]
+
+    assert verdicts.restarts(samples, ["w1"]) == ["w1: containerd was restarted"]
+
+
+def test_objects_that_outlive_the_services_are_leftovers() -> None:
+    before = a_sample(objects={"mounts": 2, "containers": 1})
+    after = a_sample(objects={"mounts": 3, "containers": 1})
+
+    assert verdicts.leftovers([before], [after]) == ["w1: 3 mounts, and 2 before the run"]
+
+
+def test_retained_data_may_reach_its_limit_but_not_exceed_it() -> None:
+    retained = {"Raft snapshots": 3, "audit files": 100}
+
+    assert verdicts.over_limit(retained) == ["3 Raft snapshots, and the limit is 2"]
+
+
+def test_a_feature_that_never_worked_fails() -> None:
+    activity = {"scale-ups": 2, "scale-downs": 0}
+
+    assert verdicts.unused(activity, [*activity, "etcd writes"]) == [
+        "no scale-downs",
+        "no etcd writes",
+    ]
