@@ -15,7 +15,15 @@ from warren.api import methods
 from warren.client import reports
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext, cluster_of
-from warren.manager.gateway import bodies, error_responses, logins, openapi, security_check, streams
+from warren.manager.gateway import (
+    bodies,
+    error_responses,
+    logins,
+    openapi,
+    security_check,
+    streams,
+    workloads,
+)
 from warren.manager.gateway.authentication import Authenticator
 from warren.manager.gateway.endpoints import ENDPOINTS, PREFIX, RestEndpoint
 from warren.manager.gateway.error_responses import json_response
@@ -88,6 +96,14 @@ def create_app(
                 methods=[each.verb],
             )
             for each in ENDPOINTS
+        ),
+        *(
+            Route(
+                PREFIX + read.pattern,
+                sessions.renewing(partial(workloads.handle, calls, read)),
+                methods=["GET"],
+            )
+            for read in workloads.READS
         ),
         *pages,
     ]

@@ -2,6 +2,7 @@
 and the table of endpoints.
 """
 
+import re
 from collections.abc import Mapping
 from dataclasses import MISSING, fields
 from datetime import timedelta
@@ -25,6 +26,7 @@ from warren.manager.gateway import (
     serialization,
     streams,
     terminal_requests,
+    workloads,
 )
 from warren.manager.gateway.endpoints import CONTROL, ENDPOINTS, PREFIX, RestEndpoint
 from warren.manager.gateway.lists import TaskRow
@@ -99,6 +101,7 @@ def document() -> Schema:
     for endpoint in ENDPOINTS:
         paths.setdefault(endpoint.path, {})[endpoint.verb.lower()] = _operation(endpoint, schemas)
     paths.update(_extra_paths())
+    paths.update({read.path: {"get": _read_operation(read)} for read in workloads.READS})
     paths.update(terminal_requests.openapi_paths())
     return {
         "openapi": "3.1.0",
@@ -361,6 +364,27 @@ def _problems_schema() -> Schema:
     for name in ("severities", "kinds"):
         page["properties"][name] = {"type": "object", "additionalProperties": counts}
     return page
+
+
+def _read_operation(read: workloads.Read) -> Schema:
+    answer = schema_inference.schema_of(read.kind, read.report)
+    required = (
+        *((name, "path", str) for name in re.findall(r"{(\w+)}", read.path)),
+        *((name, "query", int) for name in read.numbers),
+    )
+    return {
+        "operationId": read.operation,
+        "summary": read.summary,
+        "parameters": [
+            *(
+                {"name": name, "in": where, "required": True, "schema": _SCALARS[kind]}
+                for name, where, kind in required
+            ),
+            {"name": "stale", "in": "query", "schema": _SCALARS[bool]},
+            *(_list_parameters() if read.is_list else ()),
+        ],
+        "responses": _responses(_page(answer) if read.is_list else answer),
+    }
 
 
 def _extra_paths() -> dict[str, Schema]:

@@ -1,0 +1,130 @@
+"""Describes stacks for the REST API: their health and their objects.
+
+As in `client/stacks.py`, a stack consists of the objects that one owner declares, plus the services
+that name it in their `stack` field.
+"""
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+from typing import Any
+
+from warren.client import job_results, stacks
+from warren.core import views
+from warren.manager.gateway import lists
+from warren.model.errors import NotFound
+from warren.model.provenance import ObjectKind
+from warren.model.services import Service
+from warren.model.views import ServiceView
+from warren.state import provenances, routes
+from warren.state.cluster import ClusterState
+
+PROBLEMS_MAX = 10
+"""The maximum number of problems in the report of a stack."""
+
+
+@dataclass(frozen=True, slots=True)
+class StackObject:
+    """An object of a stack. Only a service or a job has a view."""
+
+    kind: str
+    name: str
+    owner: str
+    view: ServiceView | None = None
+
+
+def every(state: ClusterState) -> tuple[stacks.Stack, ...]:
+    """Returns the stacks that have services, sorted by name."""
+    grouped = (each for each in state.services.values() if each.spec.stack or _owner(each))
+    return stacks.of_services(_views(state, grouped))
+
+
+def named(state: ClusterState, name: str) -> stacks.Stack:
+    """Returns a stack, which may have no services. Raises NotFound if it has no objects at all."""
+    members = (each for each in state.services.values() if name in (each.spec.stack, _owner(each)))
+    stack = stacks.Stack(name=name, services=_views(state, members))
+    if not name or not (stack.services or _declared(state, name)):
+        raise NotFound(f"there is no stack {name}")
+    return stack
+
+
+def objects(state: ClusterState, name: str) -> list[StackObject]:
+    """Returns a stack's services and jobs, then their routes, and then its other objects."""
+    services = named(state, name).services
+    workloads = (
+        StackObject(
+            "job" if view.service.spec.is_job else "service",
+            view.service.spec.name,
+            _owner(view.service),
+            view,
+        )
+        for view in services
+    )
+    own_routes = (
+        StackObject("route", each.id, _owner(view.service))
+        for view in services
+        for each in routes.of_service(view.service.spec)
+    )
+    return [*workloads, *own_routes, *_declared(state, name)]
+
+
+def summary(stack: stacks.Stack) -> dict[str, Any]:
+    """Returns a stack's counts, its health, and its first problems with failures first."""
+    services = [view for view in stack.services if not view.service.spec.is_job]
+    problems = sorted(filter(None, map(_problem, stack.services)), key=lambda p: not p["failing"])
+    health = "healthy"
+    if problems:
+        health = "failing" if problems[0]["failing"] else "converging"
+    return {
+        "name": stack.name,
+        "owners": sorted({_owner(view.service) for view in stack.services} - {""}),
+        "services": len(services),
+        "jobs": len(stack.services) - len(services),
+        "desired": sum(view.status.desired for view in services),
+        "running": sum(view.status.running for view in services),
+        "complete": sum(view.status.complete for view in services),
+        "health": health,
+        "healthy": not problems,
+        "problems": problems[:PROBLEMS_MAX],
+        "problem_count": len(problems),
+    }
+
+
+def object_report(found: StackObject) -> dict[str, Any]:
+    """Returns an object of a stack. `summary` is the short form of a service or a job."""
+    short = lists.short(found.view) if found.view is not None else None
+    return {"kind": found.kind, "name": found.name, "owner": found.owner, "summary": short}
+
+
+def _views(state: ClusterState, services: Iterable[Service]) -> tuple[ServiceView, ...]:
+    return tuple(
+        ServiceView(
+            service=each, status=views.service_status(state, each, state.tasks_of(each.spec.name))
+        )
+        for each in sorted(services, key=lambda each: each.spec.name)
+    )
+
+
+def _owner(found: Any) -> str:
+    return found.provenance.owner if found.provenance is not None else ""
+
+
+def _declared(state: ClusterState, owner: str) -> list[StackObject]:
+    """Returns the objects other than services that the owner declares."""
+    return [
+        StackObject(kind.name.lower(), each.spec.name if kind is ObjectKind.NODE else key, owner)
+        for kind, field in provenances.STATE_FIELDS.items()
+        if kind is not ObjectKind.SERVICE
+        for key, each in sorted(getattr(state, field).items())
+        if _owner(each) == owner
+    ]
+
+
+def _problem(view: ServiceView) -> dict[str, Any] | None:
+    failure = job_results.last_failure(view.service)
+    if view.status.converged and not failure:
+        return None
+    return {
+        "service": view.service.spec.name,
+        "reason": failure or view.status.reason,
+        "failing": bool(failure or view.status.failing),
+    }
