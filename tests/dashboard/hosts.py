@@ -1,7 +1,8 @@
 """Simulates workers for an in-memory manager. Tasks have no containers.
 
 A task's image name selects its behavior: `fails` exits immediately, `hangs` never finishes pulling,
-and any other runs and writes log lines periodically. Proxies report the calls in `CALLS`.
+`completes` succeeds, and any other runs and writes log lines periodically. Proxies report the calls
+in `CALLS`.
 """
 
 import asyncio
@@ -133,6 +134,8 @@ class Host:
                 exit_code=1,
                 last_log=f"KeyError: DATABASE_URL {self._words}",
             )
+        if "completes" in task.template.image:
+            return TaskStatus(state=TaskState.COMPLETE, since=task.created_at, exit_code=0)
         if "hangs" in task.template.image:
             message = f"pulling the image {self._words}"
             return TaskStatus(state=TaskState.PREPARING, since=task.created_at, message=message)
