@@ -202,6 +202,12 @@ rollout:
       type: list
       elements: str
       returned: always
+    pinned_clients:
+      description: The same sources, followed by the pinned headers and cookies.
+      type: list
+      elements: str
+      returned: always
+      version_added: 0.3.0
     tasks_new:
       description: Number of tasks of the new revision, of which RV(rollout.ready_new) are ready.
       type: int

@@ -353,6 +353,7 @@ def rollout_record(value: Rollout) -> dict[str, Any]:
         "steps": [manifest.to_dict(step) for step in value.policy.steps],
         "weight": value.weight,
         "pinned": list(value.pin.sources) if value.pin is not None else [],
+        "pinned_clients": list(value.pin.clients) if value.pin is not None else [],
         "started_at": time_text(value.started_at),
         "started_by": value.started_by,
         "started_because": value.started_because,
