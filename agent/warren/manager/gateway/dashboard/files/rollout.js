@@ -5,7 +5,7 @@ import {pathSegment, query} from "./routing.js";
 import {Time} from "./format.js";
 import {serviceUrl} from "./links.js";
 import {ErrorNotice, Events, State, Title} from "./parts.js";
-import {Actions} from "./actions.js";
+import {RolloutActions} from "./service-actions.js";
 
 export function Rollout({name}) {
   const affectsService = change => affects(change, "services", name);
@@ -20,7 +20,7 @@ export function Rollout({name}) {
       ${rollout.until && html` <span class="quiet">until <${Time} at=${rollout.until} /></span>`}
       ${rollout.deadline && html` <span class="quiet">times out at <${Time} at=${rollout.deadline} /></span>`}</p>
     <${ErrorNotice} error=${error} data=${rollout} />
-    ${!rollout.ended && html`<${Actions} actions=${actionsOf(rollout, name)} />`}
+    <${RolloutActions} service=${name} rollout=${rollout} />
     <section><h2>Traffic</h2><${Chart} rollout=${rollout} share=${share} /></section>
     <section><h2>Tasks</h2><dl>
       <div><dt>New</dt><dd>${rollout.ready_new} of ${rollout.tasks_new} ready · <code>${rollout.image_after}</code></dd></div>
@@ -46,37 +46,6 @@ const statusMessage = rollout =>
 
 const shareOf = rollout =>
   rollout.ended ? (rollout.state === "complete" ? 100 : 0) : rollout.weight || 0;
-
-function actionsOf(rollout, name) {
-  const path = action => `/services/${pathSegment(name)}/${action}`;
-  const body = {rollout: rollout.id};
-  const isRollingBack = rollout.state === "rolling_back";
-  const pauseOrResume = rollout.state === "paused"
-    ? {text: "Resume", description: "The rollout continues from where it was paused.", path: path("resume"), body, done: "Rollout resumed."}
-    : {text: "Pause", description: "Traffic and tasks remain unchanged until you resume the rollout.", path: path("pause"), body, done: "Rollout paused."};
-  const canPromote = ["waiting", "running"].includes(rollout.state) && ["step", "trial"].includes(rollout.phase);
-  const promote = {path: path("promote"), body: {...body, step: rollout.step}, done: "Rollout promoted."};
-  return [
-    canPromote && {...promote, text: "Promote", variant: "main", description: promotion(rollout)},
-    canPromote && rollout.step < rollout.steps.length && {
-      ...promote, text: "Promote fully", body: {...promote.body, full: true},
-      description: "The remaining steps are skipped: all tasks are replaced, and the new revision gets all traffic.",
-    },
-    !isRollingBack && pauseOrResume,
-    !isRollingBack && {
-      text: "Abort", variant: "danger", description: `All traffic returns to ${rollout.image_before}, and new tasks are stopped.`,
-      path: path("abort"), body, done: "Rollback started.",
-    },
-  ].filter(Boolean);
-}
-
-function promotion(rollout) {
-  const next = rollout.strategy === "canary" && rollout.steps[rollout.step];
-  if (next) return `The new revision gets ${next.weight} % of the traffic.`;
-  return rollout.strategy === "canary"
-    ? "The other tasks are replaced, and the new revision gets all traffic."
-    : "The new revision gets all traffic immediately.";
-}
 
 // Charts the new revision's current share of traffic, and its share at each step.
 function Chart({rollout, share}) {
