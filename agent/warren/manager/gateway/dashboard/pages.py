@@ -44,7 +44,7 @@ class StaticFile:
 def routes() -> tuple[BaseRoute, ...]:
     """Returns the routes of all views and their assets."""
     return (
-        *(Route(view.path, partial(_page, view.module), methods=["GET"]) for view in VIEWS),
+        *(Route(view.pattern, partial(_page, view.module), methods=["GET"]) for view in VIEWS),
         Route("/assets/{digest}/{name}", _asset, methods=["GET"]),
     )
 

@@ -15,6 +15,11 @@ class View:
     reads: str = ""
     """An API method that not every role may call. The menu omits the page for those roles."""
 
+    @property
+    def pattern(self) -> str:
+        """The path in the router's syntax. Only the name of a stack can contain slashes."""
+        return self.path.replace("/stacks/{name}", "/stacks/{name:path}")
+
 
 # fmt: off
 GROUPS: dict[str, tuple[View, ...]] = {
@@ -25,6 +30,14 @@ GROUPS: dict[str, tuple[View, ...]] = {
         View("/services", "services.js", "Services", "Services"),
         View("/services/{name}", "service.js", "Service"),
         View("/services/{name}/rollout", "rollout.js", "Rollout"),
+        View("/services/{name}/revisions", "revisions.js", "Revisions"),
+        View("/jobs", "jobs.js", "Jobs", "Jobs"),
+        View("/jobs/{name}", "job.js", "Job"),
+        View("/jobs/{name}/runs/{number}", "run.js", "Run"),
+        View("/stacks", "stacks.js", "Stacks", "Stacks"),
+        View("/stacks/{name}", "stacks.js", "Stack"),
+        View("/tasks", "tasks.js", "Tasks", "Tasks"),
+        View("/tasks/{id}", "task.js", "Task"),
         View("/tasks/{id}/terminal", "terminal.js", "Terminal"),
         View("/logs", "logs.js", "Logs", "Logs"),
     ),

@@ -1,9 +1,9 @@
 // The logs view. It follows and searches a service's logs, and keeps the last 5,000 lines.
 import {Component, html, useEffect, useLayoutEffect, useRef, useState} from "./preact.js";
 import {streamLines, useRead, useVisible} from "./live.js";
-import {pathSegment, query, useQuery} from "./routing.js";
+import {query, useQuery} from "./routing.js";
 import {Time, count} from "./format.js";
-import {serviceUrl} from "./links.js";
+import {Link, serviceUrl, urlOf} from "./links.js";
 import {ErrorNotice, Title} from "./parts.js";
 import {Search} from "./lists.js";
 
@@ -14,10 +14,16 @@ const RENDER_INTERVAL = 150;  // The minimum time between renders in millisecond
 
 export function Logs() {
   const [values, change] = useQuery();
+  const {service, id, container} = values;
+  const choose = name => change({service: name, task: "", id: "", container: ""}, false);
   return html`
-    <${Title} of=${values.service ? `Logs of ${values.service}` : "Logs"} />
-    <${ServicePicker} service=${values.service || ""} onChange=${service => change({service, task: ""}, false)} />
-    ${values.service && html`<${LogViewer} key=${values.service} service=${values.service} values=${values} change=${change} />`}`;
+    <${Title} of=${service ? `Logs of ${service}` : "Logs"} />
+    <${ServicePicker} service=${service || ""} onChange=${choose} />
+    ${service && (id || container) && html`<p class="facts">
+      ${id && html`<span>Task <${Link} kind="task" name=${id} /></span>`}
+      ${container && html`<span>Container ${container}</span>`}
+      <a href=${`/logs${query({service})}`}>All logs of ${service}</a></p>`}
+    ${service && html`<${LogViewer} key=${service} service=${service} id=${id} container=${container} />`}`;
 }
 
 function ServicePicker({service, onChange}) {
@@ -38,14 +44,18 @@ function ServicePicker({service, onChange}) {
   </form>`;
 }
 
-function LogViewer({service, values, change}) {
+// Follows the logs of a service, of one run of a job, or of the task `id`. `container` selects a sidecar.
+export function LogViewer({service, run, id, container}) {
+  const [values, change] = useQuery();
+  const source = id ? urlOf("task", id) : serviceUrl(service);
+  const path = `${source}/logs${query({follow: true, tail: TAIL_LINES, run, container})}`;
   const [blocks, setBlocks] = useState([]);
   const [ended, setEnded] = useState(null);
   const [following, setFollowing] = useState(true);
   const [attempt, setAttempt] = useState(0);
   const end = useRef();
   const visible = useVisible();
-  useEffect(() => visible ? follow(service, setBlocks, setEnded) : undefined, [service, attempt, visible]);
+  useEffect(() => visible ? follow(path, setBlocks, setEnded) : undefined, [path, attempt, visible]);
   useLayoutEffect(() => {
     if (following && end.current) end.current.scrollTop = end.current.scrollHeight;
   });
@@ -55,6 +65,7 @@ function LogViewer({service, values, change}) {
   const tasks = [...new Set(all.map(line => line.task).concat(values.task || []))].sort(byNumber);
   const mixed = all.some(line => line.revision !== all[0].revision);
   const shown = all.reduce((sum, line) => sum + fits(line), 0);
+  const isInterrupted = ended && (ended.error || !(run || id));  // The log of a run or a task ends with it.
   const scrolled = () => {
     const {scrollTop, scrollHeight, clientHeight} = end.current;
     const isAtEnd = scrollHeight - scrollTop - clientHeight < 30;
@@ -73,9 +84,10 @@ function LogViewer({service, values, change}) {
     </div>
     <div class="log" ref=${end} onScroll=${scrolled} tabindex="0" role="log" aria-live="off" aria-label=${`Log of ${service}`}>
       ${blocks.map((block, at) => html`<${Block} key=${block[0].number} block=${block} filter=${`${values.task} ${mixed} ${searchText}`} fits=${fits} mixed=${mixed} />`)}
-      ${!all.length && !ended && html`<p class="quiet">No log output yet.</p>`}
+      ${!all.length && html`<p class="quiet">${ended ? "No log output." : "No log output yet."}</p>`}
     </div>
-    ${ended && html`<p class="note" role="alert">${ended} <button type="button" onClick=${() => setAttempt(attempt + 1)}>Reconnect</button></p>`}`;
+    ${isInterrupted && html`<p class="note" role="alert">${ended.error?.message || "The log stream has ended"}.${" "}
+      <button type="button" onClick=${() => setAttempt(attempt + 1)}>Reconnect</button></p>`}`;
 }
 
 const byNumber = (one, other) => one.localeCompare(other, "en", {numeric: true});
@@ -92,7 +104,7 @@ class Block extends Component {
   }
 }
 
-function follow(service, setBlocks, setEnded) {
+function follow(path, setBlocks, setEnded) {
   const controller = new AbortController();
   let blocks = [], number = 0, timer = null;
   const flush = () => {
@@ -107,7 +119,6 @@ function follow(service, setBlocks, setEnded) {
   const run = async () => {
     setEnded(null);
     setBlocks([]);
-    const path = `/services/${pathSegment(service)}/logs?follow=true&tail=${TAIL_LINES}`;
     for await (const found of streamLines(path, controller.signal, {accept: "application/x-ndjson"})) {
       for (const line of found) {
         if (!line) continue;
@@ -117,9 +128,8 @@ function follow(service, setBlocks, setEnded) {
       }
       timer ??= setTimeout(flush, RENDER_INTERVAL);
     }
-    return "The log stream has ended.";
   };
-  run().then(message => controller.signal.aborted || setEnded(message), error => setEnded(`${error.message}.`));
+  run().then(() => controller.signal.aborted || setEnded({}), error => setEnded({error}));
   return () => {
     controller.abort();
     clearTimeout(timer);

@@ -1,19 +1,21 @@
-// The rollout view: the traffic split, the remaining steps, and what the rollout is waiting for.
+// The rollout view: what changes, the traffic split, the remaining steps, and what the rollout is waiting for.
 import {html} from "./preact.js";
-import {affects, useEvents, useRead} from "./live.js";
-import {pathSegment, query} from "./routing.js";
+import {affects, useRead} from "./live.js";
 import {Time} from "./format.js";
-import {serviceUrl} from "./links.js";
-import {ErrorNotice, Events, State, Title} from "./parts.js";
+import {Link, serviceUrl} from "./links.js";
+import {ErrorNotice, State, Title} from "./parts.js";
+import {Facts, Section} from "./lists.js";
+import {RevisionChanges} from "./diff.js";
 import {RolloutActions} from "./service-actions.js";
+import {RecentEvents} from "./service-spec.js";
+import {TaskLink} from "./task-table.js";
 
 export function Rollout({name}) {
   const affectsService = change => affects(change, "services", name);
-  const {data: rollout, error} = useRead(`/services/${pathSegment(name)}/rollout?stale=true`, affectsService);
-  const events = useEvents({service: name, limit: 10});
+  const {data: rollout, error} = useRead(`${serviceUrl(name)}/rollout?stale=true`, affectsService);
   const title = html`<${Title} of=${`Rollout of ${name}`}>Rollout of <a href=${serviceUrl(name)}>${name}</a><//>`;
   if (!rollout) return html`${title}<${ErrorNotice} error=${error} />`;
-  const share = shareOf(rollout);
+  const {from_revision: from, to_revision: to} = rollout;
   return html`
     ${title}
     <p class="headline"><${State} of=${rollout.state} /> <span class="why">${statusMessage(rollout)}</span>
@@ -21,24 +23,44 @@ export function Rollout({name}) {
       ${rollout.deadline && html` <span class="quiet">times out at <${Time} at=${rollout.deadline} /></span>`}</p>
     <${ErrorNotice} error=${error} data=${rollout} />
     <${RolloutActions} service=${name} rollout=${rollout} />
-    <section><h2>Traffic</h2><${Chart} rollout=${rollout} share=${share} /></section>
-    <section><h2>Tasks</h2><dl>
-      <div><dt>New</dt><dd>${rollout.ready_new} of ${rollout.tasks_new} ready · <code>${rollout.image_after}</code></dd></div>
-      <div><dt>Old</dt><dd>${rollout.ready_old} of ${rollout.tasks_old} ready · <code>${rollout.image_before}</code></dd></div>
-      <div><dt>Serving</dt><dd>${rollout.served} of ${rollout.replicas}, minimum ${rollout.min_healthy}</dd></div>
-      <div><dt>Started</dt><dd><${Time} at=${rollout.started_at} /> by ${rollout.started_by || "Warren"}${
-        rollout.started_because && `: ${rollout.started_because}`}</dd></div>
-    </dl></section>
-    ${rollout.failing.length > 0 && html`<section><h2>Failing tasks</h2>
-      <ul class="troubles">${rollout.failing.map(task => html`<li key=${task.id}>
-        <p><a href=${`/logs${query({service: name, task: task.name})}`}>${task.name}</a> on ${task.node}
-          <span class="why">${task.message}</span></p>
-        ${task.last_log && html`<pre>${task.last_log}</pre>`}</li>`)}</ul></section>`}
-    ${rollout.analyses.length > 0 && html`<section><h2>Checks</h2>
-      <ul class="rows">${rollout.analyses.map(check => html`<li key=${check.name}>
-        <strong>${check.name}</strong> <span>${check.good} passed, ${check.bad} failed</span>
-        <span class="why">${check.output}</span></li>`)}</ul></section>`}
-    ${events.data && html`<section><h2>Events</h2><${Events} items=${events.data.items} withService=${false} /></section>`}`;
+    ${rollout.failing.length > 0 && html`<${FailingTasks} tasks=${rollout.failing} />`}
+    <${Section} title="Traffic">
+      <${Chart} rollout=${rollout} share=${shareOf(rollout)} />
+      <${PinnedClients} clients=${rollout.pinned_clients} /><//>
+    <${Section} title=${`Changes from revision ${from} to ${to}`}>
+      <${RevisionChanges} service=${name} from=${from} to=${to} /><//>
+    <${Section} title="Tasks"><${Facts} of=${taskFacts(rollout)} /><//>
+    ${rollout.analyses.length > 0 && html`<${Checks} checks=${rollout.analyses} />`}
+    <${RecentEvents} service=${name} />`;
+}
+
+function PinnedClients({clients}) {
+  if (!clients.length) return null;
+  return html`<div class="pinned flow"><span>Always sent to the new revision:</span>
+    ${clients.map(client => html`<code key=${client}>${client}</code>`)}</div>`;
+}
+
+function taskFacts(rollout) {
+  const because = rollout.started_because && `: ${rollout.started_because}`;
+  return [
+    ["New", html`${rollout.ready_new} of ${rollout.tasks_new} ready · <code>${rollout.image_after}</code>`],
+    ["Old", html`${rollout.ready_old} of ${rollout.tasks_old} ready · <code>${rollout.image_before}</code>`],
+    ["Serving", `${rollout.served} of ${rollout.replicas}, minimum ${rollout.min_healthy}`],
+    ["Started", html`<${Time} at=${rollout.started_at} /> by ${rollout.started_by || "Warren"}${because}`],
+  ];
+}
+
+function FailingTasks({tasks}) {
+  return html`<${Section} title="Failing tasks"><ul class="troubles">${tasks.map(task => html`<li key=${task.id}>
+    <p><${TaskLink} task=${task} />${task.node && html` on <${Link} kind="node" name=${task.node} />`}${" "}
+      <span class="why">${task.message}</span></p>
+    ${task.last_log && html`<pre>${task.last_log}</pre>`}</li>`)}</ul><//>`;
+}
+
+function Checks({checks}) {
+  return html`<${Section} title="Checks"><ul class="rows">${checks.map(check => html`<li key=${check.name}>
+    <strong>${check.name}</strong> <span>${check.good} passed, ${check.bad} failed</span>
+    <span class="why">${check.output}</span></li>`)}</ul><//>`;
 }
 
 const statusMessage = rollout =>

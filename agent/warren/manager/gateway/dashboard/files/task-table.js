@@ -5,10 +5,11 @@ import {query, useQuery} from "./routing.js";
 import {Time, count} from "./format.js";
 import {Link} from "./links.js";
 import {ErrorNotice, State} from "./parts.js";
-import {Pagination, RadioGroup, Search, Table, pageParams} from "./lists.js";
+import {PAGE_SIZE, Pagination, RadioGroup, Search, Table} from "./lists.js";
 
 const SELECTIONS = {"": {ended: false}, unready: {unready: true}, ended: {ended: true}, all: {}};
 const CHOICES = [["", "current"], ["unready", "not ready"], ["ended", "ended"], ["all", "all"]];
+const SECTION_PAGE_SIZE = 20;  // On the page of a service or a node, other sections follow the table.
 const FINAL_STATES = ["stopped", "complete", "failed", "lost"];
 
 export const hasEnded = task => FINAL_STATES.includes(task.state);
@@ -43,14 +44,17 @@ const COLUMNS = [
   ["Since", task => html`<${Time} at=${task.since} />`],
 ];
 
-// Shows the tasks of a service, of a node, in a state, or all tasks. `children` are further filters.
+// Shows the tasks of a service or of a node. The page of all tasks passes its further filters as `children`.
 export function TaskTable({service, node, state, children}) {
+  const isSection = !children;
   const [values, change] = useQuery();
   const selection = state ? {state} : SELECTIONS[values.show || ""];
-  const params = {service, node, ...selection, search: values.search, stale: true, ...pageParams(values)};
+  const limit = isSection ? SECTION_PAGE_SIZE : PAGE_SIZE, offset = limit * ((Number(values.page) || 1) - 1);
+  const params = {service, node, ...selection, search: values.search, stale: true, limit, offset};
   const {data, error} = useRead(`/tasks${query(params)}`, each => affects(each, "services", service));
-  const columns = COLUMNS.filter(([name]) => !(service && name === "Service") && !(node && name === "Node"));
-  const isFiltered = state || values.search || values.show;
+  const omitted = isSection && (service ? "Service" : "Node");
+  const columns = COLUMNS.filter(([name]) => name !== omitted);
+  const isFiltered = Object.values(values).some(Boolean);
   return html`
     <div class="filters">
       <${Search} label="Task, node or reason" value=${values.search} onChange=${search => change({search})} />
@@ -62,5 +66,13 @@ export function TaskTable({service, node, state, children}) {
     <${ErrorNotice} error=${error} data=${data} />
     ${data && html`<div class="tasks"><${Table} label="Tasks" rows=${data.items} keyOf=${task => task.id}
         columns=${columns} empty=${isFiltered ? "No matching tasks." : "No current tasks."} /></div>
-      <${Pagination} total=${data.total} />`}`;
+      <${Pagination} total=${data.total} size=${limit} />`}`;
+}
+
+// Lists tasks with their reasons and their last log lines.
+export function TaskProblems({tasks}) {
+  return html`<ul class="troubles">${tasks.map(task => html`<li key=${task.id}>
+    <p><${TaskLink} task=${task} /> <${TaskState} task=${task} />
+      ${task.node && html` on <${TaskNode} task=${task} />`} <span class="why">${taskReason(task)}</span></p>
+    ${task.last_log && html`<pre>${task.last_log}</pre>`}</li>`)}</ul>`;
 }

@@ -1,0 +1,98 @@
+// The list of stacks, and a stack's page with its objects.
+import {html} from "./preact.js";
+import {affects, useRead} from "./live.js";
+import {pathSegment, query, useQuery} from "./routing.js";
+import {count, humanize} from "./format.js";
+import {Link, urlOf} from "./links.js";
+import {Bar, ErrorNotice, State, failureMessage} from "./parts.js";
+import {DetailPage, Facts, ListPage, Pagination, RadioGroup, Search, Section, Table, pageParams} from "./lists.js";
+import {UsageCharts} from "./charts.js";
+
+const HEALTH_CLASSES = {healthy: "good", converging: "busy", failing: "bad"};
+const KINDS = ["services", "routes", "secrets", "configs", "volumes", "imports", "admission_policies",
+  "custom_resource_definitions", "custom_resources", "nodes"];
+
+const affectsServices = change => affects(change, "services");
+const affectsObjects = change => KINDS.some(kind => affects(change, kind));
+const Health = ({stack}) => html`<${State} of=${stack.health} as=${HEALTH_CLASSES[stack.health]} />`;
+
+// During a rollout, more tasks may be running than desired.
+function ReadyTasks({of: {running, complete, desired}}) {
+  const ready = Math.min(running + complete, desired);
+  return html`<span class="share"><${Bar} share=${100 * ready / (desired || 1)} label="ready" /> ${ready} of ${desired}</span>`;
+}
+
+function FirstProblem({stack}) {
+  const [first] = stack.problems, others = stack.problem_count - 1;
+  return first && html`<span class="why">${first.service}: ${first.reason}${others > 0 && ` (and ${others} more)`}</span>`;
+}
+
+const STACK_COLUMNS = [
+  ["Stack", stack => html`<${Link} kind="stack" name=${stack.name} />`],
+  ["Health", stack => html`<${Health} stack=${stack} /> <${FirstProblem} stack=${stack} />`],
+  ["Tasks", stack => stack.services > 0 && html`<${ReadyTasks} of=${stack} />`],
+  ["Services", stack => stack.services],
+  ["Jobs", stack => stack.jobs],
+];
+
+export function Stacks() {
+  const [values, change] = useQuery();
+  const filters = html`<${RadioGroup} name="Show" value=${values.show}
+    choices=${[["", "all"], ["unwell", "not healthy"]]} onChange=${show => change({show})} />`;
+  return html`<div class="tasks"><${ListPage} title="Stacks" path="/stacks" noun="stack" searchLabel="Name"
+    params=${{stale: true, healthy: values.show === "unwell" ? false : ""}} concerns=${affectsServices}
+    filters=${filters} columns=${STACK_COLUMNS}
+    empty="No stacks yet. Deploy one with warren compose up, or give a declaration an owner." /></div>`;
+}
+
+export function Stack({name}) {
+  return html`<${DetailPage} title=${name} parent=${["/stacks", "Stacks"]} path=${`${urlOf("stack", name)}?stale=true`}
+    concerns=${affectsObjects} show=${stack => html`<${StackDetails} stack=${stack} />`} />`;
+}
+
+function StackDetails({stack}) {
+  const others = stack.problem_count - stack.problems.length;
+  return html`
+    <p class="headline"><span class=${`health ${HEALTH_CLASSES[stack.health]}`}>${stack.health}</span></p>
+    <${Facts} of=${[
+      ["Workloads", `${count(stack.services, "service")}, ${count(stack.jobs, "job")}`],
+      ["Tasks", stack.services > 0 && html`<${ReadyTasks} of=${stack} />`],
+      ["Owner", stack.owners.join(", ") || "none"],
+    ]} />
+    ${stack.problems.length > 0 && html`<${Section} title="Problems">
+      <ul class="rows">${stack.problems.map(each => html`<li key=${each.service}>
+        <${Link} kind="service" name=${each.service} /><span class="why">${each.reason}</span></li>`)}</ul>
+      ${others > 0 && html`<p class="quiet">And ${others} more.</p>`}<//>`}
+    <${Section} title="Objects"><${Objects} stack=${stack.name} /><//>
+    ${stack.services + stack.jobs > 0 && html`<${UsageCharts} stack=${stack.name} />`}`;
+}
+
+function WorkloadState({of}) {
+  if (failureMessage(of.last_run)) return html`<${State} of="last run failed" as="bad" />`;
+  if (!of.converged) return html`<${State} of=${of.failing ? "failing" : "converging"} as=${of.failing ? "bad" : "busy"} />`;
+  if (!of.job) return html`<${State} of="converged" />`;
+  return of.last_run ? html`<${State} of="last run succeeded" as="good" />` : html`<${State} of="no result yet" />`;
+}
+
+const OBJECT_COLUMNS = [
+  ["Name", row => html`<${Link} kind=${row.kind} name=${row.name} />`],
+  ["Kind", row => humanize(row.kind)],
+  ["State", row => row.summary && html`<${WorkloadState} of=${row.summary} />`],
+  ["Tasks", row => row.kind === "service" && html`<${ReadyTasks} of=${row.summary} />`],
+  ["Image", row => row.summary && html`<code>${row.summary.image}</code>`],
+];
+
+function Objects({stack}) {
+  const [values, change] = useQuery();
+  const params = {stale: true, search: values.search, ...pageParams(values)};
+  const {data, error} = useRead(`/stack-objects/${pathSegment(stack)}${query(params)}`, affectsObjects);
+  return html`
+    <div class="filters">
+      <${Search} label="Name" value=${values.search} onChange=${search => change({search})} />
+      ${data && html`<span class="quiet" role="status">${count(data.total, "object")}</span>`}
+    </div>
+    <${ErrorNotice} error=${error} data=${data} />
+    ${data && html`<${Table} label="Objects" rows=${data.items} keyOf=${row => `${row.kind} ${row.name}`}
+        columns=${OBJECT_COLUMNS} empty="No matching objects." />
+      <${Pagination} total=${data.total} />`}`;
+}
