@@ -15,20 +15,24 @@ SIZE_MAX = 1000
 SHELL = ("sh", "-c", "if command -v bash >/dev/null; then exec bash; else exec sh; fi")
 """The default command. It prefers bash, because Debian's sh cannot edit a line."""
 
+_COUNT_MAX = 2**53
 _TEXT: dict[str, Any] = {"type": "string"}
 _SIZE = {"type": "integer", "minimum": 1, "maximum": SIZE_MAX}
+_COUNT = {"type": "integer", "minimum": 1, "maximum": _COUNT_MAX}
 _START: dict[str, Any] = {
     "command": {"type": "array", "items": _TEXT, "description": "bash or sh by default"},
     "container": {**_TEXT, "description": "the name of a sidecar"},
     "user": _TEXT,
     "columns": {**_SIZE, "default": 80},
     "rows": {**_SIZE, "default": 24},
+    "window": {**_COUNT, "description": "pauses output while this many bytes are not `received`"},
 }
 _INPUT: dict[str, Any] = {
-    "sequence": {"type": "integer", "minimum": 1, "description": "1, and one more each time"},
+    "sequence": {**_COUNT, "description": "1, and one more for each request with data or a size"},
     "data": {**_TEXT, "contentEncoding": "base64"},
     "columns": _SIZE,
     "rows": _SIZE,
+    "received": {**_COUNT, "description": "the total bytes of output that the client has handled"},
 }
 _LINE: dict[str, Any] = {
     "terminal": {**_TEXT, "description": "the terminal's ID, in the first line"},
@@ -41,27 +45,39 @@ _LINE: dict[str, Any] = {
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class TerminalStart:
+    """The command of a terminal."""
+
+    message: warren_pb2.ExecStart
+    window: int
+    """The bytes of output that may be unacknowledged."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class TerminalInput:
     """What a user has typed, and the new size of the terminal if it has changed."""
 
     sequence: int
+    """The number of the input, or 0 if the request only acknowledges output."""
     data: bytes
     size: warren_pb2.TerminalSize | None
+    received: int
 
 
-def parse_start(task: str, data: bytes) -> warren_pb2.ExecStart:
-    """Returns the first message of the exec stream. Raises InvalidInput."""
-    body = _object(data, _START)
+def parse_start(task: str, data: bytes) -> TerminalStart:
+    """Returns the command in a request's body. Raises InvalidInput."""
+    body = {"columns": 80, "rows": 24, "window": _COUNT_MAX, **_object(data, _START)}
     command = body.get("command", [])
     if not isinstance(command, list) or not all(isinstance(word, str) for word in command):
         raise InvalidInput("must be a list of strings", path="command")
-    return warren_pb2.ExecStart(
+    message = warren_pb2.ExecStart(
         task=containers.qualified(task, _text(body, "container")),
         command=command or SHELL,
         user=_text(body, "user"),
         input=True,
-        terminal=_size({"columns": 80, "rows": 24, **body}),
+        terminal=_size(body),
     )
+    return TerminalStart(message=message, window=_number(body, "window"))
 
 
 def parse_input(data: bytes) -> TerminalInput:
@@ -72,9 +88,10 @@ def parse_input(data: bytes) -> TerminalInput:
     except ValueError as error:
         raise InvalidInput("must be base64", path="data") from error
     return TerminalInput(
-        sequence=_number(body, "sequence", 2**53),
+        sequence=0 if body.keys() == {"received"} else _number(body, "sequence"),
         data=typed,
         size=_size(body) if "columns" in body or "rows" in body else None,
+        received=_number(body, "received") if "received" in body else 0,
     )
 
 
@@ -136,7 +153,7 @@ def _size(body: dict[str, Any]) -> warren_pb2.TerminalSize:
     )
 
 
-def _number(body: dict[str, Any], key: str, high: int) -> int:
+def _number(body: dict[str, Any], key: str, high: int = _COUNT_MAX) -> int:
     value = body.get(key)
     if type(value) is not int or not 1 <= value <= high:
         raise InvalidInput(f"must be an integer between 1 and {high}", path=key)

@@ -24,11 +24,12 @@ from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
 from warren.manager.gateway import bodies, error_responses, logins, streams, terminal_requests
 from warren.manager.gateway.authentication import Authenticator
-from warren.manager.gateway.terminal_requests import TerminalInput
+from warren.manager.gateway.terminal_requests import TerminalInput, TerminalStart
 from warren.manager.rpc.router import Router
 from warren.model.errors import (
     Conflict,
     DeadlineExceeded,
+    DriverError,
     FailedPrecondition,
     NotFound,
     OutcomeUnknown,
@@ -80,7 +81,10 @@ class Terminals:
         if terminal is None or not terminal.belongs_to(caller):
             raise NotFound("this terminal has ended, or was opened on another manager")
         body = await bodies.read(request, terminal_requests.BODY)
-        await terminal.write(terminal_requests.parse_input(body))
+        typed = terminal_requests.parse_input(body)
+        await terminal.acknowledge(typed.received)
+        if typed.sequence:
+            await terminal.write(typed)
         return Response(status_code=204)
 
     def sign_out(self, caller: ApiCaller) -> None:
@@ -98,7 +102,7 @@ class Terminals:
         """Runs the command until it exits, the client leaves, or the terminal must end."""
         self._require_capacity(terminal.caller)
         # An older leader would ignore the user of a plain ExecStream.
-        method = methods.control("ExecStreamAsUser") if terminal.start.user else _EXEC
+        method = methods.control("ExecStreamAsUser") if terminal.start.message.user else _EXEC
         outputs = self._router.handle_duplex(method, terminal.inputs(), terminal.caller)
         self._open[terminal.id] = terminal
         try:
@@ -138,7 +142,7 @@ class _Terminal:
     def __init__(
         self,
         caller: ApiCaller,
-        start: warren_pb2.ExecStart,
+        start: TerminalStart,
         now: Callable[[], datetime],
         *,
         is_browser: bool,
@@ -154,6 +158,7 @@ class _Terminal:
         self._sequence = 0
         self._window = 0
         """The bytes of input that the node still accepts."""
+        self._sent = self._received = 0
         self._progress = asyncio.Condition()
 
     def belongs_to(self, caller: ApiCaller) -> bool:
@@ -169,6 +174,10 @@ class _Terminal:
     async def wait_signed_out(self) -> NoReturn:
         await self.signed_out.wait()
         raise Unauthenticated("you signed out")
+
+    async def acknowledge(self, received: int) -> None:
+        self._received = max(self._received, received)
+        await self._notify()
 
     async def write(self, typed: TerminalInput) -> None:
         """Queues input once, even if its request is repeated."""
@@ -195,7 +204,7 @@ class _Terminal:
             self._queued.put_nowait(warren_pb2.ExecInput(data=typed.data))
 
     async def inputs(self) -> AsyncIterator[bytes]:
-        yield warren_pb2.ExecInput(start=self.start).SerializeToString()
+        yield warren_pb2.ExecInput(start=self.start.message).SerializeToString()
         while True:
             yield (await self._queued.get()).SerializeToString()
             await self._notify()
@@ -212,14 +221,22 @@ class _Terminal:
                         self._window += output.wanted
                         await self._notify()
                     case "stdout":
-                        self._output_at = self._now()
-                        await lines.send({"output": base64.b64encode(output.stdout).decode()})
+                        await self._send_output(output.stdout, lines)
                     case "exit_code":
                         await lines.send({"exit_code": output.exit_code})
                         return
                     case "failure":
-                        raise status.error_named(output.failure.error, output.failure.message)
+                        raise _error_of(output.failure)
         raise OutcomeUnknown("the connection was lost while the command was running")
+
+    async def _send_output(self, data: bytes, lines: "_Lines") -> None:
+        """Waits for acknowledgments, because socket buffers would hold megabytes of output, all of
+        which a user must watch after pressing Ctrl-C.
+        """
+        async with self._progress:
+            await self._progress.wait_for(lambda: self._sent - self._received < self.start.window)
+        self._sent, self._output_at = self._sent + len(data), self._now()
+        await lines.send({"output": base64.b64encode(data).decode()})
 
     async def _notify(self) -> None:
         async with self._progress:
@@ -281,6 +298,12 @@ class _LineResponse(Response):
                 raise
             last = error_responses.error_body(error)
         await lines.finish(last)
+
+
+def _error_of(failure: warren_pb2.ExecFailure) -> WarrenError:
+    """Returns the node's error. A program that is missing is not an error of the server."""
+    error = status.error_named(failure.error, failure.message)
+    return FailedPrecondition(failure.message) if type(error) is DriverError else error
 
 
 async def _first_of(*parts: Awaitable[None]) -> None:

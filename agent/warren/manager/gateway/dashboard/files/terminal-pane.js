@@ -131,7 +131,8 @@ export class TerminalPane extends Component {
     const keepFocus = event => event.preventDefault();
     return html`<div class="terminal" ref=${part("frame")}>
       <div class="keys" role="group" aria-label="Keys">${BUTTONS.map(([text, key, name]) => html`
-        <button type="button" aria-label=${name} onMouseDown=${keepFocus} onClick=${() => this.#press(key)}>${text}</button>`)}
+        <button type="button" aria-label=${name} onMouseDown=${keepFocus}
+          onClick=${() => this.#press(key)}>${text}</button>`)}
       </div>
       <div class="glass" onKeyDown=${this.#onKeyDown} onPaste=${this.#paste}>
         <textarea ref=${part("field")} aria-label="Terminal" aria-describedby="terminal-help" onInput=${this.#readField}

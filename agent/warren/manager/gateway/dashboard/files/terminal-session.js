@@ -7,6 +7,7 @@ const MAX_REQUEST_BYTES = 16_384;
 const MAX_PENDING_BYTES = 1 << 20;
 const MAX_PENDING_REPLIES = 256;
 const MAX_BUSY_TIME = 8;        // The milliseconds of output processing after which the page handles events.
+const OUTPUT_WINDOW = 262_144;  // The bytes that the manager sends ahead of the acknowledgments.
 const RETRY_DELAY = 1000;
 
 export class Session {
@@ -17,6 +18,8 @@ export class Session {
   #pending = [];
   #size = null;
   #isSending = false;
+  #received = 0;
+  #acknowledged = 0;
 
   // `listener` has the methods started(), output(bytes) and warning(text). An empty text withdraws the warning.
   constructor(listener) {
@@ -26,7 +29,7 @@ export class Session {
   // Returns the command's exit code, or null after `close`. Throws an ApiError if it ends in another way.
   async run(task, options) {
     try {
-      return await withFreeConnection(() => this.#read(task, options));
+      return await withFreeConnection(() => this.#read(task, {...options, window: OUTPUT_WINDOW}));
     } finally {
       this.close();
     }
@@ -77,11 +80,20 @@ export class Session {
   }
 
   #handle({terminal, output}) {
-    if (output) this.#listener.output(decode(output));
+    if (output) this.#show(decode(output));
     if (!terminal) return;
     this.#id = terminal;
     this.#listener.started();
     this.#flush();
+  }
+
+  // An acknowledgment does not wait behind input, which the command may read only after it has written.
+  #show(bytes) {
+    this.#listener.output(bytes);
+    this.#received += bytes.length;
+    if (this.#received - this.#acknowledged < OUTPUT_WINDOW / 2) return;
+    this.#acknowledged = this.#received;
+    this.#send({received: this.#received});
   }
 
   async #flush() {

@@ -4,6 +4,7 @@ import {PLAIN, cssColor, sameStyle} from "./terminal-styles.js";
 
 const ATTRIBUTES = ["bold", "faint", "italic", "underline", "hidden", "struck"];
 const HISTORY_CELLS_PER_FRAME = 4000;
+const FLOOD_INTERVAL = 60;  // The milliseconds between frames while output is faster than the scrollback fills.
 const MAX_COLUMNS = 500, MAX_ROWS = 200;
 
 export class View {
@@ -13,6 +14,7 @@ export class View {
   #cursorLine = null;
   #frame = 0;
   #follows = true;
+  #hasNewOutput = false;
 
   constructor(element, emulator) {
     this.#element = element;
@@ -29,6 +31,7 @@ export class View {
   // Draws at the next frame. With `follow`, it also leaves the scrollback.
   update({follow = false} = {}) {
     this.#follows ||= follow;
+    this.#hasNewOutput = true;
     this.#frame ||= requestAnimationFrame(() => this.#draw());
   }
 
@@ -61,9 +64,9 @@ export class View {
     if (this.#cursorLine) this.#cursorLine.changed = true;
     const isComplete = this.#place(lines, screen);
     if (follows) element.scrollTop = element.scrollHeight;
-    this.#frame = 0;
-    this.#follows = false;
-    if (!isComplete) this.update();
+    const drawAgain = () => requestAnimationFrame(() => this.#draw());
+    this.#frame = isComplete ? 0 : setTimeout(drawAgain, this.#hasNewOutput ? FLOOD_INTERVAL : 0);
+    this.#follows = this.#hasNewOutput = false;
   }
 
   // Goes from the newest line to the oldest. A flood fills the scrollback over several frames.

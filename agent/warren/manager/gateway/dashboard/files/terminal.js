@@ -57,7 +57,8 @@ function Console({task}) {
     </form>
     ${task.state !== "running" && !status.isOpen && html`<p class="note">This task is not running. Choose another task
       of <${Link} kind="service" name=${task.service} />.</p>`}
-    <p role="status" class=${status.isBad ? "note bad" : "quiet"}>${status.text} ${warning && html`<b>${warning}</b>`}</p>
+    <p role="status" class=${status.isBad ? "note bad" : "quiet"}>
+      ${status.text} ${warning && html`<b>${warning}</b>`}</p>
     <${TerminalPane} ref=${pane} onInput=${text => session.current?.type(text)}
       onReply=${text => session.current?.reply(text)} onResize=${size => session.current?.resize(size)} />
     <p id="terminal-help" class="quiet"><kbd>Shift+Tab</kbd> leaves the terminal. <kbd>Ctrl+C</kbd> copies if text is
