@@ -25,6 +25,7 @@ from warren.model.assignments import Assignment, AssignmentDelta, ManagerAddress
 from warren.model.clusters import ClusterSpec
 from warren.model.nodes import NodeRole, NodeSpec, NodeState
 from warren.state.cluster import ClusterState
+from warren.store.audit_file import AuditFile
 from warren.store.store import Store
 from warren.testing.builders import NOON, a_node, a_state, counting_ids
 from warren.testing.clock import ManualClock
@@ -137,13 +138,15 @@ async def running_manager(
         config = Config(
             state_dir=directory / "state",
             run_dir=directory / "run",
+            audit_dir=directory / "audit",
             advertise_address=address,
             listen_address=address,
         )
         spec = ClusterSpec(api_port=ports[0], join_port=ports[1], gateway_port=gateway_port)
         membership = create.create_cluster(config, spec, NodeSpec(name="m1", roles=BOTH), "key")
         log = FakeLog(membership.raft_address)
-        context = ManagerContext(config=config, membership=replace(membership), store=Store(log))
+        store = Store(log, AuditFile(config.audit_dir))
+        context = ManagerContext(config=config, membership=replace(membership), store=store)
         manager, stop, ready = Manager(context), asyncio.Event(), asyncio.Event()
         async with asyncio.TaskGroup() as group:
             group.create_task(manager.run(stop, ready.set))

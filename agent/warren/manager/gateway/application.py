@@ -16,6 +16,7 @@ from warren.client import reports
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext, cluster_of
 from warren.manager.gateway import (
+    audit,
     bodies,
     error_responses,
     logins,
@@ -82,6 +83,7 @@ def create_app(
             sessions.renewing(terminals.write),
             methods=["POST"],
         ),
+        Route(f"{PREFIX}/audit", sessions.renewing(partial(audit.handle, calls)), methods=["GET"]),
         Route(f"{PREFIX}/tasks", sessions.renewing(calls.tasks), methods=["GET"]),
         Route(f"{PREFIX}/problems", sessions.renewing(ProblemList(calls).handle), methods=["GET"]),
         Route(

@@ -218,7 +218,7 @@ EXCLUDED_METHODS: Mapping[str, str] = {
     "FillVolume": "it streams in both directions",
     "UploadBlob": "it streams in both directions",
     "PushImage": "it needs UploadBlob; `warren image push` calls both",
-    "ReadAudit": "each manager has it in a file for log collectors; `warren audit` reads it",
+    "ReadAudit": "/audit serves the same files in pages, newest first",
     "Backup": "it contains every secret unencrypted; `warren backup` encrypts it",
 }
 """The user-facing methods that have no REST endpoint, with the reason."""

@@ -17,6 +17,7 @@ from warren.client import reports
 from warren.core.problems.problem import Kind, Problem, Severity
 from warren.core.security.reports import FAIL_ON
 from warren.manager.gateway import (
+    audit,
     conditions,
     field_types,
     lists,
@@ -427,6 +428,14 @@ def _extra_paths() -> dict[str, Schema]:
                 "summary": "check managers, nodes, services and routes for unsafe settings",
                 "parameters": [{"name": "fail_on", "in": "query", "schema": severity}],
                 "responses": _responses(anything),
+            }
+        },
+        "/audit": {
+            "get": {
+                "operationId": "getAudit",
+                "summary": "list this manager's copy of the audit trail, newest first",
+                "parameters": audit.QUERY_SCHEMA,
+                "responses": _responses(audit.RESPONSE_SCHEMA),
             }
         },
         "/past-events": {
