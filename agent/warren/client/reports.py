@@ -254,6 +254,9 @@ def certificate(view: CertificateView) -> dict[str, Any]:
         "renews_at": time_text(view.renews_at) if view.renews_at is not None else None,
         "reason": view.reason,
         "routes": list(view.routes),
+        "from": view.from_,
+        "issuer": view.issuer,
+        "expiring": view.expiring,
     }
 
 
@@ -668,6 +671,7 @@ def access(found: Access) -> dict[str, Any]:
         "issued_by": found.issued_by,
         "expires_at": time_text(found.expires_at),
         "revoked": found.revoked,
+        "kind": "token" if found.token_hash else "certificate",
         **({"controls": list(found.controls)} if found.controls else {}),
     }
 

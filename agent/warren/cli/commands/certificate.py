@@ -49,7 +49,7 @@ def list_certificates(options: Options) -> int:
         (
             view.secret,
             summarize_names(view.hosts),
-            view.state.value,
+            f"imported from {view.from_}" if view.from_ else view.state.value,
             _format_date(view.expires_at),
             _format_date(view.renews_at),
             summarize_names(view.routes),

@@ -79,12 +79,18 @@ def rows(views: Iterable[RouteView]) -> list[tuple[str, ...]]:
             view.spec.host,
             view.spec.path,
             view.spec.service or f"-> {view.spec.redirect}",
-            view.certificate.value if view.certificate is not None else "off",
+            _certificate_state(view),
             f"{view.expires_at:%Y-%m-%d}" if view.expires_at is not None else "-",
             "; ".join(view.problems),
         )
         for view in views
     ]
+
+
+def _certificate_state(view: RouteView) -> str:
+    if view.certificate is None:
+        return "off"
+    return f"imported from {view.spec.tls_from}" if view.spec.tls_from else view.certificate.value
 
 
 def inspect(options: Options) -> int:

@@ -7,7 +7,7 @@ name. The functions are pure.
 
 from base64 import urlsafe_b64encode
 from collections.abc import Iterable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 
 from cryptography import x509
@@ -58,6 +58,18 @@ def load(value: bytes) -> CertificateBundle:
 def read(value: bytes) -> CertificateFacts:
     """Returns the leaf certificate's metadata. Raises InvalidInput in the same cases as `load`."""
     return load(value).facts
+
+
+def issuer(value: bytes, facts: CertificateFacts) -> str:
+    """Returns who signed the certificate that `facts` describes, or "" if it cannot be read.
+
+    Unlike `load`, it skips the private key, whose validation takes tens of milliseconds.
+    """
+    with suppress(InvalidInput), _reading_certificates():
+        for each in _certificates(value):
+            if (each.not_valid_after_utc, _names(each)) == (facts.not_after, facts.names):
+                return chains.format_name(each.issuer)
+    return ""
 
 
 def validation_error(value: bytes, hosts: tuple[str, ...]) -> str:

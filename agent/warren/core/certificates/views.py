@@ -52,6 +52,8 @@ def views(state: ClusterState, routes: RoutesById, now: datetime) -> tuple[Certi
             if _is_ordered(each)
             else _problem(each.facts, each.reason, now),
             routes=tuple(users[name]),
+            from_=state.secrets[name].spec.from_ if name in state.secrets else "",
+            expiring=each.facts is not None and renewal.warns_at(each.facts) <= now,
         )
         for name, each in sorted(state.certificates.items())
     )

@@ -2,11 +2,13 @@
 
 import logging
 from collections.abc import Iterable
+from dataclasses import replace
 from functools import partial
 
 from warren.api import convert, warren_pb2
-from warren.core.certificates import actions, requirements, views
+from warren.core.certificates import actions, pem, requirements, views
 from warren.core.specs import route_secrets
+from warren.manager import time_slices
 from warren.manager.api import writes
 from warren.manager.api.writes import WriteOptions
 from warren.manager.authorization import ApiCaller
@@ -14,6 +16,7 @@ from warren.manager.context import ManagerContext, cluster_of
 from warren.manager.workers.task_files import SecretDecryptor
 from warren.model.errors import FailedPrecondition
 from warren.model.routes import Route
+from warren.model.secrets import FileKey, FileKind
 from warren.state.cluster import ClusterState
 from warren.state.commands import Batch, PutCertificate
 from warren.state.routes import RouteEntry
@@ -37,13 +40,25 @@ class RouteCertificatesApi:
 
     def __init__(self, context: ManagerContext) -> None:
         self._context = context
+        self._decryptor = SecretDecryptor(context.keyring)
 
     async def list_certificates(
         self, request: warren_pb2.ListCertificatesRequest, caller: ApiCaller
     ) -> warren_pb2.ListCertificatesResponse:
         state = await self._context.read(stale=request.stale)
         found = views.views(state, requirements.routes_of(state), self._context.now())
-        return warren_pb2.ListCertificatesResponse(certificates=map(convert.to_message, found))
+        messages = await time_slices.map_sliced(
+            lambda view: convert.to_message(replace(view, issuer=self._issuer(state, view.secret))),
+            found,
+        )
+        return warren_pb2.ListCertificatesResponse(certificates=messages)
+
+    def _issuer(self, state: ClusterState, name: str) -> str:
+        """Reads the issuer from the certificate's secret, because the state does not record it."""
+        certificate = state.certificates[name]
+        key = FileKey(kind=FileKind.SECRET, name=name, number=certificate.number)
+        value = self._decryptor.value(state, key)
+        return pem.issuer(value, certificate.facts) if value and certificate.facts else ""
 
     async def order_certificates(
         self, request: warren_pb2.OrderCertificatesRequest, caller: ApiCaller

@@ -6,6 +6,7 @@ from dataclasses import replace
 
 from warren.model.certificates import AcmeSettings, CertificateState
 from warren.model.routes import Route
+from warren.model.secrets import SecretSpec, VersionedSecret
 from warren.testing.builders import a_certificate, a_service, certificate_facts
 
 from tests.in_memory.manager import InMemoryManager
@@ -74,3 +75,23 @@ def test_only_the_table_shortens_a_long_list_of_hosts(
 
     assert re.split("  +", row)[1] == "0.example, 1.example, 2.example and 249 more"
     assert listed["hosts"] == names
+
+
+def test_an_imported_certificate_is_listed_with_its_peer(
+    warren: Run, manager: InMemoryManager
+) -> None:
+    imported = a_certificate(state=CertificateState.OWN)
+    spec, now = SecretSpec(name=imported.secret, from_="west"), imported.since
+    secret = VersionedSecret(spec=spec, version=1, created_at=now, updated_at=now, versions=())
+    manager.state = replace(
+        manager.state,
+        certificates={imported.secret: imported},
+        secrets={imported.secret: secret},
+        services={"web": a_service("web", routes=(Route(host="shop.example", tls_from="west"),))},
+    )
+
+    (listed,) = json.loads(warren("certificate", "ls", "-o", "json").out)
+
+    assert (listed["state"], listed["from"]) == ("own", "west")
+    assert "  imported from west  " in warren("certificate", "ls").out
+    assert "  imported from west  " in warren("route", "ls").out

@@ -59,6 +59,8 @@ async def test_a_cluster_keeps_serving_its_certificate_while_it_changes_sides():
 
         assert views.route_problem(imported, IMPORTED, NOON) == ""
         assert views.views(imported, it.routes, NOON)[0].renews_at is None
+        sources = [views.views(each, it.routes, NOON)[0].from_ for each in (imported, ordered)]
+        assert sources == ["west", ""]
         assert [each.secrets[SHOP].spec.from_ for each in (imported, ordered)] == ["west", ""]
         assert ordered.certificates[SHOP].state is CertificateState.ISSUED
         assert len(it.open(SHOP)) == 2
