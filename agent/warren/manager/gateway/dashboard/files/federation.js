@@ -3,9 +3,10 @@ import {html} from "./preact.js";
 import {STATUS_INTERVAL, affects, useRead} from "./live.js";
 import {useQuery} from "./routing.js";
 import {Time, count} from "./format.js";
-import {serviceUrl} from "./links.js";
+import {Link, serviceUrl} from "./links.js";
 import {ErrorNotice, State, Title} from "./parts.js";
 import {Search, Table} from "./lists.js";
+import {distance} from "./resource-parts.js";
 
 const LIMIT = 1000;
 const PEERING_CLASSES = {connected: "good", disconnected: "bad", pending: "busy", paused: "busy"};
@@ -30,9 +31,9 @@ export function Federation() {
     .flatMap(([kind, list]) => list.data.items.map(file => ({...file, kind})));
   const search = (values.search || "").trim().toLowerCase();
   const section = (label, rows, columns, namesOf) => html`<section><h2>${label}</h2>
-    <${Table} label=${label} columns=${columns} keyOf=${row => `${row.kind} ${row.name}`}
+    <${Table} label=${label} columns=${columns} keyOf=${row => `${row.kind} ${row.name} ${row.peering}`}
       rows=${rows.filter(row => [row.name, ...namesOf(row)].some(name => name.includes(search)))}
-      empty=${rows.length ? "Nothing matches." : `No ${label.toLowerCase()}.`} /></section>`;
+      empty=${rows.length ? "Nothing matches." : "None."} /></section>`;
   return html`
     <${Title} of="Federation" />
     <div class="filters">
@@ -47,7 +48,15 @@ export function Federation() {
     ${section("Peerings", peerings.data.items, PEERING_COLUMNS, () => [])}
     ${section("Imports", lists.imports.data.items, IMPORT_COLUMNS, row => row.from)}
     ${section("Exports", exportsOf(peerings.data.items, files), EXPORT_COLUMNS, row => row.peers.map(peer => peer.name))}
-    ${section("Imported secrets and configs", files.filter(file => file.import), FILE_COLUMNS, row => [row.from])}`;
+    ${section("Imported secrets and configs", files.filter(file => file.import), FILE_COLUMNS, row => [row.from])}
+    ${section("Offered by peers", peerings.data.items.flatMap(offersOf), OFFER_COLUMNS, row => [row.peering])}`;
+}
+
+// Returns what a peer exports to this cluster, whether or not it is imported.
+function offersOf({name: peering, catalog}) {
+  if (!catalog) return [];
+  const files = kind => catalog[`${kind}s`].map(name => ({name, kind, peering}));
+  return [...catalog.services.map(each => ({...each, kind: "service", peering})), ...files("secret"), ...files("config")];
 }
 
 // A peer says which services it imports, but not which secrets and configs.
@@ -68,9 +77,11 @@ const reasons = lines => lines.map(line => html`<div key=${line} class="why">${l
 const PEERING_COLUMNS = [
   ["Peering", row => html`<strong>${row.name}</strong> <span class="quiet">${row.role === "dialer" ? "dialed from here" : "dials in"}</span>`],
   ["State", row => html`<${State} of=${row.state} as=${PEERING_CLASSES[row.state]} />${reasons(row.problems)}`],
-  ["Last contact", row => html`<${Time} at=${row.last_contact} />`],
+  ["Last contact", row => row.state === "pending" && row.invitation_expires_at
+    ? html`none, invitation expiry ${distance(row.invitation_expires_at)}` : html`<${Time} at=${row.last_contact} />`],
   ["Links", row => row.links.map(link => html`<div key=${link.block} title=${link.block}>
-    <${State} of=${link.up ? "up" : "down"} as=${link.up ? "good" : "bad"} /> ${link.node} to ${link.remote_node}${" "}
+    <${State} of=${link.up ? "up" : "down"} as=${link.up ? "good" : "bad"} /> <${Link} kind="node" name=${link.node} />
+    ${` to ${link.remote_node} `}
     <span class="quiet">${link.up && link.round_trip_ms ? `${link.round_trip_ms} ms`
       : link.since && html`since <${Time} at=${link.since} />`}</span></div>`)],
 ];
@@ -87,20 +98,29 @@ const IMPORT_COLUMNS = [
   ["From", row => row.sources.map(each => html`<div key=${each.peering}>${each.peering}:${" "}
     <span class="why">${each.problem || count(each.links, "link")}</span></div>`)],
   ["Virtual IP", row => row.vip],
+  ["Owner", row => row.owner],
 ];
 
 const EXPORT_COLUMNS = [
-  ["Export", row => row.kind === "service" ? html`<a href=${serviceUrl(row.name)}>${row.name}</a>` : row.name],
+  ["Export", row => html`<${Link} kind=${row.kind} name=${row.name} />`],
   ["Kind", row => row.kind],
   ["To", row => row.peers.map(peer => html`<div key=${peer.name}>${peer.name}
     ${peer.imports === false && html` <span class="why">does not import it</span>`}</div>`)],
 ];
 
 const FILE_COLUMNS = [
-  ["Name", row => row.name],
+  ["Name", row => html`<${Link} kind=${row.kind} name=${row.name} />`],
   ["Kind", row => row.kind],
   ["From", row => row.from],
   ["Version", row => row.version || "none yet"],
   ["State", row => html`<${State} of=${row.import.state} as=${FILE_CLASSES[row.import.state]} />
     ${row.import.state !== "current" && html` <span class="why">${row.import.message}</span>`}`],
+];
+
+const OFFER_COLUMNS = [
+  ["Name", row => row.name],
+  ["Kind", row => row.kind],
+  ["Peering", row => row.peering],
+  ["Ports", row => row.open_ports ? "all" : row.ports?.join(", ")],
+  ["Ready tasks", row => row.ready],
 ];
