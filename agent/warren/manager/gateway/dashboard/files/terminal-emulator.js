@@ -157,6 +157,7 @@ export class Emulator {
 
   #eraseInLine(which) {
     const {screen} = this;
+    if (which === 0 && screen.wrapPending) return;  // Unlike xterm, this keeps the character that was just written.
     if (which <= 2) screen.eraseCells(which === 0 ? screen.x : 0, which === 1 ? screen.x + 1 : screen.columns);
   }
 

@@ -10,6 +10,7 @@ const BUTTONS = [
   ["Ctrl-D", {key: "d", ctrlKey: true}], ["←", {key: "ArrowLeft"}, "Left"], ["↓", {key: "ArrowDown"}, "Down"],
   ["↑", {key: "ArrowUp"}, "Up"], ["→", {key: "ArrowRight"}, "Right"],
 ];
+const RESIZE_DELAY = 100;
 const hasTouchKeyboard = () => matchMedia("(pointer: coarse)").matches;
 
 // Calls `onInput(text)` for what the user types, `onReply(text)` for answers to a program, and `onResize(size)`.
@@ -17,7 +18,11 @@ export class TerminalPane extends Component {
   #parts = {};
   #emulator = new Emulator(80, 24, text => this.props.onReply(text));
   #view;
-  #observer = new ResizeObserver(() => this.#fit());
+  #resizeTimer;
+  #observer = new ResizeObserver(() => {
+    clearTimeout(this.#resizeTimer);
+    this.#resizeTimer = setTimeout(() => this.#fit(), RESIZE_DELAY);
+  });
   #composed = "";  // The part of the field's text that has been sent.
 
   get size() {
@@ -27,6 +32,7 @@ export class TerminalPane extends Component {
 
   // Makes room for a new command, and takes the focus.
   begin() {
+    this.#fit();
     this.#emulator.prepareForCommand();
     this.#view.update({follow: true});
     this.#focus();
@@ -50,6 +56,7 @@ export class TerminalPane extends Component {
 
   componentWillUnmount() {
     this.#observer.disconnect();
+    clearTimeout(this.#resizeTimer);
     visualViewport.removeEventListener("resize", this.#followViewport);
     document.removeEventListener("copy", this.#copy);
   }

@@ -96,7 +96,7 @@ export class Screen {
       else this.x = this.columns - width;
     }
     if (inserts) this.insertCells(width);
-    const line = this.lines[this.y];
+    const line = this.#editedLine();
     line.split(this.x);
     line.split(this.x + width);
     line.put(this.x, text, this.style);
@@ -157,12 +157,12 @@ export class Screen {
 
   deleteCells(count) {
     const removed = Math.min(count, this.columns - this.x);
-    this.lines[this.y].splice(this.x, removed, 0, PLAIN);
+    this.#editedLine().splice(this.x, removed, 0, PLAIN);
     this.eraseCells(this.columns - removed, this.columns);
   }
 
   eraseCells(from, to) {
-    this.lines[this.y].erase(from, Math.min(to, this.columns), erasedStyle(this.style));
+    this.#editedLine().erase(from, Math.min(to, this.columns), erasedStyle(this.style));
     if (to >= this.columns) this.lines[this.y].wraps = false;
     this.wrapPending = false;
   }
@@ -171,7 +171,7 @@ export class Screen {
     for (let y = from; y < to; y += 1) this.lines[y] = this.#blankLine();
   }
 
-  // Keeps the cursor's line in view. Lines are cut, not wrapped again, as in xterm.
+  // Keeps the cursor's line in view. Lines are not wrapped again.
   resize(columns, rows) {
     let y = this.y;
     while (this.lines.length > rows) {
@@ -186,9 +186,14 @@ export class Screen {
       if (this.#history.length && y === this.lines.length - 1) y = this.lines.unshift(this.#history.pop()) - 1;
       else this.lines.push(new Line());
     }
-    for (const line of this.lines) line.cut(columns);
     Object.assign(this, {columns, rows, top: 0, bottom: rows - 1});
     this.moveTo(this.x, y);
+  }
+
+  // A line keeps the text that a narrower screen hides until it is edited.
+  #editedLine() {
+    this.lines[this.y].cut(this.columns);
+    return this.lines[this.y];
   }
 
   #wrap() {

@@ -8,7 +8,7 @@ import {TerminalPane} from "./terminal-pane.js";
 import {useMayExec} from "./terminal-link.js";
 import {Session} from "./terminal-session.js";
 
-const MISSING_PROGRAM = /executable file not found|no such file or directory/i;
+const MISSING_PROGRAM = /is not in the image/;
 
 export function Terminal({id}) {
   const {data: task, error} = useRead(`/tasks/${pathSegment(id)}?stale=true`, change => affects(change, "services"));
@@ -75,7 +75,7 @@ function Options({task, disabled}) {
       <option value="">${task.service}</option>
       ${sidecars.map(name => html`<option key=${name} value=${name}>${name} (sidecar)</option>`)}</select></label>`}
     ${field("Command", "command", "bash or sh")}
-    ${field("User", "user", "the task's user")}`;
+    ${field("User", "user", "default")}`;
 }
 
 function buttonText({isOpen, hasEnded}) {
