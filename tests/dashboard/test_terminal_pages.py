@@ -131,7 +131,7 @@ async def test_a_flood_keeps_the_scrollback_bounded_and_can_be_interrupted(scene
     async with scene.tab() as opened:
         page = opened.page
         await start_shell(page)
-        await enter(page, "seq 30000; yes")
+        await enter(page, "yes")
         await shows(page, "y")
 
         await page.keyboard.press("Control+c")
@@ -173,7 +173,7 @@ async def test_problems_are_explained(scene: Scene) -> None:
         await says(page, "unmatched quote")
         await connect(page, f"'{HOSTILE}'")
         await says(page, f"cannot run {HOSTILE}")
-        scene.commands.failure = DriverError("cannot run sh: sh is not in the image")
+        scene.commands.failure = DriverError("cannot run sh: sh is not in its PATH")
         try:
             await connect(page, "")
             await says(page, "This container has no shell")

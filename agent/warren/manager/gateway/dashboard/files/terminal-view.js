@@ -4,7 +4,7 @@ import {PLAIN, cssColor, sameStyle} from "./terminal-styles.js";
 
 const ATTRIBUTES = ["bold", "faint", "italic", "underline", "hidden", "struck"];
 const HISTORY_CELLS_PER_FRAME = 4000;
-const FLOOD_INTERVAL = 60;  // The milliseconds between frames while output is faster than the scrollback fills.
+const FLOOD_INTERVAL = 100;  // The milliseconds between frames while output is faster than the scrollback fills.
 const MAX_COLUMNS = 500, MAX_ROWS = 200;
 
 export class View {
@@ -15,6 +15,7 @@ export class View {
   #frame = 0;
   #follows = true;
   #hasNewOutput = false;
+  #isComplete = true;
 
   constructor(element, emulator) {
     this.#element = element;
@@ -62,16 +63,18 @@ export class View {
     if (this.#cursorLine) this.#cursorLine.changed = true;
     this.#cursorLine = modes.showsCursor ? screen.lines[screen.y] : null;
     if (this.#cursorLine) this.#cursorLine.changed = true;
-    const isComplete = this.#place(lines, screen);
+    const isFlooded = this.#hasNewOutput && !this.#isComplete;
+    this.#isComplete = this.#place(lines, screen, isFlooded ? 0 : HISTORY_CELLS_PER_FRAME);
     if (follows) element.scrollTop = element.scrollHeight;
     const drawAgain = () => requestAnimationFrame(() => this.#draw());
-    this.#frame = isComplete ? 0 : setTimeout(drawAgain, this.#hasNewOutput ? FLOOD_INTERVAL : 0);
+    this.#frame = this.#isComplete ? 0 : setTimeout(drawAgain, this.#hasNewOutput ? FLOOD_INTERVAL : 0);
     this.#follows = this.#hasNewOutput = false;
   }
 
-  // Goes from the newest line to the oldest. A flood fills the scrollback over several frames.
-  #place(lines, screen) {
-    let next = null, budget = HISTORY_CELLS_PER_FRAME, isComplete = true;
+  // Goes from the newest line to the oldest. It adds up to `budget` cells of scrollback, and returns whether
+  // that was all.
+  #place(lines, screen, budget) {
+    let next = null, isComplete = true;
     for (let at = lines.length - 1; at >= 0; at -= 1) {
       const line = lines[at];
       if (!this.#rows.has(line)) {

@@ -8,7 +8,7 @@ import {TerminalPane} from "./terminal-pane.js";
 import {useMayExec} from "./terminal-link.js";
 import {Session} from "./terminal-session.js";
 
-const MISSING_PROGRAM = /is not in the image/;
+const MISSING_PROGRAM = /not in its PATH/;  // This is part of the worker's message.
 
 export function Terminal({id}) {
   const {data: task, error} = useRead(`/tasks/${pathSegment(id)}?stale=true`, change => affects(change, "services"));
