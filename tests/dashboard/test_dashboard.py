@@ -57,7 +57,7 @@ async def test_a_job_whose_last_run_failed_is_shown(chrome: Browser) -> None:
         await site.apply(job, "mode", "job")
         await site.control.RunJob(warren_pb2.RunJobRequest(service="backup"))
 
-        await expect(opened.page.locator(".health")).to_contain_text("1 job failed")
+        await expect(opened.page.locator(".health")).to_contain_text("1 critical problem")
         for path in ("/", "/services", "/services/backup"):
             await opened.page.goto(site.base + path)
             # The list of events has the same text after the name of the job.
@@ -309,7 +309,7 @@ async def test_an_etcd_error_appears_without_a_reload(chrome: Browser, site: Sit
         try:
             banner = page.locator(".banner")
             await expect(banner).to_contain_text("etcd is unreachable", timeout=20_000)
-            await expect(page.locator(".health")).to_contain_text("storage engine failing")
+            await expect(page.locator(".problems").first).to_contain_text("etcd is unreachable")
         finally:
             log._change(engine=StoreEngine.RAFT, trouble="")
 

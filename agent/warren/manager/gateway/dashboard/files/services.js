@@ -1,51 +1,57 @@
-// The services view, with server-side pagination and search.
+// The list of services, with server-side pagination and search.
 import {html} from "./preact.js";
-import {affects, useRead} from "./live.js";
+import {affects} from "./live.js";
 import {query, useQuery} from "./routing.js";
-import {count} from "./format.js";
-import {serviceUrl} from "./links.js";
-import {Bar, ErrorNotice, State, Title, failureMessage} from "./parts.js";
-import {Pagination, RadioGroup, Search, Table, pageParams} from "./lists.js";
+import {Link, serviceUrl} from "./links.js";
+import {Bar, State, failureMessage} from "./parts.js";
+import {ListPage, RadioGroup} from "./lists.js";
+
+const CHOICES = [["", "all"], ["unwell", "not converged"], ["failed", "failed jobs"]];
+const FILTERS = {unwell: {"status.converged": false}, failed: {"status.last_run.state": "failed"}};
 
 export function Services() {
   const [values, change] = useQuery();
-  const params = {
-    short: true,
-    stale: true,
-    search: values.search,
-    stack: values.stack,
-    "status.converged": values.show === "unwell" ? false : "",
-    ...pageParams(values),
-  };
-  const {data, error} = useRead(`/services${query(params)}`, each =>
-    affects(each, "services") || affects(each, "nodes"));
-  return html`
-    <${Title} of="Services" />
-    <div class="filters">
-      <${Search} label="Name, image or reason" value=${values.search} onChange=${search => change({search})} />
-      <${RadioGroup} name="Show" value=${values.show} choices=${[["", "all"], ["unwell", "not converged"]]}
-        onChange=${show => change({show})} />
-      ${values.stack && html`<button type="button" onClick=${() => change({stack: ""})}>Stack ${values.stack} ×</button>`}
-      ${data && html`<span class="quiet" role="status">${count(data.total, "service")}</span>`}
-    </div>
-    <${ErrorNotice} error=${error} data=${data} />
-    ${data && html`<${Table} label="Services" rows=${data.items} keyOf=${row => row.name}
-      empty=${values.search || values.show ? "No matching services." : "No services yet."} columns=${COLUMNS} />
-      <${Pagination} total=${data.total} />`}`;
+  const filters = html`
+    <${RadioGroup} name="Show" value=${values.show} choices=${CHOICES} onChange=${show => change({show})} />
+    ${values.stack && html`<button type="button" onClick=${() => change({stack: ""})}>Stack ${values.stack} ×</button>`}`;
+  return html`<${ListPage} title="Services" noun="service" path="/services" searchLabel="Name, image or reason"
+    params=${{short: true, stale: true, stack: values.stack, ...FILTERS[values.show]}} filters=${filters}
+    concerns=${each => affects(each, "services") || affects(each, "nodes")} columns=${COLUMNS}
+    empty=${html`No services yet. Create one with <code>deploy-service.yml</code> or <code>warren service create</code>.`} />`;
 }
 
-// During a rollout, more tasks may be running than desired.
-const readyCount = row => Math.min(row.running + row.complete, row.desired);
+function Name({row}) {
+  return html`<${Link} kind=${row.job ? "job" : "service"} name=${row.name} />
+    ${row.stack && html` <a class="quiet" href=${`/services${query({stack: row.stack})}`}>${row.stack}</a>`}`;
+}
+
+function Tasks({row}) {
+  if (row.job) return row.running ? `job, ${row.running} running` : "job";
+  // During a rollout, more tasks may be running than desired.
+  const ready = Math.min(row.running + row.complete, row.desired);
+  return html`<span class="share">
+    <${Bar} share=${100 * ready / (row.desired || 1)} label="running" /> ${ready} of ${row.desired}</span>`;
+}
+
+// A job counts as converged whatever its runs do, so its state is the result of its last run.
+function LastRun({run}) {
+  if (!run) return html`<${State} of="no finished run" />`;
+  if (run.state !== "failed") return html`<${State} of=${run.state} as="good" />`;
+  return html`<${State} of="failed" /> <span class="why">${failureMessage(run)}</span>`;
+}
+
+function Status({row}) {
+  if (row.converged) return row.job ? html`<${LastRun} run=${row.last_run} />` : html`<${State} of="converged" />`;
+  const state = row.rollout
+    ? html`<a href=${`${serviceUrl(row.name)}/rollout`}><${State} of=${row.rollout.state} as="busy" /></a>`
+    : html`<${State} of=${row.failing ? "failing" : "not converged"} as=${row.failing ? "bad" : "busy"} />`;
+  return html`${state} <span class=${`why${row.failing ? " bad" : ""}`}>${row.reason}</span>`;
+}
 
 const COLUMNS = [
-  ["Service", row => html`<a href=${serviceUrl(row.name)}>${row.name}</a>
-    ${row.stack && html` <a class="quiet" href=${`/services${query({stack: row.stack})}`}>${row.stack}</a>`}`],
-  ["Tasks", row => row.job ? "job" : html`<span class="share">
-    <${Bar} share=${100 * readyCount(row) / (row.desired || 1)} label="running" /> ${readyCount(row)} of ${row.desired}</span>`],
-  ["State", row => failureMessage(row.last_run) ? html`<span class="why bad">${failureMessage(row.last_run)}</span>`
-    : row.converged ? html`<${State} of="converged" />` : html`
-    ${row.rollout && html`<a href=${`${serviceUrl(row.name)}/rollout`}><${State} of=${row.rollout.state} as="busy" /></a> `}
-    <span class=${`why${row.failing ? " bad" : ""}`}>${row.reason}</span>`],
+  ["Service", row => html`<${Name} row=${row} />`],
+  ["Tasks", row => html`<${Tasks} row=${row} />`],
+  ["State", row => html`<${Status} row=${row} />`],
   ["Image", row => html`<code>${row.image}</code>`],
   ["Ports", row => row.ports.join(", ")],
 ];
