@@ -17,6 +17,7 @@ import deletions
 ROOT = Path(__file__).resolve().parent.parent
 POLLING_MODULES = (
     "throttle",
+    "problems",
     "conditions",
     "devices",
     "disk_check",

@@ -5,7 +5,6 @@ One real manager without tasks is measured with the gateway off and on. Lists of
 """
 
 import argparse
-import json
 import tempfile
 import time
 from collections.abc import Callable
@@ -97,7 +96,7 @@ def _print(what: str, make: Callable[[], object]) -> None:
     spent = []
     for _ in range(ROUNDS):
         begun = time.process_time()
-        json.dumps(make())
+        make()
         spent.append(time.process_time() - begun)
     print(f"{what}: {sorted(spent)[ROUNDS // 2] * 1000:.0f} ms")
 

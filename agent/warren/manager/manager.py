@@ -163,7 +163,7 @@ class Manager:
                 group.create_task(self._stop_when_demoted(stop)),
                 group.create_task(self._event_log.run()),
                 group.create_task(self._lock_monitor.run()),
-                group.create_task(self.gateway.run(self._router)),
+                group.create_task(self.gateway.run(self._router, self._event_log)),
             ]
             await self._wait_first_leader(stop)
             ready()

@@ -4,6 +4,7 @@ import asyncio
 from collections import deque
 from collections.abc import Callable
 
+READ_BYTES = 16 * 2**10
 ANONYMOUS_MAX = 500
 """The maximum number of connections on which no request has been authenticated yet."""
 
@@ -16,6 +17,8 @@ class ReadQueue:
 
     def __init__(self) -> None:
         self._waiting: deque[Callable[[], None]] = deque()
+        self.buffer = memoryview(bytearray(READ_BYTES))
+        """The buffer that all connections read into. Each copies its input out at once."""
 
     def add(self, process: Callable[[], None]) -> None:
         """Queues a connection's input. The connection must not read until `process` is called."""

@@ -10,6 +10,7 @@ from collections import deque
 from collections.abc import AsyncGenerator, Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import cached_property
+from itertools import islice
 from typing import Any
 
 from warren.client import reports
@@ -60,6 +61,11 @@ class Transition:
         """The encoded events, each with the name of its service. Often no client needs them."""
         return tuple((each.service, streams.event("event", _event(each))) for each in self.events)
 
+    @cached_property
+    def last_frame(self) -> bytes:
+        """The encoded names of the changed objects, with the transition's ID."""
+        return streams.event("change", {"index": self.index, **self.changed}, self.index)
+
 
 class ChangeFeed:
     """Retains a manager's recent transitions and streams them. `EventLog` supplies them."""
@@ -106,13 +112,13 @@ class ChangeFeed:
                 require()
             except WarrenError:  # The client gets the reason when it reconnects.
                 return
-            newest, kept = self._newest.value, tuple(self._transitions)
+            newest = self._newest.value
             missed = newest - number
-            if missed > len(kept):
+            if missed > len(self._transitions):
                 index = self._context.store.state.index
                 yield streams.event("reset", {"index": index}, index)
             else:
-                for transition in kept[len(kept) - missed :]:
+                for transition in list(islice(reversed(self._transitions), missed))[::-1]:
                     yield _encode(transition, service)
             number = newest
             try:
@@ -132,10 +138,7 @@ class ChangeFeed:
 def _encode(transition: Transition, service: str) -> bytes:
     """Encodes a transition. Only its last frame has the ID, so a partial one is resent in full."""
     events = (frame for of, frame in transition.frames if not service or of == service)
-    end = streams.event(
-        "change", {"index": transition.index, **transition.changed}, transition.index
-    )
-    return b"".join((*events, end))
+    return b"".join((*events, transition.last_frame))
 
 
 def _changed(before: ClusterState, after: ClusterState) -> dict[str, Any]:

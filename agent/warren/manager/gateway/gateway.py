@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 from warren.api import convert, warren_pb2
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
+from warren.manager.event_log import EventLog
 from warren.manager.gateway import identity
 from warren.manager.gateway.identity import CertificateInputs
 from warren.manager.gateway.logins import SignInCodes
@@ -93,7 +94,7 @@ class Gateway:
         )
         return response
 
-    async def run(self, router: Router) -> None:
+    async def run(self, router: Router, events: EventLog) -> None:
         """Runs until canceled."""
         store, retrying = self._context.store, RetryBackoff()
         try:
@@ -101,7 +102,7 @@ class Gateway:
                 count, cluster = store.changes.count, store.state.cluster
                 try:
                     if cluster is not None:
-                        await self._reconcile(router, cluster)
+                        await self._reconcile(router, events, cluster)
                     retrying.succeeded()
                 except Exception as error:  # The manager keeps running without a gateway.
                     is_bug = not isinstance(error, WarrenError)
@@ -120,7 +121,7 @@ class Gateway:
                 while self._context.store.state.cluster is cluster:
                     count = await changes.wait_newer(count)
 
-    async def _reconcile(self, router: Router, cluster: Cluster) -> None:
+    async def _reconcile(self, router: Router, events: EventLog, cluster: Cluster) -> None:
         port = cluster.spec.gateway_port
         if port != self._port:
             await self._close()
@@ -137,14 +138,14 @@ class Gateway:
         if self._listener is not None:
             self._listener.tls = tls
         else:
-            self._listener, self._feed = await self._open(router, port, tls)
+            self._listener, self._feed = await self._open(router, events, port, tls)
             self._port = port
             self._is_open.set(True)
             logger.info("the gateway is listening on port %d", port)
         self._certificate_inputs, self._renew_at = desired, now + CERTIFICATE_RENEWAL_AGE
 
     async def _open(
-        self, router: Router, port: int, tls: "SSL.Context"
+        self, router: Router, events: EventLog, port: int, tls: "SSL.Context"
     ) -> "tuple[HttpsListener, ChangeFeed]":
         from warren.manager.gateway import application
         from warren.manager.gateway.dashboard import pages, past_events
@@ -158,7 +159,7 @@ class Gateway:
             feed,
             self._codes,
             lambda: identity.names(self._context),
-            pages=(*pages.routes(), past_events.route(self._context, router)),
+            pages=(*pages.routes(), past_events.route(self._context, router, events)),
         )
         listener = HttpsListener(app, tls)
         await listener.open(self._context.config.listen_address, port)

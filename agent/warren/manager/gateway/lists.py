@@ -16,6 +16,7 @@ from starlette.datastructures import QueryParams
 
 from warren.client import job_results, reports
 from warren.core import names, views
+from warren.manager.gateway.error_responses import encode_json
 from warren.manager.time_slices import TimeSlicer, map_sliced
 from warren.model.errors import InvalidInput
 from warren.model.services import Service
@@ -74,11 +75,15 @@ def parse_query(query: QueryParams, without: Iterable[str] = ()) -> ListQuery:
 
 def page(
     items: Sequence[T], value_at: ValueAt[T], query: ListQuery, write: Callable[[T], Any]
-) -> dict[str, Any]:
-    """Returns the requested page, and the total number of matching items."""
+) -> bytes:
+    """Returns the requested page, and the total number of matching items, as JSON.
+
+    Each item is encoded by itself, because one call for all would hold the GIL until it is done.
+    """
     found = [i for i in items if _matches(i, value_at, query)] if query.has_filters else items
     chosen = found[query.offset : query.offset + query.limit]
-    return {"items": [write(item) for item in chosen], "total": len(found)}
+    encoded = b",".join([encode_json(write(item)) for item in chosen])
+    return b'{"items":[%b],"total":%d}' % (encoded, len(found))
 
 
 async def page_of(
@@ -110,7 +115,7 @@ async def read_all(stream: AsyncGenerator[bytes, None]) -> list[bytes]:
     return found
 
 
-def services(state: ClusterState, query: ListQuery, *, is_short: bool = False) -> dict[str, Any]:
+def services(state: ClusterState, query: ListQuery, *, is_short: bool = False) -> bytes:
     """Returns a page of services. `is_short` limits each to the columns of a table."""
 
     report = short if is_short else partial(reports.service, share_defaults=True)
@@ -154,7 +159,7 @@ class TaskRow:
     node: str
 
 
-def tasks(state: ClusterState, query: ListQuery) -> dict[str, Any]:
+def tasks(state: ClusterState, query: ListQuery) -> bytes:
     """Returns a page of the tasks of all services."""
     # One sort of all tasks would hold the GIL, and so stop the event loop, until it is done.
     only = query.values.get("service")

@@ -7,6 +7,7 @@ import asyncio
 import time
 from collections import Counter
 from dataclasses import dataclass, replace
+from datetime import datetime
 from typing import Any
 
 from starlette.requests import Request
@@ -26,11 +27,17 @@ from warren.manager.gateway.error_responses import json_response
 from warren.manager.gateway.rest import RestHandlers
 from warren.model.errors import DeadlineExceeded, Unavailable
 from warren.model.views import ClusterView
+from warren.state.cluster import ClusterState
 
 MAX_AGE = 3.0
 """The seconds for which a result is reused. Time passes, and managers fail, without a new index."""
 LEADER_TIMEOUT = 3.0
 """The seconds that the leader has to report on the managers."""
+PAUSE_FACTOR, PAUSE_MAX = 3, 1.0
+"""The pause between two computations, as a multiple of their CPU time, and its limit in seconds.
+
+Without it, many open tabs would keep a manager busy for as long as tasks change.
+"""
 _PERMISSION = methods.control("ListAccesses")
 """The method with the fewest callers among those whose responses the list draws on."""
 
@@ -55,6 +62,7 @@ class ProblemList:
         self._context = calls.context
         self._computing = asyncio.Lock()
         self._latest: _Result | None = None
+        self._paused_until = 0.0
 
     async def handle(self, request: Request) -> Response:
         """Returns a page of problems, and the unfiltered counts by severity and by kind."""
@@ -88,10 +96,12 @@ class ProblemList:
             facts, facts_at = latest.facts, latest.facts_at
         else:
             return latest
+        await asyncio.sleep(self._paused_until - time.monotonic())
         state, now = time_slices.detached(context.store.state), context.now()
-        problems = await context.plan_executor.run(
-            lambda: report.find(state, facts, now), len(state.tasks) + len(state.services)
+        problems, seconds = await context.plan_executor.run(
+            lambda: _find_timed(state, facts, now), len(state.tasks) + len(state.services)
         )
+        self._paused_until = time.monotonic() + min(PAUSE_FACTOR * seconds, PAUSE_MAX)
         return _Result(
             index=state.index, problems=problems, facts=facts, facts_at=facts_at, status=status
         )
@@ -123,6 +133,14 @@ class ProblemList:
             methods.control("GetCluster"), request.SerializeToString(), caller, LEADER_TIMEOUT
         )
         return convert.from_message(warren_pb2.ClusterView.FromString(answer), ClusterView)
+
+
+def _find_timed(
+    state: ClusterState, facts: ManagerFacts, now: datetime
+) -> tuple[tuple[Problem, ...], float]:
+    """Returns the problems, and the CPU time that finding them took."""
+    begun = time.thread_time()
+    return report.find(state, facts, now), time.thread_time() - begun
 
 
 def to_plain(problem: Problem) -> dict[str, Any]:

@@ -168,11 +168,10 @@ class RestHandlers:
 
         return json_response(await lists.page_of(sorted(found), query, write))
 
-    async def _list_response(
-        self, state: ClusterState, make: Callable[[], dict[str, Any]]
-    ) -> Response:
+    async def _list_response(self, state: ClusterState, make: Callable[[], bytes]) -> Response:
         """Builds a list, in a thread if it is large: 10,000 tasks take 30 to 130 ms."""
-        return json_response(await self.context.plan_executor.run(make, len(state.tasks)))
+        data = await self.context.plan_executor.run(make, len(state.tasks))
+        return Response(data, media_type="application/json")
 
     async def _state(self, request: Request, caller: ApiCaller) -> ClusterState:
         method = methods.control("ListServices")

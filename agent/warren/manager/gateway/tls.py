@@ -54,6 +54,8 @@ def _context(ca_certificates: str) -> SSL.Context:
     context = SSL.Context(SSL.TLS_SERVER_METHOD)
     context.set_min_proto_version(SSL.TLS1_2_VERSION)
     context.set_cipher_list(_CIPHERS)
+    # Most connections are idle, and their two record buffers would take 33 KiB each.
+    context.set_mode(SSL.MODE_RELEASE_BUFFERS)
     context.set_alpn_select_callback(_select_protocol)
     # A resumed session skips verification, so its client would lose its certificate.
     context.set_session_cache_mode(SSL.SESS_CACHE_OFF)
@@ -92,7 +94,6 @@ class TlsConnection(asyncio.BufferedProtocol, asyncio.Transport):
         self._tls.set_verify(SSL.VERIFY_PEER, self._record_check)
         self._tls.set_accept_state()
         self._checks: list[bool] = []
-        self._buffer = memoryview(bytearray(_RECORD_BYTES))
         self._http: asyncio.Protocol | None = None
         self._deadline: asyncio.TimerHandle | None = None
         self._is_queued = self._is_paused = self._is_closing = False
@@ -122,12 +123,12 @@ class TlsConnection(asyncio.BufferedProtocol, asyncio.Transport):
         self._anonymous.add(self._address, self)
 
     def get_buffer(self, _sizehint: int) -> memoryview:
-        return self._buffer
+        return self._reads.buffer
 
     def buffer_updated(self, nbytes: int) -> None:
         if self._is_closing:
             return
-        self._tls.bio_write(self._buffer[:nbytes])
+        self._tls.bio_write(self._reads.buffer[:nbytes])
         self._is_queued = True
         self._update_reading()
         self._reads.add(self._process)

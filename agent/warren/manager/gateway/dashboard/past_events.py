@@ -6,9 +6,10 @@ from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import Route
 
-from warren.api import convert, methods, warren_pb2
+from warren.api import methods
 from warren.client import reports
 from warren.manager.context import ManagerContext
+from warren.manager.event_log import EventLog
 from warren.manager.gateway import lists
 from warren.manager.gateway.authentication import Authenticator
 from warren.manager.gateway.endpoints import PREFIX
@@ -17,25 +18,21 @@ from warren.manager.rpc.router import Router
 from warren.model.events import Event
 
 PATH = f"{PREFIX}/past-events"
-TIMEOUT = 10.0
-_ALL = max(warren_pb2.EventKind.values())
 
 
-def route(context: ManagerContext, router: Router) -> Route:
+def route(context: ManagerContext, router: Router, events: EventLog) -> Route:
     """Returns the route that lists the events this manager has recorded."""
     authenticator = Authenticator(context)
 
     async def handle(request: Request) -> Response:
         caller = await authenticator.of(request)
         query = lists.parse_query(request.query_params)
-        data = warren_pb2.EventsRequest(kinds=_ALL).SerializeToString()
-        stream = router.handle_stream(methods.control("Events"), data, caller, TIMEOUT)
-        found = await lists.read_all(stream)
+        await router.authorize(methods.control("Events"), caller)
+        found = [entry.event for entry in events.after(0)]
         return json_response(await lists.page_of(found[::-1], query, _event))
 
     return Route(PATH, handle, methods=["GET"])
 
 
-def _event(data: bytes) -> dict[str, Any]:
-    event = convert.from_message(warren_pb2.Event.FromString(data), Event)
+def _event(event: Event) -> dict[str, Any]:
     return {"index": event.index, **reports.event(event)}

@@ -6,6 +6,7 @@ const STREAM_IDLE_TIMEOUT = 40_000;  // The manager sends a keepalive every 15 s
 const REQUEST_TIMEOUT = 15_000;
 const WRITE_TIMEOUT = 35_000;        // The manager gives up after 30 seconds.
 const MIN_REFETCH_DELAY = 400;
+const BUSY_REFETCH_DELAY = 2000;     // The delay grows to this while changes keep coming.
 const REFETCH_DELAY_FACTOR = 10;     // The delay is at least this multiple of the last response time.
 // The status of the storage engine is polled, because it changes without a change of the cluster state.
 export const STATUS_INTERVAL = 10_000;
@@ -192,7 +193,7 @@ export function affects(change, kind, name) {
 export function useRead(path, concerns, interval = 0, wait = 0) {
   const [found, set] = useState({});
   useEffect(() => {
-    let disposed = false, busy = false, due = false, timer = null, elapsed = 0;
+    let disposed = false, busy = false, due = false, timer = null, elapsed = 0, finishedAt = -Infinity, delay = 0;
     const refetch = async () => {
       const startedAt = performance.now();
       timer = null;
@@ -205,12 +206,16 @@ export function useRead(path, concerns, interval = 0, wait = 0) {
         if (!disposed) set(before => ({...before, path, error}));
       }
       busy = false;
-      elapsed = performance.now() - startedAt - wait;
+      finishedAt = performance.now();
+      elapsed = finishedAt - startedAt - wait;
       if (due && !disposed) scheduleRefetch();
     };
     const scheduleRefetch = () => {
       due = true;
-      if (!busy && timer === null) timer = setTimeout(refetch, Math.max(MIN_REFETCH_DELAY, REFETCH_DELAY_FACTOR * elapsed));
+      if (busy || timer !== null) return;
+      const keepsChanging = performance.now() - finishedAt < MIN_REFETCH_DELAY;
+      delay = Math.max(MIN_REFETCH_DELAY, keepsChanging ? Math.min(1.5 * delay, BUSY_REFETCH_DELAY) : 0);
+      timer = setTimeout(refetch, Math.max(delay, REFETCH_DELAY_FACTOR * elapsed));
     };
     if (path) refetch();
     const unsubscribe = on("change", change => path && concerns(change) && scheduleRefetch());
