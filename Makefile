@@ -26,7 +26,7 @@ SEEDS ?= 500
 START ?= 1
 
 .PHONY: help setup apt generate lock lint types contracts unit simulation modules sanity molecule applications \
-        vm test test-quick test-full test-repeat dashboard bench bench-quick bench-edge bench-federation bench-extensions bench-install bench-scale bench-service-mesh bench-store bench-workloads simulate simulate-rollouts simulate-jobs \
+        vm test test-quick test-full test-repeat dashboard bench bench-quick bench-dashboard bench-edge bench-federation bench-extensions bench-install bench-scale bench-service-mesh bench-store bench-workloads simulate simulate-rollouts simulate-jobs \
         chaos soak demo demo-down demo-federation demo-federation-down example example-bench example-down fleet fleet-down drill traffic rollouts bundle terraform-provider release release-bundles site test-release test-core format clean
 
 help: ## List the targets
@@ -95,6 +95,11 @@ dashboard: setup ## Test the dashboard in Chromium; PICTURES=1 takes the screens
 	@python -m pip install --quiet --disable-pip-version-check -r requirements/browser.txt
 	@$(if $(PICTURES),WARREN_SCREENSHOTS=docs/screenshots) pytest -q -p no:cacheprovider tests/dashboard \
 	  $(if $(PICTURES),-k pictures)
+
+bench-dashboard: setup ## Measure the dashboard with 5,000 tasks and 200 tabs; PARTS="list first lag tabs"
+	@tools/apt-install tests/dashboard/apt-packages.txt
+	@python -m pip install --quiet --disable-pip-version-check -r requirements/browser.txt
+	@python -m tests.bench.dashboard $(PARTS)
 
 bench-edge: setup ## Benchmark an ingress node against HAProxy, nginx, Rust and Go proxies; records the results
 	@python -m tests.bench.proxies

@@ -64,8 +64,9 @@ class ScaleCluster:
         return max(self.running_managers(), key=lambda host: max(terms_won(host), default=0))
 
     def follower(self) -> Host:
+        """Returns a manager other than the leader, unless the leader is the only one."""
         leader = self.leader()
-        return next(host for host in self.running_managers() if host is not leader)
+        return next((host for host in self.running_managers() if host is not leader), leader)
 
     def progress(self) -> Progress:
         return self.simulator.call(Simulator.progress)
@@ -171,7 +172,7 @@ def running(
     """Yields a cluster whose workers have not started yet, and ends its processes on exit."""
     _, file_limit = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (file_limit, file_limit))
-    spec, services = _cluster_spec(), workload.services_for(node_count * tasks_per_node)
+    spec, services = cluster_spec(), workload.services_for(node_count * tasks_per_node)
     with ExitStack() as stack:
         managers = [
             Host(directory, number, spec=spec, address=address)
@@ -217,7 +218,7 @@ def _join_managers(first: Host, *others: Host) -> None:
     manager_processes.wait_until(all_are_voters, "all managers are voters", _START_SECONDS)
 
 
-def _cluster_spec() -> ClusterSpec:
+def cluster_spec() -> ClusterSpec:
     """Returns the default settings with loopback networks and unused ports."""
     with ExitStack() as stack:
         address = (MANAGER_ADDRESSES[0], 0)
