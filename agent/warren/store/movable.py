@@ -17,6 +17,7 @@ from typing import Protocol
 
 from warren.model.errors import FailedPrecondition, LeaderMoved, Unavailable, WarrenError
 from warren.model.stores import StoreEngine
+from warren.shielding import shielded
 from warren.state import versions
 from warren.state.commands import BeginStoreMove
 from warren.store import closable
@@ -186,7 +187,7 @@ class MovableLog:
     async def stage(self, move: Move) -> None:
         """Copies this manager's state to the target of a move, which must be for that state."""
         # A canceled call must keep the lock until its thread has finished writing.
-        await asyncio.shield(self._stage(move))
+        await shielded(self._stage(move))
 
     def adopt(self, location: LogLocation) -> None:
         """Switches to a log that the cluster has moved to. Older logs are ignored."""

@@ -5,7 +5,6 @@ expired lease only when something else makes it collect garbage, so `expire` del
 Raises gRPC errors unchanged.
 """
 
-import asyncio
 import secrets
 from collections.abc import AsyncIterator, Callable, Collection
 from contextlib import asynccontextmanager, suppress
@@ -15,6 +14,7 @@ import grpc
 
 from warren.drivers.runtime import containerd_pb2 as own
 from warren.drivers.runtime.containerd_calls import Metadata, ignoring, invoke
+from warren.shielding import shielded
 
 _EXPIRE = "containerd.io/gc.expire"
 _BLOB = "warren.blob"
@@ -47,7 +47,7 @@ class Leases:
             yield (*self._namespace, ("containerd-lease", name))
         except BaseException:
             with suppress(grpc.aio.AioRpcError):  # It expires, and the first error matters.
-                await asyncio.shield(self._delete(name, collect=True))
+                await shielded(self._delete(name, collect=True))
             raise
         finally:
             self._in_use.discard(name)

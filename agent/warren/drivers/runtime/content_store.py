@@ -5,7 +5,6 @@ not see. A held image is an image record whose name is its digest, and `gc.ref` 
 its blobs. An installed image is an ordinary image in CRI's namespace. The two share their files.
 """
 
-import asyncio
 import hashlib
 import json
 import logging
@@ -30,6 +29,7 @@ from warren.model.image_trees import HeldImage, ImageTree
 from warren.model.images import DiskSpace
 from warren.model.pushed_images import ImageBlob
 from warren.retrying import RetryBackoff
+from warren.shielding import shielded
 
 log = logging.getLogger(__name__)
 
@@ -91,7 +91,7 @@ class ContainerdContent:
                     checksum.update(chunk)
                     yield chunk
             if digest != f"sha256:{checksum.hexdigest()}":
-                await asyncio.shield(self._discard(digest))
+                await shielded(self._discard(digest))
                 raise DriverError(f"blob {digest[:19]} was corrupt on the disk, and was deleted")
 
     async def hold(self, tree: ImageTree) -> None:

@@ -22,6 +22,7 @@ from warren.model.errors import DeadlineExceeded, FailedPrecondition, InvalidInp
 from warren.model.pushed_images import ImageBlob
 from warren.model.units import format_duration
 from warren.model.volumes import Volume
+from warren.shielding import shielded
 from warren.worker import failures
 from warren.worker.session import blob_uploads
 from warren.worker.session.copies import FileCopier, VolumeAccess
@@ -296,7 +297,7 @@ class _Stream:
 
     async def _send(self, message: warren_pb2.ExecOutput) -> None:
         """Sends a message even if canceled, because a canceled write cancels the whole call."""
-        await asyncio.shield(self._write(message))
+        await shielded(self._write(message))
 
     async def _write(self, message: warren_pb2.ExecOutput) -> None:
         async with self._write_lock:

@@ -33,6 +33,7 @@ from warren.model.links import BorderReport
 from warren.model.nodes import HeldPort
 from warren.model.tasks import TaskStatus
 from warren.model.volume_drivers import NodeVolumeDrivers
+from warren.shielding import shielded
 from warren.worker import failures
 from warren.worker.network.mesh import PendingKeys
 from warren.worker.notify import LatestValue
@@ -544,7 +545,7 @@ class _Sender:
         self.sent_at = asyncio.get_running_loop().time()
         write = asyncio.create_task(self._call.write(message))
         write.add_done_callback(lambda _: self._write_lock.release())
-        await asyncio.shield(write)
+        await shielded(write)
 
     async def finish(self, last: warren_pb2.WorkerMessage | None) -> None:
         """Writes the last message and closes the stream for writing.

@@ -22,6 +22,7 @@ from warren.model.image_trees import HeldImage
 from warren.model.nodes import ImagePruning
 from warren.model.tasks import Task
 from warren.model.views import NodeImage, NodeImages
+from warren.shielding import shielded
 from warren.worker.tasks.image_calls import ImageRpcClient
 from warren.worker.tasks.image_usage import ImageUsageStore
 from warren.worker.tasks.images import ImagePuller
@@ -210,7 +211,7 @@ class Pruner:
         """Removes an image. The removal finishes even if the caller is canceled."""
         name, removal = image_policy.name_of(candidate.image), self._images.remove(candidate.image)
         try:
-            await asyncio.shield(removal)
+            await shielded(removal)
         except WarrenError as error:
             if error.transient:
                 raise

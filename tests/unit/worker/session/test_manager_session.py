@@ -1,6 +1,7 @@
 """Tests sessions between a complete worker and an in-process manager, over real sockets."""
 
 import asyncio
+import gc
 import logging
 import random
 import re
@@ -19,7 +20,7 @@ from warren.model.tasks import TaskState
 from warren.testing.fake_runtime import FakeRuntime
 from warren.worker.session import membership
 from warren.worker.session.assignment_store import AssignmentStore
-from warren.worker.session.manager_session import ManagerSession
+from warren.worker.session.manager_session import ManagerSession, _Sender
 
 from tests.unit.worker.virtual_time import in_virtual_time
 from tests.unit.worker.worker_kit import (
@@ -452,3 +453,27 @@ async def test_sessions_that_end_immediately_are_retried_with_backoff(
     await running
 
     assert len(begun) == 34  # The backoff is 0.1 s, 0.2 s, … 2 s.
+
+
+async def test_a_write_that_fails_after_its_session_has_ended_logs_no_traceback() -> None:
+    unhandled: list[object] = []
+    asyncio.get_running_loop().set_exception_handler(lambda _, context: unhandled.append(context))
+    started, broken = asyncio.Event(), asyncio.Event()
+
+    async def write(_: object) -> None:
+        started.set()
+        await broken.wait()
+        raise ConnectionError("no leader")
+
+    sender = _Sender(SimpleNamespace(write=write, done_writing=AsyncMock()))  # type: ignore[arg-type]
+    sending = asyncio.create_task(sender.send(warren_pb2.WorkerMessage()))
+    await started.wait()
+
+    sending.cancel()
+    await asyncio.wait([sending])
+    broken.set()
+    await sender.finish(None)
+    del sending
+    gc.collect()
+
+    assert unhandled == []
