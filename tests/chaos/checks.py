@@ -87,7 +87,9 @@ def own_states(
         try:
             with Client(replace(connection, endpoints=(endpoint,)), timeout=5.0) as client:
                 index = client.get_cluster(stale=True).index
-                services = client.list_services(stale=True)
+                # Only the leader has the autoscaler's measurements.
+                views = client.list_services(stale=True)
+                services = tuple(replace(view, autoscale=None) for view in views)
                 if client.get_cluster(stale=True).index == index:
                     states.append((index, services))
         except WarrenError as error:

@@ -65,12 +65,14 @@ def disk():
 
 def objects():
     """Counts what tasks create on a host, and what must disappear with them."""
+    # The counters of dropped packets stay. There is at most one for each of the node's addresses.
+    rules = output("nft", "list", "ruleset").splitlines()
     return {
         "containers": count(f"{CRI}/containers/*") + count(f"{CRI}/sandboxes/*"),
         "network namespaces": count("/run/netns/*"),
         "network interfaces": len(read("/proc/net/dev").splitlines()) - 2,
         "mounts": len(MOUNT.findall(read("/proc/1/mounts"))),
-        "nftables lines": len(output("nft", "list", "ruleset").splitlines()),
+        "nftables lines": sum("counter packets" not in line for line in rules),
         "task log directories": count("/var/log/warren/tasks/*"),
     }
 

@@ -16,6 +16,8 @@ SPAN_SECONDS_MIN = 600.0
 SAMPLES_MIN = 12
 GROWTH_MAX = {"memory": 8.0, "descriptors": 12, "threads": 6, "disk": 5.0}
 """The growth that still counts as flat. Memory and disk use are in MB."""
+GROWTH_PER_CONTAINER = {"memory": 0.3, "descriptors": 7, "threads": 0, "disk": 0.3}
+"""What each additional container or sandbox on the node may add to that."""
 GROWING_DIRECTORIES = (
     *("/var/lib/warren/raft", "/var/lib/warren/volumes"),
     *("/var/log/warren/audit", "/var/log/warren/tasks"),
@@ -61,10 +63,13 @@ class Trend:
     minutes: float
     early: float
     late: float
+    containers_added: float
 
     @property
     def is_flat(self) -> bool:
-        return self.late - self.early <= GROWTH_MAX[self.series.resource]
+        resource = self.series.resource
+        explained = max(0, self.containers_added) * GROWTH_PER_CONTAINER[resource]
+        return self.late - self.early <= GROWTH_MAX[resource] + explained
 
     @property
     def grows_by_design(self) -> bool:
@@ -74,16 +79,16 @@ class Trend:
 def trends(samples: Iterable[Sample]) -> list[Trend]:
     """Returns the trend of each series that has enough samples after its warm-up."""
     first_seen: dict[tuple[str, str, str], float] = {}
-    points: defaultdict[Series, list[tuple[float, float]]] = defaultdict(list)
+    points: defaultdict[Series, list[tuple[Sample, float]]] = defaultdict(list)
     for sample in samples:
         for series, value in _values(sample):
             began = first_seen.setdefault((series.host, series.subject, series.lifetime), sample.at)
             if sample.at - began >= WARM_UP_SECONDS:
-                points[series].append((sample.at, value))
+                points[series].append((sample, value))
     return [
         _trend(series, each)
         for series, each in sorted(points.items())
-        if len(each) >= SAMPLES_MIN and each[-1][0] - each[0][0] >= SPAN_SECONDS_MIN
+        if len(each) >= SAMPLES_MIN and each[-1][0].at - each[0][0].at >= SPAN_SECONDS_MIN
     ]
 
 
@@ -103,11 +108,16 @@ def _values(sample: Sample) -> Iterator[tuple[Series, float]]:
             yield Series(**process, role=role, resource=resource), value
 
 
-def _trend(series: Series, points: Sequence[tuple[float, float]]) -> Trend:
-    values, third = [value for _, value in points], len(points) // 3
+def _trend(series: Series, points: Sequence[tuple[Sample, float]]) -> Trend:
+    early, late = _lower_quartiles([value for _, value in points])
+    before, after = _lower_quartiles([sample.objects["containers"] for sample, _ in points])
+    minutes = (points[-1][0].at - points[0][0].at) / 60
     return Trend(
-        series=series,
-        minutes=(points[-1][0] - points[0][0]) / 60,
-        early=sorted(values[:third])[third // 4],
-        late=sorted(values[-third:])[third // 4],
+        series=series, minutes=minutes, early=early, late=late, containers_added=after - before
     )
+
+
+def _lower_quartiles(values: Sequence[float]) -> tuple[float, float]:
+    """Returns the lower quartiles of the first and of the last third."""
+    third = len(values) // 3
+    return sorted(values[:third])[third // 4], sorted(values[-third:])[third // 4]

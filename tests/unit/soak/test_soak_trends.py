@@ -14,6 +14,7 @@ def an_hour(
     *,
     lifetime: Callable[[int], object] = lambda _: 0,
     leads: Callable[[int], bool] = lambda _: False,
+    containers: Callable[[int], int] = lambda _: 5,
     directory: str = "",
 ) -> list[Sample]:
     """Returns a manager's samples, one for each minute. The functions take the minute."""
@@ -31,7 +32,7 @@ def an_hour(
                 }
             },
             disk={directory: value(minute)} if directory else {},
-            objects={},
+            objects={"containers": containers(minute)},
             retained={},
         )
         for minute in range(61)
@@ -57,6 +58,15 @@ def test_growth_during_the_warm_up_is_not_a_leak() -> None:
 
 def test_late_peaks_are_not_a_leak() -> None:
     assert growth(an_hour(lambda minute: 200 if minute > 40 and minute % 2 else 100)) == []
+
+
+def test_additional_containers_explain_only_their_own_descriptors() -> None:
+    def with_two_more(added: int) -> list[Sample]:
+        return an_hour(
+            lambda minute: added * (minute > 30), "descriptors", containers=lambda m: 2 * (m > 30)
+        )
+
+    assert (len(growth(with_two_more(26))), len(growth(with_two_more(27)))) == (0, 1)
 
 
 def test_a_restart_does_not_hide_a_leak() -> None:
