@@ -82,6 +82,15 @@ def provenance_of(state: ClusterState, key: ObjectKey) -> Provenance | None:
     return provenance
 
 
+def services_of_stack(state: ClusterState, name: str) -> list[Service]:
+    """Returns the services that name this stack, or that an owner of this name declares."""
+    return [
+        each
+        for each in state.services.values()
+        if each.spec.stack == name or (each.provenance and each.provenance.owner == name)
+    ]
+
+
 def record(before: ClusterState, after: ClusterState, transaction: c.Transaction) -> ClusterState:
     """Returns `after` with the transaction's provenance recorded on each object that it changed."""
     keys = filter(None, map(target_of, transaction.commands))

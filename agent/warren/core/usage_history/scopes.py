@@ -22,7 +22,7 @@ from warren.model.usage_history import (
     service_key,
     task_key,
 )
-from warren.state import routes
+from warren.state import provenances, routes
 from warren.state.cluster import ClusterState
 
 _NAMES_MAX = 5
@@ -70,7 +70,7 @@ def of_service(state: ClusterState, name: str) -> Scope:
 
 def of_stack(state: ClusterState, name: str) -> Scope:
     """Returns the scope of the services that are in a stack now. Raises NotFound."""
-    services = [each for each in state.services.values() if each.spec.stack == name]
+    services = provenances.services_of_stack(state, name)
     if not services:
         raise NotFound(f"there is no stack {name}")
     return _of_services(state, services)

@@ -4,7 +4,7 @@ As in `client/stacks.py`, a stack consists of the objects that one owner declare
 that name it in their `stack` field.
 """
 
-from collections.abc import Iterable
+from collections.abc import Container, Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any
 
@@ -13,9 +13,10 @@ from warren.core import views
 from warren.manager.gateway import lists
 from warren.model.errors import NotFound
 from warren.model.provenance import ObjectKind
+from warren.model.secrets import FileKind
 from warren.model.services import Service
 from warren.model.views import ServiceView
-from warren.state import provenances, routes
+from warren.state import mounts, provenances, references, routes
 from warren.state.cluster import ClusterState
 
 PROBLEMS_MAX = 10
@@ -40,15 +41,15 @@ def every(state: ClusterState) -> tuple[stacks.Stack, ...]:
 
 def named(state: ClusterState, name: str) -> stacks.Stack:
     """Returns a stack, which may have no services. Raises NotFound if it has no objects at all."""
-    members = (each for each in state.services.values() if name in (each.spec.stack, _owner(each)))
+    members = provenances.services_of_stack(state, name)
     stack = stacks.Stack(name=name, services=_views(state, members))
-    if not name or not (stack.services or _declared(state, name)):
+    if not name or not (stack.services or _others(state, name)):
         raise NotFound(f"there is no stack {name}")
     return stack
 
 
 def objects(state: ClusterState, name: str) -> list[StackObject]:
-    """Returns a stack's services and jobs, then their routes, and then its other objects."""
+    """Returns a stack's workloads, their routes, and the objects that it declares or uses."""
     services = named(state, name).services
     workloads = (
         StackObject(
@@ -64,7 +65,8 @@ def objects(state: ClusterState, name: str) -> list[StackObject]:
         for view in services
         for each in routes.of_service(view.service.spec)
     )
-    return [*workloads, *own_routes, *_declared(state, name)]
+    used = frozenset(_used(state, [view.service for view in services]))
+    return [*workloads, *own_routes, *_others(state, name, used)]
 
 
 def summary(stack: stacks.Stack) -> dict[str, Any]:
@@ -108,14 +110,33 @@ def _owner(found: Any) -> str:
     return found.provenance.owner if found.provenance is not None else ""
 
 
-def _declared(state: ClusterState, owner: str) -> list[StackObject]:
-    """Returns the objects other than services that the owner declares."""
+def _used(state: ClusterState, services: list[Service]) -> Iterator[tuple[ObjectKind, str]]:
+    """Yields the standalone routes to these services, and the objects that they mount."""
+    names = {each.spec.name for each in services}
+    for name, route in state.routes.items():
+        if route.spec.service in names:
+            yield ObjectKind.ROUTE, name
+    for spec in (each.spec for each in services):
+        for kind in FileKind:
+            yield from (
+                (ObjectKind[kind.name], each.name) for each in references.of_kind(spec, kind)
+            )
+        yield from ((ObjectKind.VOLUME, each.source) for each in mounts.volume_mounts(spec))
+        yield from ((ObjectKind.VOLUME, each) for each in mounts.slot_volumes(spec, spec.replicas))
+
+
+def _others(
+    state: ClusterState, owner: str, used: Container[tuple[ObjectKind, str]] = ()
+) -> list[StackObject]:
+    """Returns the objects other than services that the owner declares, or that are in `used`."""
     return [
-        StackObject(kind.name.lower(), each.spec.name if kind is ObjectKind.NODE else key, owner)
+        StackObject(
+            kind.name.lower(), each.spec.name if kind is ObjectKind.NODE else key, _owner(each)
+        )
         for kind, field in provenances.STATE_FIELDS.items()
         if kind is not ObjectKind.SERVICE
         for key, each in sorted(getattr(state, field).items())
-        if _owner(each) == owner
+        if _owner(each) == owner or (kind, key) in used
     ]
 
 

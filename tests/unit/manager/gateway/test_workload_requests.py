@@ -41,12 +41,27 @@ async def test_a_failed_run_shows_in_the_job_and_in_its_stack(site: Site) -> Non
     assert (await site.ask("GET", "/jobs")).body["total"] == 2
     assert (await site.ask("GET", "/stacks")).body == {"items": [stack], "total": 1}
     assert (stack["health"], stack["services"], stack["jobs"]) == ("failing", 1, 1)
+    assert (await site.ask("GET", "/usage/history?stack=team/shop")).status == 200
     assert stack["problems"][0]["reason"].startswith("run 1 failed: did not finish within")
     assert [(each["kind"], each["name"]) for each in objects] == [
         ("job", "backup"),
         ("service", "web"),
         ("secret", "db"),
     ]
+
+
+async def test_a_stack_without_an_owner_lists_the_objects_that_its_services_use(site: Site) -> None:
+    web = {"name": "web", "image": "w:1", "stack": "shop", "configs": [{"name": "banner"}]}
+    declared = {
+        "services": [web | {"ports": [{"target": 80}]}],
+        "configs": [{"name": name, "content": "a"} for name in ("banner", "unused")],
+        "routes": [{"name": "www", "host": "shop.example", "service": "web", "tls": "off"}],
+    }
+    await site.ask("POST", "/declaration", declared)
+
+    objects = (await site.ask("GET", "/stack-objects/shop")).body["items"]
+
+    assert [each["name"] for each in objects] == ["web", "banner", "www"]
 
 
 async def test_a_task_and_a_diff_have_no_registry_password(site: Site) -> None:
