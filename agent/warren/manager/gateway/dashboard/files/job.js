@@ -26,6 +26,7 @@ function JobDetails({job, concerns}) {
   return html`
     <${Headline} job=${job} />
     <${RunsInProgress} job=${job} />
+    ${job.removing && html`<p class="note">This job is being removed.</p>`}
     ${service?.status.warnings.map(text => html`<p key=${text} class="note">${text}</p>`)}
     <${ErrorNotice} error=${error} data=${service} />
     ${service && html`<${JobActions} job=${service} />`}
@@ -53,7 +54,7 @@ function ScheduleDetails({job}) {
     <${Facts} of=${[
       ["Schedule", html`<${Schedule} job=${job} />`],
       ["Next run", (job.next_at || job.paused) && html`<${NextRun} job=${job} />
-        ${job.next_at && html` <span class="quiet">in your time zone</span>`}`],
+        ${job.next_at && html` <span class="quiet">local time</span>`}`],
       ["Next times", times.length > 0 && html`<ol>${times}</ol>`],
     ]} />
     ${skipped && html`<p class="note">${count(skipped.count, "run")} skipped since${" "}
@@ -72,15 +73,15 @@ function inZone(at, timeZone) {
   }
 }
 
-export function Trigger({run}) {
+export function triggerOf(run) {
   if (run.scheduled_at) return "schedule";
-  return run.started_by || "request";
+  return run.started_by ? `started by ${run.started_by}` : "request";
 }
 
 const RUN_COLUMNS = [
   ["Run", run => html`<a href=${runUrl(run.job, run.number)}>run ${run.number}</a>`],
   ["Result", run => html`<${RunState} of=${run.state} /> <span class="why">${run.reason || run.waiting_for}</span>`],
-  ["Trigger", run => html`<${Trigger} run=${run} />`],
+  ["Trigger", triggerOf],
   ["Started", run => html`<${Time} at=${run.started_at} />`],
   ["Duration", runDuration],
   ["Completed", run => `${run.successes} of ${run.completions}`],

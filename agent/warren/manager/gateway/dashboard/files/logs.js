@@ -28,7 +28,8 @@ export function Logs() {
 
 function ServicePicker({service, onChange}) {
   const [text, set] = useState(service);
-  const {data, error} = useRead(`/services${query({short: true, stale: true, search: text === service ? "" : text, limit: 30})}`, () => false);
+  const params = {short: true, stale: true, search: text === service ? "" : text, limit: 30};
+  const {data, error} = useRead(`/services${query(params)}`, () => false);
   const names = data?.items.map(each => each.name) || [];
   const submit = event => {
     event.preventDefault();
@@ -36,7 +37,8 @@ function ServicePicker({service, onChange}) {
   };
   return html`<form class="filters" onSubmit=${submit}>
     <label class="search"><span>Service</span>
-      <input list="services" value=${text} onInput=${event => set(event.target.value)} autocomplete="off" required=${true} /></label>
+      <input list="services" value=${text} onInput=${event => set(event.target.value)}
+        autocomplete="off" required=${true} /></label>
     <datalist id="services">${names.map(name => html`<option key=${name} value=${name}></option>`)}</datalist>
     <button>Show</button>
     ${service && html`<a href=${serviceUrl(service)}>View service</a>`}
@@ -60,7 +62,8 @@ export function LogViewer({service, run, id, container}) {
     if (following && end.current) end.current.scrollTop = end.current.scrollHeight;
   });
   const searchText = (values.search || "").toLowerCase();
-  const fits = line => (!values.task || line.task === values.task) && (!searchText || line.line.toLowerCase().includes(searchText));
+  const fits = line => (!values.task || line.task === values.task) &&
+    (!searchText || line.line.toLowerCase().includes(searchText));
   const all = blocks.flat();
   const tasks = [...new Set(all.map(line => line.task).concat(values.task || []))].sort(byNumber);
   const mixed = all.some(line => line.revision !== all[0].revision);
@@ -82,8 +85,10 @@ export function LogViewer({service, run, id, container}) {
       <button type="button" onClick=${() => save(service, all.filter(fits))}>Download</button>
       <span class="quiet" role="status">${count(shown, "line")}</span>
     </div>
-    <div class="log" ref=${end} onScroll=${scrolled} tabindex="0" role="log" aria-live="off" aria-label=${`Log of ${service}`}>
-      ${blocks.map((block, at) => html`<${Block} key=${block[0].number} block=${block} filter=${`${values.task} ${mixed} ${searchText}`} fits=${fits} mixed=${mixed} />`)}
+    <div class="log" ref=${end} onScroll=${scrolled} tabindex="0" role="log" aria-live="off"
+      aria-label=${`Log of ${service}`}>
+      ${blocks.map(block => html`<${Block} key=${block[0].number} block=${block}
+        filter=${`${values.task} ${mixed} ${searchText}`} fits=${fits} mixed=${mixed} />`)}
       ${!all.length && html`<p class="quiet">${ended ? "No log output." : "No log output yet."}</p>`}
     </div>
     ${isInterrupted && html`<p class="note" role="alert">${ended.error?.message || "The log stream has ended"}.${" "}
@@ -100,7 +105,8 @@ class Block extends Component {
 
   render({block, fits, mixed}) {
     return html`<div class="block">${block.filter(fits).map(line => html`
-      <p key=${line.number} class=${line.stream}><${Time} at=${line.at} /> <b>${line.task}${mixed && ` r${line.revision}`}</b> <span>${line.line}</span></p>`)}</div>`;
+      <p key=${line.number} class=${line.stream}><${Time} at=${line.at} />${" "}
+        <b>${line.task}${mixed && ` r${line.revision}`}</b> <span>${line.line}</span></p>`)}</div>`;
   }
 }
 

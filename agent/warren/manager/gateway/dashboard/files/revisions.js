@@ -41,7 +41,8 @@ function Revision({service, revision, previous, author, isExpanded}) {
     ${revision.reason && html`<p class="why bad">${revision.reason}</p>`}
     ${previous && html`<details open=${isOpen} onToggle=${event => setOpen(event.target.open)}>
       <summary>Changes from revision ${previous.revision}</summary>
-      ${isOpen && html`<${RevisionChanges} service=${service.name} from=${previous.revision} to=${revision.revision} />`}
+      ${isOpen && html`<${RevisionChanges} service=${service.name}
+        from=${previous.revision} to=${revision.revision} />`}
     </details>`}
   </li>`;
 }

@@ -72,18 +72,24 @@ const shareOf = rollout =>
 // Charts the new revision's current share of traffic, and its share at each step.
 function Chart({rollout, share}) {
   const weights = rollout.strategy === "canary" ? rollout.steps.map(each => each.weight) : [];
-  const steps = [...weights.map((weight, at) => ({weight, caption: stepCaption(rollout.steps[at])})), {weight: 100, caption: "all"}];
+  const steps = [
+    ...weights.map((weight, at) => ({weight, caption: stepCaption(rollout.steps[at])})),
+    {weight: 100, caption: "all"},
+  ];
   const at = currentStepIndex(rollout, steps.length);
   const width = 600 / steps.length;
   return html`<figure class="traffic">
-    <p class="shares"><span class="new"><b>${share} %</b> new</span> <span class="before"><b>${100 - share} %</b> old</span></p>
-    <svg viewBox="0 0 600 12" preserveAspectRatio="none" role="img" aria-label=${`${share} % of the traffic goes to the new revision`}>
+    <p class="shares"><span class="new"><b>${share} %</b> new</span>
+      <span class="before"><b>${100 - share} %</b> old</span></p>
+    <svg viewBox="0 0 600 12" preserveAspectRatio="none" role="img"
+      aria-label=${`${share} % of the traffic goes to the new revision`}>
       <rect class="old" width="600" height="12"></rect><rect class="new" width=${6 * share} height="12"></rect></svg>
     ${weights.length > 0 && html`<svg class="steps" viewBox="0 0 600 150" role="img"
       aria-label=${`Steps: ${steps.map(each => `${each.weight} %`).join(", ")}`}>
       ${steps.map((step, index) => html`<g key=${index} class=${index < at ? "past" : index === at ? "now" : "next"}>
         <rect class="old" x=${index * width + 1} y="0" width=${width - 2} height="110"></rect>
-        <rect class="new" x=${index * width + 1} y=${110 - 1.1 * step.weight} width=${width - 2} height=${1.1 * step.weight}></rect>
+        <rect class="new" x=${index * width + 1} y=${110 - 1.1 * step.weight} width=${width - 2}
+          height=${1.1 * step.weight}></rect>
         <text x=${index * width + width / 2} y="127">${step.weight} %</text>
         <text class="quiet" x=${index * width + width / 2} y="144">${index === at ? "now" : step.caption}</text>
       </g>`)}</svg>`}

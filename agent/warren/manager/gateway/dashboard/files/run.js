@@ -8,7 +8,7 @@ import {Labels} from "./parts.js";
 import {DetailPage, Facts, Pagination, Section, Table} from "./lists.js";
 import {RunActions} from "./job-actions.js";
 import {RunState, runDuration} from "./jobs.js";
-import {Trigger} from "./job.js";
+import {triggerOf} from "./job.js";
 import {LogViewer} from "./logs.js";
 import {TaskLink, TaskNode, TaskState} from "./task-table.js";
 
@@ -29,7 +29,7 @@ function RunDetails({job, run}) {
     ${run.last_log && html`<pre class="last-log">${run.last_log}</pre>`}
     ${job && html`<${RunActions} job=${job} run=${run} />`}
     <${Facts} of=${[
-      ["Trigger", html`<${Trigger} run=${run} />`],
+      ["Trigger", triggerOf(run)],
       ["Due", run.scheduled_at && html`<${Time} at=${run.scheduled_at} />`],
       ["Started", html`<${Time} at=${run.started_at} />`],
       ["Ended", run.ended_at && html`<${Time} at=${run.ended_at} />`],

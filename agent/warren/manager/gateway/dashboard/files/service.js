@@ -44,7 +44,8 @@ function ServiceDetails({service, concerns}) {
     ${status.warnings.map(text => html`<p key=${text} class="note">${text}</p>`)}
     ${rollout && !rollout.ended && html`<p class="note flow">
       <a href=${`${url}/rollout`}>A rollout is in progress</a><${State} of=${rollout.state} /></p>`}
-    <p class="facts"><a href=${`/logs${query({service: name})}`}>Logs</a>
+    <p class="facts"><code>${service.image}</code>
+      <a href=${`/logs${query({service: name})}`}>Logs</a>
       <a href=${`${url}/revisions`}>Revisions</a>
       ${rollout?.ended && html`<a href=${`${url}/rollout`}>Last rollout</a>`}
       ${service.proxy && html`<a href=${`/traffic${query({search: name})}`}>Traffic</a>`}</p>
@@ -58,7 +59,8 @@ function ServiceDetails({service, concerns}) {
     <${ServiceSpec} service=${service} />
     <${Section} title="Revisions">
       <${ErrorNotice} error=${error} data=${history} />
-      ${history && html`<${RevisionList} service=${service} history=${history} limit=${REVISIONS_SHOWN} expanded=${1} />`}
+      ${history && html`<${RevisionList} service=${service} history=${history}
+        limit=${REVISIONS_SHOWN} expanded=${1} />`}
       ${history?.revisions.length > REVISIONS_SHOWN && html`<p>
         <a href=${`${url}/revisions`}>All ${history.revisions.length} revisions</a></p>`}<//>
     <${RecentEvents} service=${name} />`;
@@ -72,7 +74,8 @@ function Headline({status}) {
 }
 
 function UnreadyTasks({name, concerns}) {
-  const {data} = useRead(`/tasks${query({service: name, unready: true, stale: true, limit: PROBLEMS_SHOWN})}`, concerns);
+  const params = {service: name, unready: true, stale: true, limit: PROBLEMS_SHOWN};
+  const {data} = useRead(`/tasks${query(params)}`, concerns);
   if (!data?.total) return null;
   return html`<${Section} title="Tasks that are not ready"><${TaskProblems} tasks=${data.items} />
     ${data.total > PROBLEMS_SHOWN && html`<p>
@@ -90,7 +93,8 @@ function Autoscaling({service}) {
       ["State", now?.message],
       ["Recommended", now?.recommended && count(now.recommended, "replica")],
       ...(now?.metrics || []).map(metricFact),
-      ["Last step", step && html`${step.from_replicas} → ${step.to_replicas} at <${Time} at=${step.at} />: ${step.reason}`],
+      ["Last step", step && html`${step.from_replicas} → ${step.to_replicas} at <${Time} at=${step.at} />:
+        ${" "}${step.reason}`],
       ["Windows", `${policy.scale_up_window} up, ${policy.scale_down_window} down`],
     ]} /><//>`;
 }
@@ -102,7 +106,8 @@ function metricFact({name, value, target, problem}) {
 }
 
 function RouteState({route}) {
-  if (route.problems.length) return html`<${State} of="problem" as="bad" /> <span class="why">${route.problems[0]}</span>`;
+  const [problem] = route.problems;
+  if (problem) return html`<${State} of="problem" as="bad" /> <span class="why">${problem}</span>`;
   if (route.maintenance) return html`<${State} of="maintenance" as="busy" />`;
   return html`<${State} of=${route.pending ? "pending" : "ready"} />`;
 }
@@ -111,7 +116,7 @@ const ROUTE_COLUMNS = [
   ["Route", route => html`<${Link} kind="route" name=${route.name || route.id}>${route.host}${route.path}<//>`],
   ["State", route => html`<${RouteState} route=${route} />`],
   ["TLS", route => route.certificate ? `${route.tls}, certificate: ${route.certificate}` : route.tls],
-  ["Port", route => route.port || "the first"],
+  ["Port", route => route.port || "default"],
 ];
 
 // These are the service's own routes, and the standalone routes that lead to it.
@@ -120,5 +125,6 @@ function Routes({name}) {
     change => ["routes", "secrets", "nodes"].some(kind => affects(change, kind)));
   if (!error && !data?.total) return null;
   return html`<${Section} title="Routes"><${ErrorNotice} error=${error} data=${data} />
-    ${data && html`<${Table} label="Routes" rows=${data.items} keyOf=${route => route.id} columns=${ROUTE_COLUMNS} />`}<//>`;
+    ${data && html`<${Table} label="Routes" rows=${data.items} keyOf=${route => route.id}
+      columns=${ROUTE_COLUMNS} />`}<//>`;
 }

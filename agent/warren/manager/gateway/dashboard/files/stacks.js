@@ -14,22 +14,24 @@ const KINDS = ["services", "routes", "secrets", "configs", "volumes", "imports",
 
 const affectsServices = change => affects(change, "services");
 const affectsObjects = change => KINDS.some(kind => affects(change, kind));
-const Health = ({stack}) => html`<${State} of=${stack.health} as=${HEALTH_CLASSES[stack.health]} />`;
+const Health = ({of}) => html`<${State} of=${of} as=${HEALTH_CLASSES[of]} />`;
 
 // During a rollout, more tasks may be running than desired.
 function ReadyTasks({of: {running, complete, desired}}) {
   const ready = Math.min(running + complete, desired);
-  return html`<span class="share"><${Bar} share=${100 * ready / (desired || 1)} label="ready" /> ${ready} of ${desired}</span>`;
+  return html`<span class="share">
+    <${Bar} share=${100 * ready / (desired || 1)} label="ready" /> ${ready} of ${desired}</span>`;
 }
 
 function FirstProblem({stack}) {
   const [first] = stack.problems, others = stack.problem_count - 1;
-  return first && html`<span class="why">${first.service}: ${first.reason}${others > 0 && ` (and ${others} more)`}</span>`;
+  const more = others > 0 ? ` (and ${others} more)` : "";
+  return first && html`<span class="why">${first.service}: ${first.reason}${more}</span>`;
 }
 
 const STACK_COLUMNS = [
   ["Stack", stack => html`<${Link} kind="stack" name=${stack.name} />`],
-  ["Health", stack => html`<${Health} stack=${stack} /> <${FirstProblem} stack=${stack} />`],
+  ["Health", stack => html`<${Health} of=${stack.health} /> <${FirstProblem} stack=${stack} />`],
   ["Tasks", stack => stack.services > 0 && html`<${ReadyTasks} of=${stack} />`],
   ["Services", stack => stack.services],
   ["Jobs", stack => stack.jobs],
@@ -69,7 +71,7 @@ function StackDetails({stack}) {
 
 function WorkloadState({of}) {
   if (failureMessage(of.last_run)) return html`<${State} of="last run failed" as="bad" />`;
-  if (!of.converged) return html`<${State} of=${of.failing ? "failing" : "converging"} as=${of.failing ? "bad" : "busy"} />`;
+  if (!of.converged) return html`<${Health} of=${of.failing ? "failing" : "converging"} />`;
   if (!of.job) return html`<${State} of="converged" />`;
   return of.last_run ? html`<${State} of="last run succeeded" as="good" />` : html`<${State} of="no result yet" />`;
 }
@@ -80,6 +82,7 @@ const OBJECT_COLUMNS = [
   ["State", row => row.summary && html`<${WorkloadState} of=${row.summary} />`],
   ["Tasks", row => row.kind === "service" && html`<${ReadyTasks} of=${row.summary} />`],
   ["Image", row => row.summary && html`<code>${row.summary.image}</code>`],
+  ["Owner", row => row.owner],
 ];
 
 function Objects({stack}) {
