@@ -10,6 +10,7 @@ import json
 from collections import Counter
 from collections.abc import Callable
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -22,6 +23,7 @@ from warren.testing.fake_guard import FakeGuard
 from warren.testing.fake_resolver import FakeResolver
 from warren.testing.fake_runtime import FakeRuntime
 from warren.testing.fake_volumes import FakeMounts, fake_mount_drivers
+from warren.worker.metrics.history import HistoryContext
 from warren.worker.network import node_network, traffic
 from warren.worker.session.assignment_store import AssignmentStore
 from warren.worker.worker import Drivers, Worker
@@ -31,7 +33,7 @@ from tests.unit.worker.worker_kit import RunningWorker, a_task, an_assignment, s
 
 CALLS = (
     *(f"runtime.{name}" for name in ("instances", "wait_end", "ensure_image", "start", "stop")),
-    "runtime.remove",
+    *("runtime.remove", "runtime.usages"),
     *("mesh.apply", "mesh.mtu", "task_network.configure", "balancer.apply", "resolver.apply"),
     "guard.apply",
     *("mounts.mount", "mounts.unmount"),
@@ -139,6 +141,8 @@ def virtual_world(monkeypatch: pytest.MonkeyPatch) -> None:
     """Replaces threads and the system clock."""
     monkeypatch.setattr(asyncio, "to_thread", inline)
     monkeypatch.setattr("warren.worker.worker._now", now)
+    context = partial(HistoryContext, monotonic=lambda: asyncio.get_running_loop().time())
+    monkeypatch.setattr("warren.worker.worker.HistoryContext", context)
 
 
 @pytest.mark.parametrize("call", CALLS)
