@@ -8,6 +8,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import fields
 from datetime import UTC, datetime, timedelta
 from enum import Enum
+from functools import cache
 from itertools import product
 from types import UnionType
 from typing import Annotated, Any, NewType, Union, get_args, get_origin, get_type_hints
@@ -76,8 +77,13 @@ def _sample(hint: Any, depth: int, form: int) -> Any:
 
 def _object(kind: Any, depth: int, form: int) -> Any:
     """Returns a sample of a dataclass."""
-    hints = get_type_hints(kind, include_extras=True)
+    hints = _hints(kind)
     return kind(**{field.name: _sample(hints[field.name], depth, form) for field in fields(kind)})
+
+
+@cache
+def _hints(kind: Any) -> Mapping[str, Any]:
+    return get_type_hints(kind, include_extras=True)
 
 
 def _infer(value: object) -> Schema:
