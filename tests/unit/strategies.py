@@ -208,6 +208,7 @@ MEMBERS: st.SearchStrategy[c.Command] = st.one_of(
         ),
     ),
     st.builds(c.RemoveService, name=NAMES, expected_version=VERSIONS, now=TIMES),
+    st.builds(c.QueueRestart, service=NAMES, expected_version=VERSIONS),
     st.builds(c.ForgetService, name=NAMES),
     _new_nodes(),
     st.builds(c.PutNodeSpec, node_id=NODE_IDS, spec=NODE_SPECS, expected_version=VERSIONS),

@@ -251,23 +251,38 @@ def simulate(
     name: str,
     now: datetime,
     new_id: Callable[[], str],
+    *,
     lines_max: int = PLAN_LINES_MAX,
+    label: Callable[[Task], str] = names.slot,
 ) -> tuple[tuple[str, ...], ClusterState]:
     """Returns one line per changed slot for each round of a simulation, and its last state."""
-    lines: list[str] = []
+    moves: list[tuple[Task, PlanMove]] = []
     has_backlog = len(loads.for_state(state).pending) > PENDING_TASKS_MAX
     simulation = Simulation(state, name, now, new_id, ignore_other_services=has_backlog)
     simulation.start_all()
-    while len(lines) < lines_max:
-        found = simulation.step()
-        if found is None:
-            return tuple(lines), simulation.state
+    while len(moves) < lines_max and (found := simulation.step()) is not None:
         by_slot = {task.slot: (task, move) for task, move in _moves(simulation.state, found)}
-        mode = simulation.service.spec.mode
-        for _, (task, move) in sorted(by_slot.items()):
-            lines.append(f"{names.slot(task)}  {rollout_plans.describe_move(move, mode)}")
+        moves += (by_slot[slot] for slot in sorted(by_slot))
         simulation.start_all()
-    return (*lines[:lines_max], TRUNCATED), simulation.state
+    mode = simulation.service.spec.mode
+    lines = tuple(
+        f"{label(task)}  {rollout_plans.describe_move(each, mode)}"
+        for task, move in moves[:lines_max]
+        for each in _final_moves(simulation, task, move)
+    )
+    return (*lines, TRUNCATED) if len(moves) >= lines_max else lines, simulation.state
+
+
+def _final_moves(simulation: Simulation, task: Task, move: PlanMove) -> tuple[PlanMove, ...]:
+    """Corrects the move of a pending replacement if a later round stopped the old task."""
+    new = simulation.state.tasks.get(task.id)
+    if move.action != "wait" or not move.from_node or new is None:
+        return (move,)
+    if any(t.slot == task.slot and t.id != task.id and t.wanted for t in simulation.tasks):
+        return (move,)
+    if new.node_id:
+        return (replace(move, action="stop_first", node=names.node_name(simulation.state, new)),)
+    return replace(move, action="stop"), replace(move, from_node="", message=new.status.message)
 
 
 def _moves(state: ClusterState, found: SimulationRound) -> Iterator[tuple[Task, PlanMove]]:

@@ -76,6 +76,7 @@ CALLS = {
     "RollBackService": (ROLLOUT, ACT),
     "RunJob": (RUN[1],),
     "CancelRun": (RUN, warren_pb2.CancelRunRequest(service="report")),
+    "RestartService": (warren_pb2.RestartServiceRequest(service="web"),),
     "StopTask": (warren_pb2.StopTaskRequest(task="web.1"),),
     "Rebalance": (warren_pb2.RebalanceRequest(),),
     "RotateKeys": (warren_pb2.RotateKeysRequest(),),
