@@ -35,9 +35,11 @@ export function Chart({chart, bounds, end, step, cursor, onCursor}) {
         ${[0, 0.5, 1].map(share => html`<${Level} class="grid" share=${share} />`)}
         <${TimeAxis} start=${end - last * step} end=${end} />
         ${drawn.map(each => html`<${Level} class=${each.kind} share=${each.value / top} />`)}
+        ${drawn.map(each => html`<${ReferenceLabel} kind=${each.kind} share=${each.value / top} />`)}
         <svg viewBox=${`0 0 ${last} 100`} preserveAspectRatio="none">${lines.map(line => html`
           <path key=${line.label} class=${`line-${line.position}`} d=${pathOf(line.values, top)}></path>`)}</svg>
-        ${drawn.map(each => html`<${ReferenceLabel} kind=${each.kind} share=${each.value / top} />`)}
+        ${lines.filter(line => line.values[at] !== null).map(line => html`<circle class=${`point-${line.position}`}
+          cx=${percent(at / last)} cy=${percent(1 - line.values[at] / top)} r="3" />`)}
         ${cursor !== null && html`<line class="cursor" x1=${percent(at / last)} x2=${percent(at / last)} y2="100%" />`}
       </svg>
     </div>
