@@ -341,13 +341,17 @@ def present(module: WarrenModule) -> dict[str, Any]:
     if applied.changed:
         before += "".join(f"volume {each}: on {name}\n" for each in applied.moving_volumes)
         after += "".join(f"volume {each}: on another node\n" for each in applied.moving_volumes)
+    diff = _diff(name, before, after)
+    # Only a dry run has a plan, and older agents do not know it.
+    if plan := getattr(applied, "plan", ()):
+        diff["prepared"] = "".join(f"{line}\n" for line in plan)
     return {
         "changed": applied.changed,
         "node": {**reports.node(view), **to_dict(applied.after)},
         "changes": reports.changes(applied.changes),
         "pinned": [to_dict(each) for each in applied.pinned],
         "moving_volumes": list(applied.moving_volumes),
-        "diff": _diff(name, before, after),
+        "diff": diff,
     }
 
 

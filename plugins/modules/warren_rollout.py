@@ -255,7 +255,9 @@ rollout_id:
   type: str
   sample: web-r5-k3x7q
 plan:
-  description: The planned task changes of a rollback to an earlier revision, as lines of text.
+  description:
+    The planned task changes of a rollback to an earlier revision, as lines of text. In check mode,
+    also the remaining steps after any other action.
   returned: on success, and if waiting fails
   type: list
   elements: str

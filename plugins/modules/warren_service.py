@@ -30,8 +30,10 @@ options:
     description:
       - V(present) creates or updates the service.
       - V(absent) stops its tasks and removes it.
+      - V(restarted) replaces the tasks of an existing service one at a time, without a new
+        revision. It accepts no options that change the service. Added in version 0.3.0.
     type: str
-    choices: [present, absent]
+    choices: [present, absent, restarted]
     default: present
   expected_version:
     description: Fail with V(Conflict) unless the service has this version. V(0) disables the check.
@@ -422,7 +424,9 @@ attributes:
         are enough resources, and anything that would block it.
       - For secrets, shows only that they changed.
   idempotent:
-    support: full
+    support: partial
+    details:
+      - O(state=restarted) restarts the service in every run.
 seealso:
   - module: warren.core.warren_apply
   - module: warren.core.warren_rollout
@@ -635,10 +639,12 @@ from ansible_collections.warren.core.plugins.module_utils.warren import (
 
 try:
     from warren.client import waits
-    from warren.model.errors import NotFound
+    from warren.model.errors import InvalidInput, NotFound
     from warren.model.manifest import parse_service, service_to_dict
 except ImportError as error:
     imports.failed(error)
+
+_NO_ROLLOUT: dict[str, Any] = {"changes": [], "plan": [], "rollout_id": "", "rollout_plan": {}}
 
 
 def main() -> None:
@@ -646,7 +652,11 @@ def main() -> None:
     module = WarrenModule(
         {
             "name": {"type": "str", "required": True},
-            "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
+            "state": {
+                "type": "str",
+                "choices": ["present", "absent", "restarted"],
+                "default": "present",
+            },
             "expected_version": {"type": "int", "default": 0},
             "build": {"type": "raw"},
             **SERVICE_ARGUMENTS,
@@ -654,7 +664,8 @@ def main() -> None:
             **WAIT_ARGUMENTS,
         }
     )
-    run(module, lambda: absent(module) if module.params["state"] == "absent" else present(module))
+    states = {"present": present, "absent": absent, "restarted": restarted}
+    run(module, lambda: states[module.params["state"]](module))
 
 
 def present(module: WarrenModule) -> dict[str, Any]:
@@ -679,10 +690,30 @@ def _build_and_deploy(module: WarrenModule, manifest: dict[str, Any]) -> dict[st
     return builds.with_results(result, images)
 
 
+def restarted(module: WarrenModule) -> dict[str, Any]:
+    """Restarts the service and optionally waits until all its tasks are replaced."""
+    name, version = module.params["name"], module.params["expected_version"]
+    if option := next((key for key in _manifest(module.params) if key != "name"), ""):
+        raise InvalidInput("cannot be used with state: restarted", path=option)
+    with module.client() as client:
+        result = planned = client.restart_service(name, expected_version=version, dry_run=True)
+        if not module.check_mode:
+            result = client.restart_service(name, expected_version=version)
+        if result.changed and module.params["wait"] and not module.check_mode:
+            _wait(module, client, waits.wait_service)
+        return {
+            **current(client, client.get_service(name)),
+            **_NO_ROLLOUT,
+            "changed": result.changed,
+            "plan": list(planned.plan),
+            "diff": {"prepared": "".join(f"{line}\n" for line in planned.plan)},
+        }
+
+
 def absent(module: WarrenModule) -> dict[str, Any]:
     """Removes the service and optionally waits until its tasks are gone."""
     name = module.params["name"]
-    empty = {**EMPTY_RESULT, "changes": [], "plan": [], "rollout_id": "", "rollout_plan": {}}
+    empty = {**EMPTY_RESULT, **_NO_ROLLOUT}
     with module.client() as client:
         try:
             view = client.get_service(name)
@@ -694,7 +725,7 @@ def absent(module: WarrenModule) -> dict[str, Any]:
             dry_run=module.check_mode,
         )
         if module.params["wait"] and not module.check_mode:
-            _wait_gone(module, client, name)
+            _wait(module, client, waits.wait_service_gone)
         before = to_yaml(service_to_dict(view.service.spec)) if deleted.changed else ""
         return {
             **empty,
@@ -711,10 +742,10 @@ def absent(module: WarrenModule) -> dict[str, Any]:
         }
 
 
-def _wait_gone(module: WarrenModule, client: Any, name: str) -> None:
+def _wait(module: WarrenModule, client: Any, wait: Any) -> None:
     timeout = timedelta(seconds=module.params["wait_timeout"])
     try:
-        waits.wait_service_gone(client, name, timeout=timeout)
+        wait(client, module.params["name"], timeout=timeout)
     except waits.ServiceWaitFailed as error:
         last = current(client, error.view) if error.view else {}
         fail(module, error, changed=True, **last)

@@ -23,6 +23,19 @@ SPEC = ServiceSpec(name="web", image="web:1", replicas=2)
 OLD = ServiceSpec(name="old", image="old:1", ports=(Port(target=1, published=80),))
 
 
+def test_a_restart_is_planned_and_applied(call: Call, manager: InMemoryManager) -> None:
+    manager.put(SPEC)
+    before, restart = set(manager.state.tasks), {"name": "web", "state": "restarted"}
+
+    (planned,) = call(task("warren_service", restart, check=True)).results
+    assert set(manager.state.tasks) == before
+    (done,) = call(task("warren_service", restart)).results
+
+    assert (planned["changed"], done["changed"], len(done["plan"])) == (True, True, 2)
+    assert planned["plan"] == done["plan"]
+    assert not before & {each.id for each in manager.state.tasks.values() if each.wanted}
+
+
 def test_a_service_is_created_then_found_unchanged(call: Call, manager: InMemoryManager) -> None:
     first, second = call(task("warren_service", WEB), task("warren_service", WEB)).results
 
