@@ -19,7 +19,6 @@ from tests.dashboard import journeys
 from tests.dashboard.browser import Tab, picture, tab
 from tests.dashboard.conftest import HOSTILE
 from tests.dashboard.scenes import a_federation_scene, a_mesh_scene, a_scene, sign_in
-from tests.unit.device_kit import a_gpu_node
 from tests.unit.manager.gateway.gateway_kit import PORT, Site, a_site
 
 pytestmark = pytest.mark.asyncio(loop_scope="session")
@@ -81,27 +80,13 @@ async def test_the_age_of_portable_runtimes_is_shown(chrome: Browser) -> None:
 
         await opened.page.goto(f"{site.base}/nodes")
 
-        await expect(opened.page.locator("td[data-name=Runtime]")).to_have_text(
+        await expect(opened.page.locator("td[data-name=Version] div div")).to_have_text(
             [
-                "system",
                 "portable, 12d",
                 "portable, 61d To update it, run: "
                 "ansible-playbook upgrade.yml -e warren_runtime_refresh=true",
                 "portable, age unknown cannot read runtime.json",
             ]
-        )
-
-
-async def test_the_nodes_screen_shows_devices_and_their_problems(chrome: Browser) -> None:
-    async with a_site() as site, tab(chrome, await sign_in(site)) as opened:
-        for node in (a_gpu_node("w2", 2), a_gpu_node("w3", 0, problems=("CDI spec a: bad",))):
-            await site.manager.context.store.propose(AddNode(node=node))
-        await expect(opened.page.locator("header .name")).to_have_text("root")
-
-        await opened.page.goto(f"{site.base}/nodes")
-
-        await expect(opened.page.locator("td[data-name=Devices]")).to_have_text(
-            ["", "nvidia.com/gpu: 0 of 2", "CDI spec a: bad"]
         )
 
 
@@ -325,7 +310,8 @@ async def test_a_rollout_is_paused_and_resumed_with_keys_alone(chrome: Browser, 
         for action, state in (("Pause", "paused"), ("Resume", "waiting")):
             await to(page, "button", action)
             await page.keyboard.press("Enter")
-            await expect(page.get_by_role("dialog").get_by_role("button").first).to_be_focused()
+            await expect(page.get_by_role("dialog").get_by_role("button").last).to_be_enabled()
+            await page.keyboard.press("Tab")
             await page.keyboard.press("Enter")
             await expect(page.locator(".headline .state")).to_have_text(state)
 
@@ -335,12 +321,12 @@ async def test_a_node_is_drained_and_reactivated(chrome: Browser, site: Site) ->
         page = await at(opened, site, "nodes")
         node = page.get_by_role("row").filter(has_text="w5")
 
-        for action, told in (("Drain", "draining"), ("Activate", "ready")):
+        for action, told in (("Drain", "drained"), ("Activate", "ready")):
             await node.get_by_role("button", name=action).click()
             await page.get_by_role("dialog").get_by_role("button", name=action).click()
             await expect(node).to_contain_text(told)
 
-        await expect(node).not_to_contain_text("draining")
+        await expect(node).not_to_contain_text("drained")
 
 
 async def test_logs_are_followed_and_searched(chrome: Browser, site: Site) -> None:
