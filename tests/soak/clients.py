@@ -17,7 +17,7 @@ from tests.soak.cluster import GATEWAY_PORT
 from tests.soak.trends import WARM_UP_SECONDS
 
 KEYS_PER_CLIENT = 3
-PAUSE_SECONDS, WARM_UP_PAUSE_SECONDS = 5.0, 0.6
+PAUSE_SECONDS, WARM_UP_PAUSE_SECONDS = 5.0, 0.4
 TAB_SECONDS, REFRESH_SECONDS = 90.0, 10.0
 PAGES = (
     ("/cluster", "/nodes", "/services?short=true", "/past-events", "/usage/history"),

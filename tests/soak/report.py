@@ -80,7 +80,8 @@ def _directories(judged: Iterable[Trend]) -> str:
 
 
 def _change(trend: Trend) -> str:
-    return f"{round(trend.early, 1):g} to {round(trend.late, 1):g}"
+    explained = f" ({round(trend.explained, 1):g} explained)" if trend.explained >= 1 else ""
+    return f"{round(trend.early, 1):g} to {round(trend.late, 1):g}{explained}"
 
 
 def _table(headings: Sequence[str], rows: Sequence[Sequence[object]]) -> str:

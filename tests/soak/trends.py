@@ -18,6 +18,8 @@ GROWTH_MAX = {"memory": 8.0, "descriptors": 12, "threads": 6, "disk": 5.0}
 """The growth that still counts as flat. Memory and disk use are in MB."""
 GROWTH_PER_CONTAINER = {"memory": 0.3, "descriptors": 7, "threads": 0, "disk": 0.3}
 """What each additional container or sandbox on the node may add to that."""
+MEMORY_PER_LOG_MB = 2.0
+"""A manager also keeps its Raft log in memory, where it grows until it is compacted."""
 GROWING_DIRECTORIES = (
     *("/var/lib/warren/raft", "/var/lib/warren/volumes"),
     *("/var/log/warren/audit", "/var/log/warren/tasks"),
@@ -63,13 +65,12 @@ class Trend:
     minutes: float
     early: float
     late: float
-    containers_added: float
+    explained: float
+    """The growth that more containers and a longer Raft log account for."""
 
     @property
     def is_flat(self) -> bool:
-        resource = self.series.resource
-        explained = max(0, self.containers_added) * GROWTH_PER_CONTAINER[resource]
-        return self.late - self.early <= GROWTH_MAX[resource] + explained
+        return self.late - self.early <= GROWTH_MAX[self.series.resource] + self.explained
 
     @property
     def grows_by_design(self) -> bool:
@@ -110,11 +111,18 @@ def _values(sample: Sample) -> Iterator[tuple[Series, float]]:
 
 def _trend(series: Series, points: Sequence[tuple[Sample, float]]) -> Trend:
     early, late = _lower_quartiles([value for _, value in points])
-    before, after = _lower_quartiles([sample.objects["containers"] for sample, _ in points])
+    before, after = _lower_quartiles([_explained(series, sample) for sample, _ in points])
     minutes = (points[-1][0].at - points[0][0].at) / 60
     return Trend(
-        series=series, minutes=minutes, early=early, late=late, containers_added=after - before
+        series=series, minutes=minutes, early=early, late=late, explained=max(0, after - before)
     )
+
+
+def _explained(series: Series, sample: Sample) -> float:
+    amount = sample.objects["containers"] * GROWTH_PER_CONTAINER[series.resource]
+    if (series.subject, series.resource) == ("warren-manager", "memory"):
+        amount += sample.disk.get("/var/lib/warren/raft", 0) * MEMORY_PER_LOG_MB
+    return amount
 
 
 def _lower_quartiles(values: Sequence[float]) -> tuple[float, float]:

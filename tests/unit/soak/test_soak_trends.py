@@ -1,6 +1,7 @@
 """The trends that a soak test derives from its samples."""
 
 from collections.abc import Callable
+from dataclasses import replace
 
 import pytest
 
@@ -67,6 +68,13 @@ def test_additional_containers_explain_only_their_own_descriptors() -> None:
         )
 
     assert (len(growth(with_two_more(26))), len(growth(with_two_more(27)))) == (0, 1)
+
+
+def test_a_longer_raft_log_explains_a_managers_memory() -> None:
+    samples = an_hour(lambda minute: minute / 2)
+    logging = [replace(each, disk={"/var/lib/warren/raft": each.at / 240}) for each in samples]
+
+    assert (len(growth(samples)), len(growth(logging))) == (1, 0)
 
 
 def test_a_restart_does_not_hide_a_leak() -> None:
