@@ -94,6 +94,7 @@ nav:
   - Monitor and troubleshoot:
       - Dashboard: dashboard.md
       - Troubleshooting: troubleshooting.md
+      - Usage history: usage-history.md
       - Metrics: metrics.md
       - Log shipping: log-shipping.md
       - Node conditions: node-conditions.md
