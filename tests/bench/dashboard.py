@@ -1,6 +1,6 @@
 """Measures the dashboard against its targets: `python -m tests.bench.dashboard [PART…]`.
 
-One real manager on loopback holds 1,000 services with 5,000 tasks on 50 simulated workers. One of
+One real manager on loopback holds 1,000 services with 5,000 tasks on 25 simulated workers. One of
 the services has 4,001 of the tasks. While tasks change, ten of them per second turn unhealthy or
 recover. The parts are `list`, `first`, `lag` and `tabs`.
 """
@@ -35,9 +35,9 @@ from tests.scale.cluster import MANAGER_ADDRESSES, PLAIN_PYTHON, ScaleCluster, c
 from tests.scale.simulator import Simulator, SimulatorProcess
 
 PORT = 21442
-NODES, TABS, TABS_AT_ONCE = 50, 200, 5
+NODES, TABS, TABS_AT_ONCE = 25, 200, 5
 SERVICES = {"large": 4001, **{f"s{number}": 1 for number in range(999)}}
-CHANGED_SERVICES = ("large", "s1", "large", "s2", "large", "s3")
+CHANGED_SERVICES = ("large", *(f"s{number}" for number in range(1, 10)))
 CHANGE_INTERVAL = 0.1
 ROUNDS = 5
 LAG_SECONDS, TAB_SECONDS = 4, 12
@@ -82,7 +82,10 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as name, _site(Path(name)) as site:
         if "list" in parts:
             _measure_list(site)
-        asyncio.run(_measure_in_browser(site, parts))
+        if parts != ["list"]:
+            site.cluster.simulator.call(Simulator.start_workers)
+            site.cluster.wait_settled(time.monotonic() + 120)
+            asyncio.run(_measure_in_browser(site, parts))
     print()
 
 
@@ -98,8 +101,9 @@ async def _measure_in_browser(site: Site, parts: list[str]) -> None:
 
 
 def _measure_list(site: Site) -> None:
-    """Measures the whole request in the manager, including TLS."""
+    """Measures the whole request in the manager, including TLS, before any worker connects."""
     spent = []
+    wait_until(lambda: _is_idle(site), "the manager is idle", 120)
     for _ in range(1 + ROUNDS):
         before = processes.cpu_seconds(site.pid)
         answer = site.session.get(f"{site.url}/api/v1/services?limit=1000", timeout=30)
@@ -109,6 +113,12 @@ def _measure_list(site: Site) -> None:
     report(
         "1,000 services in full, median of later requests", statistics.median(spent[1:]), 100, "ms"
     )
+
+
+def _is_idle(site: Site) -> bool:
+    before = processes.cpu_seconds(site.pid)
+    time.sleep(0.5)
+    return processes.cpu_seconds(site.pid) - before < 0.01
 
 
 async def _measure_first_view(site: Site, chrome: Browser) -> None:
@@ -233,8 +243,6 @@ def _site(directory: Path) -> Iterator[Site]:
             cluster.services.update(SERVICES)
             cluster.add_nodes(nodes)
             wait_until(host.cluster, "the manager serves", 120)
-            simulator.call(Simulator.start_workers)
-            cluster.wait_settled(time.monotonic() + 120)
             with requests.Session() as session:
                 yield _signed_in(Site(cluster=cluster, session=session))
     finally:

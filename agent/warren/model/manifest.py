@@ -8,12 +8,14 @@ or a duplicate port, run on the server in `core/plans/services.py`.
 
 import re
 import types
-from collections.abc import Callable, Container, Mapping
+from collections.abc import Callable, Container, Iterable, Mapping
 from dataclasses import MISSING, Field, fields, is_dataclass, replace
 from datetime import datetime, timedelta
 from difflib import get_close_matches
 from enum import Enum
 from functools import cache
+from itertools import compress
+from operator import attrgetter, is_not
 from typing import (
     Annotated,
     Any,
@@ -271,24 +273,34 @@ def _write_fields(value: Any, form: Form, only: Container[str] | None = None) ->
 
 def _write_changed_fields(value: Any) -> dict[str, Any]:
     kind: type = type(value)
-    defaults, entries = _written_defaults(kind)
-    written = defaults.copy()
-    for name, field, default, write in entries:
-        current = getattr(value, field)
-        if current is not default and current != default:
-            written[name] = write(current, _SHARED)
+    known = _defaults(kind)
+    written = known.written.copy()
+    # Most fields hold the default object itself, and this skips them without a loop in Python.
+    differs = map(is_not, known.values_of(value), known.values)
+    for name, entry in compress(_plan(kind).items(), differs):
+        current = getattr(value, entry.field)
+        if current != entry.default:
+            written[name] = entry.write(current, _SHARED)
     return port_forms.contract(written) if kind is Port else written
 
 
+class _Defaults(NamedTuple):
+    """The defaults of a dataclass, in the order of its fields."""
+
+    values: tuple[object, ...]
+    written: dict[str, Any]
+    values_of: Callable[[Any], Iterable[object]]
+    """Returns the field values of an instance."""
+
+
 @cache
-def _written_defaults(
-    kind: type,
-) -> tuple[dict[str, Any], tuple[tuple[str, str, object, Writer], ...]]:
-    """Returns the written default of each key, and each key's field, default and writer."""
-    plan = _plan(kind).items()
-    return (
-        {name: None if each.required else each.write(each.default, _SHARED) for name, each in plan},
-        tuple((name, each.field, each.default, each.write) for name, each in plan),
+def _defaults(kind: type) -> _Defaults:
+    plan = _plan(kind)
+    return _Defaults(
+        values=tuple(each.default for each in plan.values()),
+        written={k: None if e.required else e.write(e.default, _SHARED) for k, e in plan.items()},
+        # With only one name, the getter would not return a tuple.
+        values_of=attrgetter(*(each.field for each in plan.values()), "__class__"),
     )
 
 

@@ -7,6 +7,7 @@ formatters return the shortest exact form, so that values round-trip. Times are 
 import re
 from datetime import datetime, timedelta
 from decimal import Decimal
+from functools import lru_cache
 from typing import NewType
 
 Bytes = NewType("Bytes", int)
@@ -83,6 +84,7 @@ def format_time(value: datetime) -> str:
     return value.isoformat(timespec="milliseconds").replace("+00:00", "Z")
 
 
+@lru_cache(maxsize=256)
 def format_duration(value: timedelta) -> str:
     """Formats a duration as `2m30s`, to millisecond precision. Zero is `0s`."""
     milliseconds = round(value / _DURATIONS["ms"])

@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from operator import attrgetter
 
 from warren.model.accesses import Access
 from warren.model.admission import AdmissionPolicy
@@ -199,4 +200,4 @@ class ClusterState(Cached):
 
 
 def _by_id(tasks: task_index.Tasks | None) -> tuple[Task, ...]:
-    return tuple(task for _, task in sorted(tasks.items())) if tasks else ()
+    return tuple(sorted(tasks.values(), key=attrgetter("id"))) if tasks else ()

@@ -37,7 +37,7 @@ function Tasks({row}) {
 function LastRun({run}) {
   if (!run) return html`<${State} of="no finished run" />`;
   if (run.state !== "failed") return html`<${State} of=${run.state} as="good" />`;
-  return html`<${State} of="failed" /> <span class="why">${failureMessage(run)}</span>`;
+  return html`<${State} of="failed" /> <span class="why after-state">${failureMessage(run)}</span>`;
 }
 
 function Status({row}) {
@@ -45,7 +45,7 @@ function Status({row}) {
   const state = row.rollout
     ? html`<a href=${`${serviceUrl(row.name)}/rollout`}><${State} of=${row.rollout.state} as="busy" /></a>`
     : html`<${State} of=${row.failing ? "failing" : "not converged"} as=${row.failing ? "bad" : "busy"} />`;
-  return html`${state} <span class=${`why${row.failing ? " bad" : ""}`}>${row.reason}</span>`;
+  return html`${state} <span class="why after-state">${row.reason}</span>`;
 }
 
 const COLUMNS = [
