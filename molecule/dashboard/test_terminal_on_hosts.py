@@ -51,6 +51,8 @@ async def test_full_screen_programs_work_and_end_with_the_tab(dashboard, client,
     async with dashboard("operator", path, manager=follower(client)) as opened:
         page = opened.page
         await connect(page, "")
+        # The shell asks for the cursor's position, and vi would get the answer if keys came first.
+        await shows(page, "/ #")
         await enter(page, "ls --color /; vi /tmp/note")
         await expect(page.locator(".screen")).to_contain_text("/tmp/note 1/1")
 
@@ -58,8 +60,9 @@ async def test_full_screen_programs_work_and_end_with_the_tab(dashboard, client,
         await page.keyboard.press("Escape")
         await expect(page.locator(".screen")).to_contain_text("- /tmp/note [Modified]")
         await enter(page, ":wq")
-        await expect(page.locator(".screen")).to_contain_text("ls --color")
+        await shows(page, "/ #")
         await check_page(opened, "terminal-shell")
+        await expect(page.locator(".screen")).to_contain_text("ls --color")
         await enter(page, "top")
         await expect(page.locator(".screen")).to_contain_text("Load average")
         await check_page(opened, "terminal-top")
@@ -101,7 +104,8 @@ async def test_a_flood_is_interrupted_and_revocation_ends_it(dashboard, client, 
         growth = [memory_of(name) - each for name, each in zip(names, before, strict=True)]
 
         await page.keyboard.press("Control+c")
-        await enter(page, "echo $((6 * 7)); yes again")
+        await expect(page.locator(".cursor").locator("..")).to_contain_text("#")
+        await enter(page, "yes again")
         await shows(page, "again")
         client.revoke_access("the-operator")
 
