@@ -105,6 +105,8 @@ async def test_the_federation_screen_shows_who_serves_each_import(chrome: Browse
         peerings = page.get_by_role("table", name="Peerings")
         await expect(peerings).to_contain_text(f"disconnected{HOSTILE}")
         await expect(peerings).to_contain_text("up w2 to b1")
+        offers = page.get_by_role("table", name="Offered by peers")
+        await expect(offers.locator("td[data-name=Name]")).to_have_text(["billing", "web"])
         await expect(peerings).to_contain_text("down w2 to b2")
         exported_to = ["west", "west does not import it", "west"]
         await expect(page.locator("td[data-name=To]")).to_have_text(exported_to)

@@ -13,12 +13,14 @@ export function Access() {
   const [filters, chosen] = useChoice(CHOICES);
   const joinTokens = useRead("/join-tokens?limit=1000", changesOf("nodes"), STATUS_INTERVAL);
   return html`
-    <${ListPage} title="Access" path="/accesses" noun="credential" searchLabel="User" params=${chosen} filters=${filters}
+    <${ListPage} title="Access" path="/accesses" noun="credential" searchLabel="User" params=${chosen}
+      filters=${filters}
       concerns=${changesOf("cluster")} interval=${STATUS_INTERVAL} columns=${COLUMNS} keyOf=${each => each.id}
       empty=${createWith("No credentials. To issue one, run", "warren access issue NAME")} />
     <p class="quiet">To end a credential and its browser sessions, run <code>warren access revoke ID</code>.</p>
     <${ReadSection} title="Join tokens" read=${joinTokens} show=${({items}) => html`<${Table} label="Join tokens"
-      rows=${items} columns=${JOIN_TOKEN_COLUMNS} keyOf=${each => each.id} empty="None, so no new host can join." />`} />`;
+      rows=${items} columns=${JOIN_TOKEN_COLUMNS} keyOf=${each => each.id}
+        empty="None, so no new host can join." />`} />`;
 }
 
 function stateOf({revoked, expires_at: expiry}) {
@@ -28,7 +30,8 @@ function stateOf({revoked, expires_at: expiry}) {
 
 const COLUMNS = [
   ["User", each => html`<a href=${`/audit${query({by: each.name})}`} title="Changes by this user">${each.name}</a>`],
-  ["Role", each => html`${each.role}${each.controls && html`<div class="quiet">controls ${each.controls.join(", ")}</div>`}`],
+  ["Role", each => html`${each.role}
+    ${each.controls && html`<div class="quiet">controls ${each.controls.join(", ")}</div>`}`],
   ["Kind", each => each.kind],
   ["State", stateOf],
   ["Expiry", each => distance(each.expires_at)],

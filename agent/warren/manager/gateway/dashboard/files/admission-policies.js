@@ -17,13 +17,15 @@ const VIOLATIONS_INTERVAL = 60_000;
 export const AdmissionPolicies = () => html`<${ListPage} title="Admission policies" path="/admission-policies"
   noun="policy" plural="policies" searchLabel="Name or message" params=${{stale: true}}
   concerns=${changesOf("admission_policies")} columns=${COLUMNS}
-  empty=${createWith("No admission policies. To set a rule that changes must pass, run", "warren admission-policy create")} />`;
+  empty=${createWith("No admission policies. To set a rule that changes must pass, run",
+    "warren admission-policy create")} />`;
 
 const COLUMNS = [
   ["Policy", policy => html`<${Link} kind="admission_policy" name=${policy.name} />`],
   ["State", policy => html`${stateOf(policy)}<${Reasons} of=${[policy.webhook_problem]} />`],
   ["Applies to", policy => policy.kinds.join(", ")],
-  ["Checks", policy => policy.webhook ? html`webhook ${webhookOf(policy.webhook)}` : policy.message || html`<code>${policy.require}</code>`],
+  ["Checks", policy => policy.webhook ? html`webhook ${webhookOf(policy.webhook)}`
+    : policy.message || html`<code>${policy.require}</code>`],
 ];
 
 function stateOf(policy) {

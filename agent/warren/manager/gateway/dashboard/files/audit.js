@@ -10,6 +10,7 @@ import {Folded} from "./manifest.js";
 import {Notes, Reasons, quiet} from "./resource-parts.js";
 
 const CHANGES_SHOWN = 5;
+const SEARCH_INTERVAL = 60_000;  // A search can read thousands of entries.
 const PERIODS = [["", "all"], ["1h", "1 hour"], ["24h", "1 day"], ["7d", "7 days"]];
 
 export function Audit() {
@@ -18,14 +19,16 @@ export function Audit() {
   const filter = updates => change({...updates, before: ""});
   const path = `/audit${query({by, object, since, until, before, limit: PAGE_SIZE})}`;
   // Most change events are the cluster's own work, which the trail does not record, so the first page polls instead.
-  const {data, error} = useRead(path, () => false, before ? 0 : STATUS_INTERVAL / 2);
+  const interval = by || object ? SEARCH_INTERVAL : STATUS_INTERVAL / 2;
+  const {data, error} = useRead(path, () => false, before || until ? 0 : interval);
   const pageAt = number => `/audit${query({...values, before: number})}`;
   return html`
     <${Title} of="Audit trail" />
-    ${data && html`<p class="quiet">Changes by users, from the copy on ${data.manager}. A manager that joined later, or was
-      down for long, lacks entries that the others have.</p>`}
+    ${data && html`<p class="quiet">Changes by users, from the copy on ${data.manager}. A manager that joined later,
+      or was down for long, lacks entries that the others have.</p>`}
     <div class="filters">
-      <${Search} label="Object, such as web or secret db*" value=${object} onChange=${text => filter({object: text.trim()})} />
+      <${Search} label="Object, such as web or secret db*" value=${object}
+        onChange=${text => filter({object: text.trim()})} />
       <${Search} label="User" value=${by} onChange=${text => filter({by: text.trim()})} />
       <${RadioGroup} name="Last" value=${since} choices=${PERIODS} onChange=${period => filter({since: period})} />
       <${Until} value=${until} onChange=${time => filter({until: time})} />
@@ -37,7 +40,8 @@ export function Audit() {
         empty=${emptyText(data, by || object || since || until)} />
       <nav class="pages" aria-label="Pages">
         ${before && html`<a href=${pageAt("")}>Newest</a>`}
-        ${data.next && html`<a href=${pageAt(data.next)} rel="next">${data.items.length < PAGE_SIZE ? "Search older entries" : "Older"}</a>`}
+        ${data.next && html`<a href=${pageAt(data.next)} rel="next">
+          ${data.items.length < PAGE_SIZE ? "Search older entries" : "Older"}</a>`}
       </nav>`}`;
 }
 
@@ -50,9 +54,11 @@ function emptyText({next}, isFiltered) {
 function Until({value, onChange}) {
   const moment = new Date(value);
   const local = isNaN(moment) ? "" : new Date(moment - moment.getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
-  const change = ({target}) => onChange(target.value && target.validity.valid ? new Date(target.value).toISOString() : "");
+  const change = ({target}) =>
+    onChange(target.value && target.validity.valid ? new Date(target.value).toISOString() : "");
   return html`<label><span>Until</span>
-    <input type="datetime-local" defaultValue=${local} min="1970-01-01T00:00" max="9999-01-01T00:00" onChange=${change} /></label>`;
+    <input type="datetime-local" defaultValue=${local} min="1970-01-01T00:00" max="9999-01-01T00:00"
+      onChange=${change} /></label>`;
 }
 
 const COLUMNS = [
@@ -71,9 +77,11 @@ function EntryChanges({changes}) {
 // An object is written as its kind and its name, such as "admission-policy limits".
 function changeOf({object, did, fields = [], image}) {
   const [kind, name] = object.split(" ");
-  const subject = did === "removed" || !name ? object : html`<${Link} kind=${kind.replaceAll("-", "_")} name=${name}>${object}<//>`;
+  const subject = did === "removed" || !name ? object
+    : html`<${Link} kind=${kind.replaceAll("-", "_")} name=${name}>${object}<//>`;
   const details = fields.map(field => field === "image" && image ? `image ${image}` : field).join(", ");
   // Some actions are phrases that precede their object, such as "requested a move of".
   const isPhrase = / (of|to)$/.test(did);
-  return html`<div>${isPhrase ? html`${did} ${subject}` : html`${subject} ${did}`}${details && quiet(` ${details}`)}</div>`;
+  return html`<div>${isPhrase ? html`${did} ${subject}` : html`${subject} ${did}`}
+    ${details && quiet(` ${details}`)}</div>`;
 }

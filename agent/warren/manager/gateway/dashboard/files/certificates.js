@@ -50,7 +50,8 @@ function renewalOf(certificate) {
 
 export const CertificateFacts = ({of: certificate}) => html`<${Facts} of=${[
   ["State", stateOf(certificate)],
-  ["Expiry", certificate.expires_at && html`${distance(certificate.expires_at)}, on ${certificate.expires_at.slice(0, 10)}`],
+  ["Expiry", certificate.expires_at &&
+    html`${distance(certificate.expires_at)}, on ${certificate.expires_at.slice(0, 10)}`],
   ["Renewal", renewalOf(certificate)],
   ["Issuer", certificate.issuer],
   ["Hosts", certificate.hosts.join(", ")],

@@ -13,7 +13,8 @@ const CONCERNS = changesOf("cluster", "nodes");
 
 export function Cluster() {
   // Only the leader knows the state of each manager's log.
-  const {data, error} = useRead(useStaleIfLeaderless() ? "/cluster?stale=true" : "/cluster?members=true", CONCERNS, STATUS_INTERVAL);
+  const path = useStaleIfLeaderless() ? "/cluster?stale=true" : "/cluster?members=true";
+  const {data, error} = useRead(path, CONCERNS, STATUS_INTERVAL);
   const keys = useRead("/secret-keys?stale=true", changesOf("cluster", "secrets"), STATUS_INTERVAL);
   const leases = useRead("/leases", changesOf("leases"), STATUS_INTERVAL);
   return html`
@@ -23,11 +24,13 @@ export function Cluster() {
       <${Notes} of=${[data.store.error, data.silence, ...data.store.warnings, ...data.network_warnings]} />
       <${Facts} of=${summaryOf(data)} />
       <${Section} title="Managers">
-        <${Table} label="Managers" rows=${data.managers} columns=${MANAGER_COLUMNS} keyOf=${each => each.id} /><//>
+        <${Table} label="Managers" rows=${data.managers} keyOf=${each => each.id}
+          columns=${data.store.etcd ? MANAGER_COLUMNS : [...MANAGER_COLUMNS, ...RAFT_COLUMNS]} /><//>
       ${data.store.etcd && html`<${Etcd} etcd=${data.store.etcd} />`}
       <${ReadSection} title="Leases" read=${leases} show=${({items}) => html`<${Table} label="Leases" rows=${items}
         columns=${LEASE_COLUMNS} keyOf=${each => each.name} empty="No playbook or controller holds a lease." />`} />
-      <${ReadSection} title="CA and keys" read=${keys} show=${found => html`<${Facts} of=${keyFacts(data, found)} />`} />
+      <${ReadSection} title="CA and keys" read=${keys}
+        show=${found => html`<${Facts} of=${keyFacts(data, found)} />`} />
       <${Section} title="Networks"><${Facts} of=${data.networks.map(each => networkFact(data, each))} /><//>
       <${MeshTest} />
       <${YamlSection} title="Settings" of=${settingsOf(data)} />`}`;
@@ -35,9 +38,10 @@ export function Cluster() {
 
 const summaryOf = cluster => [
   ["Name", cluster.name],
-  ["Leader", cluster.leader ? html`<${Link} kind="node" name=${cluster.leader} />` : html`<${State} of="none" as="bad" />`],
+  ["Leader", cluster.leader ? html`<${Link} kind="node" name=${cluster.leader} />`
+    : html`<${State} of="none" as="bad" />`],
   ["Nodes", html`<a href="/nodes">${cluster.nodes_ready} of ${cluster.nodes} ready</a>`],
-  ["Storage engine", cluster.store.engine === "raft" ? "Raft" : cluster.store.engine],
+  ["Storage", cluster.store.engine === "raft" ? "Raft" : cluster.store.engine],
   ["Version", cluster.warren],
   ["Created", html`<${Time} at=${cluster.created_at} />`],
   ["ID", html`<code>${cluster.id}</code>`],
@@ -45,7 +49,9 @@ const summaryOf = cluster => [
 ];
 
 function managerState({log, leader, reachable}) {
-  if (log?.locked) return html`<${State} of="locked" as="bad" /><div class="why">run <code>warren cluster unlock</code></div>`;
+  if (log?.locked) {
+    return html`<${State} of="locked" as="bad" /><div class="why">run <code>warren cluster unlock</code></div>`;
+  }
   if (leader) return html`<${State} of="leader" as="good" />`;
   if (!log) return html`<${State} of="unknown" />`;
   if (!reachable || !log.answered) return html`<${State} of="unreachable" as="bad" />`;
@@ -56,6 +62,9 @@ const MANAGER_COLUMNS = [
   ["Manager", each => html`<${Link} kind="node" name=${each.name} />`],
   ["State", managerState],
   ["Address", each => each.address],
+];
+
+const RAFT_COLUMNS = [
   ["Behind by", ({log}) => log && count(log.lag, "entry", "entries")],
   ["Disk sync, p99", ({log}) => log?.answered && `${log.sync_p99_ms.toFixed(1)} ms`],
   ["Log size", ({log}) => log?.answered && size(log.journal_bytes + log.snapshot_bytes)],
@@ -80,7 +89,8 @@ const ETCD_COLUMNS = [
 const LEASE_COLUMNS = [
   ["Lease", each => each.name],
   ["State", each => html`<${State} of=${each.expired ? "expired" : "held"} as=${each.expired ? "bad" : "busy"} />
-    ${each.unfinished.length > 0 && html`<div class="flow">unfinished: <${Links} kind="node" names=${each.unfinished} /></div>`}`],
+    ${each.unfinished.length > 0 &&
+      html`<div class="flow">unfinished: <${Links} kind="node" names=${each.unfinished} /></div>`}`],
   ["Holder", each => html`${each.holder}<${Reasons} of=${[each.reason, each.job]} />`],
   ["Taken", each => html`<${Time} at=${each.taken_at} />`],
   ["Expiry", each => distance(each.expires_at)],
@@ -90,9 +100,11 @@ function keyFacts({ca_rotation: rotation, ...cluster}, keys) {
   const awaited = [...rotation?.nodes_left || [], ...rotation?.users_left || [], ...cluster.ca_peerings_left];
   return [
     ["CA digest", html`<code>${cluster.ca_digest}</code>`],
-    ["CA rotation", rotation && html`<${State} of=${`in the phase ${rotation.phase}`} as="busy" /> since <${Time} at=${rotation.since} />`],
+    ["CA rotation", rotation && html`<${State} of=${`in the phase ${rotation.phase}`} as="busy" />${" since "}
+      <${Time} at=${rotation.since} />`],
     ["Waits for", awaited.join(", ")],
-    ["Secret key", keys.id ? html`created ${distance(keys.created_at)}, for ${count(keys.versions, "secret version")}` : quiet("none yet")],
+    ["Secret key", keys.id ? html`created ${distance(keys.created_at)}, for ${count(keys.versions, "secret version")}`
+      : quiet("none yet")],
     ["Key rotation", keys.left > 0 && html`<${State} of=${`${count(keys.left, "version")} left`} as="busy" />`],
     ["Autolock", cluster.autolock ? "on" : "off"],
   ];
@@ -107,7 +119,8 @@ function networkFact(cluster, {network, used, capacity}) {
     task: ["Tasks", "nodes", [cluster.task_network, ...cluster.extra_task_networks]],
     vip: ["Virtual IPs", "services", [cluster.vip_network]],
   }[network];
-  return [label, html`<div>${ranges.join(", ")}</div>${share(used, capacity, each => each.toLocaleString("en"))} ${unit}`];
+  return [label, html`<div>${ranges.join(", ")}</div>
+    ${share(used, capacity, each => each.toLocaleString("en"))} ${unit}`];
 }
 
 // The response starts with the settings, and its status starts with the ID.

@@ -33,8 +33,10 @@ export function CustomResources({kind}) {
     <${ListPage} title=${kind} path=${`/custom-resources/${pathSegment(kind)}`} noun="object" searchLabel="Name"
       params=${{stale: true, ...chosen}} concerns=${CONCERNS} filters=${filters} columns=${COLUMNS}
       empty=${createWith("No objects of this kind. To create one, run", "warren custom-resource apply")} />
-    ${definition.error?.status !== 404 && html`<${ReadSection} title="Definition" read=${definition} show=${found => html`
-      <${Facts} of=${[["Controller", controllerOf(found)], ...ownerFacts(found.owner, `custom-resource-definition ${kind}`)]} />
+    ${definition.error?.status !== 404 && html`<${ReadSection} title="Definition" read=${definition}
+      show=${found => html`
+      <${Facts} of=${[["Controller", controllerOf(found)],
+        ...ownerFacts(found.owner, `custom-resource-definition ${kind}`)]} />
       <${Manifest} path=${path} kind="custom_resource_definitions" />`} />`}`;
 }
 
@@ -59,13 +61,16 @@ export function CustomResource({kind, name}) {
     concerns=${change => affects(change, "custom_resources", `${kind}/${name}`)} show=${resource => html`
       <p class="headline">${stateOf(resource)} <span class="why">${resource.status.message}</span></p>
       <${Facts} of=${[
-        ["Waits for", isWaiting(resource) && `its controller to ${resource.removing ? "finish the removal" : "see the latest change"}`],
+        ["Waits for", isWaiting(resource) &&
+          `its controller to ${resource.removing ? "finish the removal" : "see the latest change"}`],
         ["Created", html`<${Time} at=${resource.created_at} />`],
         ["Updated", html`<${Time} at=${resource.updated_at} />`],
         ...ownerFacts(resource.owner, `custom-resource ${resource.key}`),
       ]} />
-      ${Object.keys(resource.status.data).length > 0 && html`<${YamlSection} title="Status data" of=${resource.status.data} />`}
+      ${Object.keys(resource.status.data).length > 0 &&
+        html`<${YamlSection} title="Status data" of=${resource.status.data} />`}
       <${Manifest} path=${path} kind="custom_resources" />`} />`;
 }
 
-const isWaiting = ({removing, controlled, status, version}) => removing || (controlled && status.observed_version !== version);
+const isWaiting = ({removing, controlled, status, version}) =>
+  removing || (controlled && status.observed_version !== version);

@@ -23,9 +23,16 @@ export function Federation() {
   const stored = useList("peerings", ["services"]);
   const live = useList("peerings", ["services"], {stale: false, interval: STATUS_INTERVAL});
   const peerings = live.data && !live.error ? live : stored;
-  const lists = {peerings, imports: useList("imports", ["services", "nodes"]), secrets: useList("secrets", []), configs: useList("configs", [])};
+  const lists = {
+    peerings,
+    imports: useList("imports", ["services", "nodes"]),
+    secrets: useList("secrets", []),
+    configs: useList("configs", []),
+  };
   const error = Object.values(lists).find(each => each.error)?.error;
-  if (!Object.values(lists).every(each => each.data)) return html`<${Title} of="Federation" /><${ErrorNotice} error=${error} />`;
+  if (!Object.values(lists).every(each => each.data)) {
+    return html`<${Title} of="Federation" /><${ErrorNotice} error=${error} />`;
+  }
 
   const files = [["secret", lists.secrets], ["config", lists.configs]]
     .flatMap(([kind, list]) => list.data.items.map(file => ({...file, kind})));
@@ -47,7 +54,8 @@ export function Federation() {
       <code>warren peering invite NAME</code>.</p>`}
     ${section("Peerings", peerings.data.items, PEERING_COLUMNS, () => [])}
     ${section("Imports", lists.imports.data.items, IMPORT_COLUMNS, row => row.from)}
-    ${section("Exports", exportsOf(peerings.data.items, files), EXPORT_COLUMNS, row => row.peers.map(peer => peer.name))}
+    ${section("Exports", exportsOf(peerings.data.items, files), EXPORT_COLUMNS,
+      row => row.peers.map(peer => peer.name))}
     ${section("Imported secrets and configs", files.filter(file => file.import), FILE_COLUMNS, row => [row.from])}
     ${section("Offered by peers", peerings.data.items.flatMap(offersOf), OFFER_COLUMNS, row => [row.peering])}`;
 }
@@ -56,7 +64,8 @@ export function Federation() {
 function offersOf({name: peering, catalog}) {
   if (!catalog) return [];
   const files = kind => catalog[`${kind}s`].map(name => ({name, kind, peering}));
-  return [...catalog.services.map(each => ({...each, kind: "service", peering})), ...files("secret"), ...files("config")];
+  return [...catalog.services.map(each => ({...each, kind: "service", peering})),
+    ...files("secret"), ...files("config")];
 }
 
 // A peer says which services it imports, but not which secrets and configs.
@@ -75,7 +84,8 @@ function exportsOf(peerings, files) {
 const reasons = lines => lines.map(line => html`<div key=${line} class="why">${line}</div>`);
 
 const PEERING_COLUMNS = [
-  ["Peering", row => html`<strong>${row.name}</strong> <span class="quiet">${row.role === "dialer" ? "dialed from here" : "dials in"}</span>`],
+  ["Peering", row => html`<strong>${row.name}</strong>${" "}
+    <span class="quiet">${row.role === "dialer" ? "dialed from here" : "dials in"}</span>`],
   ["State", row => html`<${State} of=${row.state} as=${PEERING_CLASSES[row.state]} />${reasons(row.problems)}`],
   ["Last contact", row => row.state === "pending" && row.invitation_expires_at
     ? html`none, invitation expiry ${distance(row.invitation_expires_at)}` : html`<${Time} at=${row.last_contact} />`],
@@ -86,7 +96,8 @@ const PEERING_COLUMNS = [
       : link.since && html`since <${Time} at=${link.since} />`}</span></div>`)],
 ];
 
-const servedClass = row => row.served_by === "nobody" ? "bad" : row.has_local_service && !row.local_tasks ? "busy" : "good";
+const servedClass = row =>
+  row.served_by === "nobody" ? "bad" : row.has_local_service && !row.local_tasks ? "busy" : "good";
 
 const IMPORT_COLUMNS = [
   ["Import", row => html`${row.has_local_service ? html`<a href=${serviceUrl(row.name)}>${row.name}</a>` : row.name}

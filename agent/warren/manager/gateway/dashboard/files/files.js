@@ -25,7 +25,8 @@ function FileList({kind}) {
     ["Peers", peersOf],
     ["Owner", file => file.owner],
   ];
-  return html`<${ListPage} title=${TITLES[kind]} path=${`/${kind}s`} noun=${kind} searchLabel="Name" params=${{stale: true}}
+  return html`<${ListPage} title=${TITLES[kind]} path=${`/${kind}s`} noun=${kind} searchLabel="Name"
+    params=${{stale: true}}
     concerns=${changesOf(`${kind}s`, "services", "routes", "peerings")} columns=${columns}
     empty=${createWith(`No ${kind}s yet. To create one, run`, `warren ${kind} create NAME --from-file FILE`)} />`;
 }
@@ -46,7 +47,8 @@ const ImportState = ({of: {state, message}}) => html`<${State} of=${state} as=${
 
 function peersOf(file) {
   if (file.import) return html`from <${Link} kind="peering" name=${file.from} /> <${ImportState} of=${file.import} />`;
-  return file.export_to.length > 0 && html`<span class="flow">exported to <${Links} kind="peering" names=${file.export_to} /></span>`;
+  return file.export_to.length > 0 &&
+    html`<span class="flow">exported to <${Links} kind="peering" names=${file.export_to} /></span>`;
 }
 
 export const Secret = ({name}) => html`<${FilePage} kind="secret" name=${name} more=${(secret, path) => html`
@@ -81,7 +83,8 @@ function Versions({file, more = []}) {
     ...more,
     ["Needed by", version => html`<${Users} names=${version.services} />`],
   ];
-  return html`<${Section} title="Versions"><${Table} label="Versions" rows=${file.versions.toReversed()} columns=${columns}
+  return html`<${Section} title="Versions"><${Table} label="Versions" rows=${file.versions.toReversed()}
+    columns=${columns}
     keyOf=${each => each.version} empty="No version has arrived yet." /><//>`;
 }
 
@@ -92,7 +95,8 @@ function ConfigParts({config, path}) {
   return html`
     <${ErrorNotice} error=${error} data=${data} />
     ${data && config.version > 0 && html`<${Section} title="Content">
-      <${Content} name=${config.name} text=${content ?? config.data} encoded=${encoded} isExact=${!config.import} /><//>`}
+      <${Content} name=${config.name} text=${content ?? config.data} encoded=${encoded}
+        isExact=${!config.import} /><//>`}
     <${Versions} file=${config} />
     ${data && html`<${YamlSection} title="Manifest, without the content" of=${manifest} />`}`;
 }
@@ -106,9 +110,11 @@ function Content({name, text, encoded, isExact}) {
   return html`
     <div class="actions">
       <button type="button" onClick=${() => download(file, name)}>Download</button>
-      <span class="quiet">${size(file.size)}${isBinary && " of binary data"}${isCut && ", of which only the start is shown"}</span>
+      <span class="quiet">${size(file.size)}${isBinary && " of binary data"}
+        ${isCut && ", of which only the start is shown"}</span>
     </div>
-    ${!isBinary && html`<pre class="content" tabindex="0" role="region" aria-label="Content">${text.slice(0, CHARACTERS_SHOWN)}</pre>`}`;
+    ${!isBinary && html`<pre class="content" tabindex="0" role="region"
+      aria-label="Content">${text.slice(0, CHARACTERS_SHOWN)}</pre>`}`;
 }
 
 function download(file, name) {

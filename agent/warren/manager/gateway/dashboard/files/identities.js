@@ -13,9 +13,12 @@ export function Identities() {
   const [filters, chosen] = useChoice(CHOICES);
   const ca = useRead("/identity-ca", changesOf("cluster"), STATUS_INTERVAL);
   return html`
-    <${ListPage} title="Identities" path="/identities" noun="identity" plural="identities" searchLabel="Task, service or node"
-      params=${chosen} concerns=${changesOf("services")} interval=${STATUS_INTERVAL} filters=${filters} columns=${COLUMNS}
-      keyOf=${each => each.task_id} empty="No task has an identity. The tasks of a service with identity or proxy get one.">
+    <${ListPage} title="Identities" path="/identities" noun="identity" plural="identities"
+      searchLabel="Task, service or node"
+      params=${chosen} concerns=${changesOf("services")} interval=${STATUS_INTERVAL} filters=${filters}
+        columns=${COLUMNS}
+      keyOf=${each => each.task_id}
+        empty="No task has an identity. The tasks of a service with identity or proxy get one.">
       <${Notes} of=${ca.data?.warnings || []} />
     <//>
     <${ReadSection} title="Identity CA" read=${ca} show=${found => html`<${Facts} of=${caFacts(found)} />`} />`;
@@ -23,7 +26,8 @@ export function Identities() {
 
 const COLUMNS = [
   ["Task", each => html`<${Link} kind="task" name=${each.task_id}>${each.name}<//>`],
-  ["State", each => html`<${State} of=${each.state} as=${STATE_CLASSES[each.state]} /><${Reasons} of=${[each.problem]} />`],
+  ["State", each => html`<${State} of=${each.state} as=${STATE_CLASSES[each.state]} />
+    <${Reasons} of=${[each.problem]} />`],
   ["Expiry", each => distance(each.expires_at)],
   ["Node", each => html`<${Link} kind="node" name=${each.node} />`],
   ["SPIFFE ID", each => html`<code>${each.spiffe_id}</code>`],
@@ -32,7 +36,7 @@ const COLUMNS = [
 const caFacts = ({rotation, ...ca}) => [
   ["State", !ca.exists && "created when the first task needs it"],
   ["Trust domain", ca.trust_domain],
-  ["Certificates last", ca.lifetime],
+  ["Certificates", `valid for ${ca.lifetime}`],
   ["Expiry", distance(ca.expires_at)],
   ["Fingerprint", ca.fingerprint && html`<code>${ca.fingerprint}</code>`],
   ["Rotation", rotation && html`<${State} of=${`in the phase ${rotation.phase}`} as="busy" />`],

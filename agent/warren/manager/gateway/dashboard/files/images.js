@@ -9,11 +9,14 @@ import {ListPage, Section, Table} from "./lists.js";
 import {Notes, Reasons, changesOf, createWith, distance, quiet} from "./resource-parts.js";
 
 const shortDigest = digest => digest.replace("sha256:", "").slice(0, 12);
-const namesOf = (names, digest) => (names.length ? names : [shortDigest(digest)]).map(name => html`<div><code>${name}</code></div>`);
+const namesOf = (names, digest) =>
+  (names.length ? names : [shortDigest(digest)]).map(name => html`<div><code>${name}</code></div>`);
 
 export const Images = () => html`
-  <${ListPage} title="Images" path="/pushed-images" noun="pushed image" searchLabel="Name or digest" params=${{stale: true}}
-    concerns=${changesOf("services", "nodes")} interval=${STATUS_INTERVAL} columns=${PUSHED_COLUMNS} keyOf=${each => each.image.digest}
+  <${ListPage} title="Images" path="/pushed-images" noun="pushed image" searchLabel="Name or digest"
+    params=${{stale: true}}
+    concerns=${changesOf("services", "nodes")} interval=${STATUS_INTERVAL} columns=${PUSHED_COLUMNS}
+      keyOf=${each => each.image.digest}
     empty=${createWith("No pushed images. To run an image without a registry, use", "warren image push IMAGE")} />
   <${CachedImages} />`;
 
@@ -46,20 +49,24 @@ function CachedImages() {
   const cache = !again && !error && data?.items[0];
   return html`<${Section} title="Cached on a node">
     <div class="filters">
-      <label><span>Node</span><select value=${node} onChange=${event => change({node: event.target.value, page: values.page})}>
+      <label><span>Node</span><select value=${node}
+        onChange=${event => change({node: event.target.value, page: values.page})}>
         ${[...new Set([...nodes, node])].map(name => html`<option key=${name} value=${name}>${name}</option>`)}
       </select></label>
-      ${cache?.disk?.total_bytes > 0 && quiet(`${count(cache.images.length, "image")}, ${size(cache.disk.available_bytes)} of
-        ${size(cache.disk.total_bytes)} free`)}
+      ${cache?.disk?.total_bytes > 0 && quiet(summaryOf(cache))}
     </div>
     <${ErrorNotice} error=${!again && error} />
     ${cache && html`<${Cache} cache=${cache} search=${(values.search || "").toLowerCase()} />`}
   <//>`;
 }
 
+const summaryOf = ({images, disk}) =>
+  `${count(images.length, "image")}, ${size(disk.available_bytes)} of ${size(disk.total_bytes)} free`;
+
 function Cache({cache, search}) {
   if (cache.trouble) return html`<${Notes} of=${[`${cache.node}: ${cache.trouble}`]} />`;
-  const rows = cache.images.filter(image => [image.id, ...image.names].some(name => name.toLowerCase().includes(search)));
+  const rows = cache.images.filter(image =>
+    [image.id, ...image.names].some(name => name.toLowerCase().includes(search)));
   return html`<${Table} label="Cached images" rows=${rows} columns=${CACHED_COLUMNS} keyOf=${image => image.id}
     empty=${search ? "No matching images." : "This node has no images."} />`;
 }

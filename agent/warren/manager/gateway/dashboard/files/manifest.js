@@ -22,12 +22,14 @@ function lines(value) {
 export const toYaml = value => lines(value).join("\n");
 
 // A section that is closed at first.
-export const Folded = ({title, children}) => html`<details class="folded"><summary>${title}</summary>${children}</details>`;
+export const Folded = ({title, children}) =>
+  html`<details class="folded"><summary>${title}</summary>${children}</details>`;
 
 export const YamlSection = ({title, of}) => html`<${Folded} title=${title}><pre>${toYaml(of)}</pre><//>`;
 
 // Shows the manifest of the REST object at `path`. `kind` is its name in change events.
 export function Manifest({path, kind}) {
   const {data, error} = useRead(`${path}?manifest=true&stale=true`, change => affects(change, kind));
-  return html`<${ErrorNotice} error=${error} data=${data} />${data && html`<${YamlSection} title="Manifest" of=${data} />`}`;
+  return html`<${ErrorNotice} error=${error} data=${data} />
+    ${data && html`<${YamlSection} title="Manifest" of=${data} />`}`;
 }

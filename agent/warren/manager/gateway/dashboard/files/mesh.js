@@ -25,13 +25,15 @@ export function MeshTest() {
     <${ErrorNotice} error=${error} />
     ${data && html`
       <${Notes} of=${data.problems.slice(0, PROBLEMS_SHOWN)} />
-      <${Table} label="Slowest links" rows=${slowest(data.links)} columns=${COLUMNS} keyOf=${link => `${link.source} ${link.target}`} />`}
+      <${Table} label="Slowest links" rows=${slowest(data.links)} columns=${COLUMNS}
+        keyOf=${link => `${link.source} ${link.target}`} />`}
   <//>`;
 }
 
 function summaryOf({links, problems, sampled, mtu}) {
   const working = links.filter(link => link.reachable).length;
-  const state = problems.length ? html`<${State} of=${count(problems.length, "problem")} as="bad" />` : html`<${State} of="healthy" />`;
+  const state = problems.length ? html`<${State} of=${count(problems.length, "problem")} as="bad" />`
+    : html`<${State} of="healthy" />`;
   return html`${state} ${working} of ${count(links.length, sampled ? "sampled link" : "link")} work, MTU ${mtu}`;
 }
 
@@ -39,7 +41,8 @@ const slowest = links =>
   links.filter(link => link.reachable).sort((one, other) => other.latency_ms - one.latency_ms).slice(0, LINKS_SHOWN);
 
 const COLUMNS = [
-  ["Slowest links", link => html`<${Link} kind="node" name=${link.source} /> to <${Link} kind="node" name=${link.target} />`],
+  ["Slowest links", link =>
+    html`<${Link} kind="node" name=${link.source} /> to <${Link} kind="node" name=${link.target} />`],
   ["Round trip", link => `${link.latency_ms.toFixed(1)} ms`],
   ["Path MTU", link => link.mtu],
   ["Endpoint", link => link.endpoint],

@@ -13,7 +13,8 @@ export const Rankings = () => html`<${ListPage} title="Rankings" path="/rankings
   params=${{stale: true}} concerns=${changesOf("rankings")} interval=${STATUS_INTERVAL} columns=${COLUMNS}
   empty=${createWith("No rankings. To steer the placement of new tasks, run", "warren ranking set")} />`;
 
-const stateOf = ranking => html`<${State} of=${ranking.expired ? "expired" : "valid"} as=${ranking.expired ? "bad" : "good"} />`;
+const stateOf = ranking =>
+  html`<${State} of=${ranking.expired ? "expired" : "valid"} as=${ranking.expired ? "bad" : "good"} />`;
 const lastWriteOf = ranking => html`<${Time} at=${ranking.written_at} /> by ${ranking.written_by}`;
 
 const COLUMNS = [
@@ -36,12 +37,14 @@ export const Ranking = ({name}) => html`<${DetailPage} title=${name} parent=${["
       ["Used by", usedBy(ranking.services)],
     ]} />
     <${Section} title="Nodes, best first">
-      <${Table} label="Nodes" rows=${nodesOf(ranking)} columns=${NODE_COLUMNS} keyOf=${([node]) => node} empty="It names no nodes." />
+      <${Table} label="Nodes" rows=${nodesOf(ranking)} columns=${NODE_COLUMNS} keyOf=${([node]) => node}
+        empty="It names no nodes." />
     <//>`} />`;
 
 const nodesOf = ({scores, exclude}) => [
   ...Object.entries(scores).filter(([node]) => !Object.hasOwn(exclude, node)).sort(([, one], [, other]) => other - one),
-  ...Object.entries(exclude).map(([node, reason]) => [node, html`<${State} of="excluded" /><${Reasons} of=${[reason]} />`]),
+  ...Object.entries(exclude).map(([node, reason]) =>
+    [node, html`<${State} of="excluded" /><${Reasons} of=${[reason]} />`]),
 ];
 
 const NODE_COLUMNS = [

@@ -41,15 +41,17 @@ export const quiet = text => html`<span class="quiet">${text}</span>`;
 export const createWith = (text, command) => html`${text} <code>${command}</code>.`;
 
 // Returns a time that can be months away, as its distance from now. It returns null for no time, so `Facts` omits it.
-export const distance = at => at ? html`<time datetime=${at} title=${new Date(at).toString()}>${relativeTime(at)}</time>` : null;
+export const distance = at =>
+  at ? html`<time datetime=${at} title=${new Date(at).toString()}>${relativeTime(at)}</time>` : null;
 
 export const isPast = at => new Date(at) <= Date.now();
 
-export const usedBy = services => services.length ? html`<${Links} kind="service" names=${services} />` : quiet("unused");
+export const usedBy = services =>
+  services.length ? html`<${Links} kind="service" names=${services} />` : quiet("unused");
 
 export const labelsFact = ({labels}) => ["Labels", Object.keys(labels).length > 0 && html`<${Labels} of=${labels} />`];
 
-// Returns the facts that say who declares an object, and where its changes are. `audited` is its name in the audit trail.
+// Returns the facts that say who declares an object and who changed it. `audited` is its name in the audit trail.
 export const ownerFacts = (owner, audited) => [
   ["Owner", owner || quiet("none")],
   ["Changes", html`<a href=${`/audit${query({object: audited})}`}>Audit trail</a>`],

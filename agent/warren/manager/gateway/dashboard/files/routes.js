@@ -25,7 +25,8 @@ export function Routes() {
   return html`<${ListPage} title="Routes" path="/routes" noun="route" searchLabel="Host, name or service"
     params=${{stale: useStaleIfLeaderless(), service: values.service}} concerns=${CONCERNS} interval=${STATUS_INTERVAL}
     filters=${filters} columns=${COLUMNS} keyOf=${route => route.id}
-    empty=${createWith("No routes yet. To publish a service under a host name, add routes to it, or run", "warren route create")} />`;
+    empty=${createWith("No routes yet. To publish a service under a host name, add routes to it, or run",
+      "warren route create")} />`;
 }
 
 const COLUMNS = [
@@ -33,7 +34,8 @@ const COLUMNS = [
     ${route.name && html` ${quiet(route.name)}`}`],
   ["State", route => html`${stateOf(route)}<${Reasons} of=${route.problems} />`],
   ["To", targetOf],
-  ["TLS", route => html`${tlsOf(route)}${route.expires_at && html`<div class="quiet">expiry ${distance(route.expires_at)}</div>`}`],
+  ["TLS", route => html`${tlsOf(route)}
+    ${route.expires_at && html`<div class="quiet">expiry ${distance(route.expires_at)}</div>`}`],
   ["Access", route => restrictionsOf(route).map(([name]) => name).join(", ") || quiet("anyone")],
 ];
 
@@ -67,7 +69,8 @@ const restrictionsOf = ({allow, users_secret, client_ca_secret, forward_auth: au
 
 export function Route({name}) {
   const path = `/routes/${pathSegment(name)}`;
-  return html`<${DetailPage} title=${name} parent=${["/routes", "Routes"]} concerns=${CONCERNS} interval=${STATUS_INTERVAL}
+  return html`<${DetailPage} title=${name} parent=${["/routes", "Routes"]} concerns=${CONCERNS}
+    interval=${STATUS_INTERVAL}
     path=${path + query({stale: useStaleIfLeaderless()})} show=${route => html`
       <p class="headline">${stateOf(route)} <strong class="address">${addressOf(route)}</strong></p>
       <${Notes} of=${route.problems} />
@@ -87,7 +90,6 @@ const summaryOf = route => [
   ...ownerFacts(route.owner, route.name ? `route ${route.name}` : `service ${route.service}`),
 ];
 
-// Only names are shown, because the value of a header can be a credential.
 const namesOf = mapping => Object.keys(mapping).join(", ");
 
 const policiesOf = route => [
@@ -112,6 +114,7 @@ function RouteCertificate({route}) {
   const read = useRead(`/certificates${query(params)}`, CONCERNS, STATUS_INTERVAL);
   return html`<${ReadSection} title="Certificate" read=${read} show=${({items}) => {
     const certificate = items.find(each => each.routes.includes(route.id));
-    return certificate ? html`<${CertificateFacts} of=${certificate} />` : html`<p class="quiet">No certificate yet.</p>`;
+    return certificate ? html`<${CertificateFacts} of=${certificate} />`
+      : html`<p class="quiet">No certificate yet.</p>`;
   }} />`;
 }

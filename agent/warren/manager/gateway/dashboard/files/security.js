@@ -22,11 +22,12 @@ export function Security() {
     [each.check, each.title, each.object, each.message].some(text => text.toLowerCase().includes(search)));
   return html`
     <${Title} of="Security check" />
-    <p class="quiet">This page checks the cluster's settings and workloads. To check the hosts too, run the playbook${" "}
-      <code>audit.yml</code>.</p>
+    <p class="quiet">This page checks the cluster's settings and workloads. To check the hosts too, run the
+      playbook <code>audit.yml</code>.</p>
     <div class="filters">
       <${Search} label="Check or object" value=${values.search} onChange=${text => change({search: text})} />
-      ${data && html`<span class="quiet" role="status">${count(findings.length, "finding")} at <${Time} at=${data.checked_at} /></span>`}
+      ${data && html`<span class="quiet" role="status">
+        ${count(findings.length, "finding")} at <${Time} at=${data.checked_at} /></span>`}
     </div>
     <${ErrorNotice} error=${error} data=${data} />
     ${data && html`
@@ -48,7 +49,8 @@ function Check({findings}) {
     <p>${why}</p>
     <${Table} label=${title} rows=${findings.slice(0, FINDINGS_SHOWN)} columns=${FINDING_COLUMNS}
       keyOf=${each => `${each.object} ${each.item}`} />
-    ${findings.length > FINDINGS_SHOWN && html`<p class="quiet">These are the first ${FINDINGS_SHOWN}. Search to find others.</p>`}
+    ${findings.length > FINDINGS_SHOWN &&
+      html`<p class="quiet">These are the first ${FINDINGS_SHOWN}. Search to find others.</p>`}
   </details>`;
 }
 

@@ -32,8 +32,10 @@ export function Volumes() {
     ["Driver", volume => volume.driver],
     ["Used by", volume => usedBy(volume.services)],
   ];
-  return html`<${ListPage} title="Volumes" path="/volumes" noun="volume" searchLabel="Name or node" params=${{stale: true}}
-    concerns=${CONCERNS} columns=${columns} empty=${createWith("No volumes yet. To create one, run", "warren volume create NAME")} />`;
+  return html`<${ListPage} title="Volumes" path="/volumes" noun="volume" searchLabel="Name or node"
+    params=${{stale: true}}
+    concerns=${CONCERNS} columns=${columns}
+      empty=${createWith("No volumes yet. To create one, run", "warren volume create NAME")} />`;
 }
 
 function stateOf(volume) {
@@ -66,7 +68,8 @@ const Progress = ({move}) => move.total_bytes > 0 && html`<span class="share">
 export function Volume({name}) {
   const path = `/volumes/${pathSegment(name)}`;
   return html`<${DetailPage} title=${name} parent=${["/volumes", "Volumes"]} path=${`${path}?stale=true`}
-    concerns=${change => affects(change, "volumes", name) || changesOf("services", "nodes")(change)} show=${volume => html`
+    concerns=${change => affects(change, "volumes", name) || changesOf("services", "nodes")(change)}
+      show=${volume => html`
       <p class="headline">${stateOf(volume)}</p>
       <${Notes} of=${problemsOf(volume)} />
       <${VolumeFacts} key=${`${volume.id} ${volume.node}`} volume=${volume} path=${path} />
