@@ -149,6 +149,8 @@ async def test_a_stack_shows_its_health_and_its_objects(opened: Tab, site: Site)
     await page.goto(f"{site.base}/stacks")
     await expect(column(page, "Stacks", "Stack")).to_have_text([HOSTILE, "shop"])
     await expect(column(page, "Stacks", "Health")).to_contain_text(["failing"] * 2)
+    # The extra task of the canary does not make up for the failing task of another service.
+    await expect(column(page, "Stacks", "Tasks")).to_have_text(["5 of 6"] * 2)
     await check(opened, "stacks")
 
     await link(page, HOSTILE).click()

@@ -15,7 +15,7 @@ from warren.model.errors import NotFound
 from warren.model.provenance import ObjectKind
 from warren.model.secrets import FileKind
 from warren.model.services import Service
-from warren.model.views import ServiceView
+from warren.model.views import ServiceStatus, ServiceView
 from warren.state import mounts, provenances, references, routes
 from warren.state.cluster import ClusterState
 
@@ -82,8 +82,7 @@ def summary(stack: stacks.Stack) -> dict[str, Any]:
         "services": len(services),
         "jobs": len(stack.services) - len(services),
         "desired": sum(view.status.desired for view in services),
-        "running": sum(view.status.running for view in services),
-        "complete": sum(view.status.complete for view in services),
+        "ready": sum(_ready(view.status) for view in services),
         "health": health,
         "healthy": not problems,
         "problems": problems[:PROBLEMS_MAX],
@@ -104,6 +103,11 @@ def _views(state: ClusterState, services: Iterable[Service]) -> tuple[ServiceVie
         )
         for each in sorted(services, key=lambda each: each.spec.name)
     )
+
+
+def _ready(status: ServiceStatus) -> int:
+    """Omits the extra tasks of a rollout, which would hide the missing tasks of another service."""
+    return min(status.running + status.complete, status.desired)
 
 
 def _owner(found: Any) -> str:

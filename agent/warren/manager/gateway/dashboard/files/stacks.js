@@ -17,8 +17,9 @@ const affectsObjects = change => KINDS.some(kind => affects(change, kind));
 const Health = ({of}) => html`<${State} of=${of} as=${HEALTH_CLASSES[of]} />`;
 
 // During a rollout, more tasks may be running than desired.
-function ReadyTasks({of: {running, complete, desired}}) {
-  const ready = Math.min(running + complete, desired);
+const tasksOf = ({running, complete, desired}) => ({ready: Math.min(running + complete, desired), desired});
+
+function ReadyTasks({of: {ready, desired}}) {
   return html`<span class="share">
     <${Bar} share=${100 * ready / (desired || 1)} label="ready" /> ${ready} of ${desired}</span>`;
 }
@@ -80,7 +81,7 @@ const OBJECT_COLUMNS = [
   ["Name", row => html`<${Link} kind=${row.kind} name=${row.name} />`],
   ["Kind", row => humanize(row.kind)],
   ["State", row => row.summary && html`<${WorkloadState} of=${row.summary} />`],
-  ["Tasks", row => row.kind === "service" && html`<${ReadyTasks} of=${row.summary} />`],
+  ["Tasks", row => row.kind === "service" && html`<${ReadyTasks} of=${tasksOf(row.summary)} />`],
   ["Image", row => row.summary && html`<code>${row.summary.image}</code>`],
   ["Owner", row => row.owner],
 ];
