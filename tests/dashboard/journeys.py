@@ -4,10 +4,9 @@ from playwright.async_api import Page, expect
 
 
 async def promote(page: Page, base: str, service: str, shares: tuple[int, ...]) -> None:
-    """Opens a waiting canary from the overview, and promotes it through all its steps."""
-    await page.goto(f"{base}/")
-    rollouts = page.locator("section", has_text="Rollouts")
-    await rollouts.get_by_role("link", name=service, exact=True).click()
+    """Opens a waiting canary from its service, and promotes it through all its steps."""
+    await page.goto(f"{base}/services/{service}")
+    await page.get_by_role("link", name="A rollout is in progress").click()
     for now, after in zip(shares, (*shares[1:], 100), strict=True):
         await expect(page.locator(".shares .new")).to_have_text(f"{now} % new")
         await page.get_by_role("button", name="Promote", exact=True).click()

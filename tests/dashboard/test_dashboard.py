@@ -304,9 +304,10 @@ async def test_an_etcd_error_appears_without_a_reload(chrome: Browser, site: Sit
 async def test_a_rollout_is_paused_and_resumed_with_keys_alone(chrome: Browser, site: Site) -> None:
     async with tab(chrome, await sign_in(site)) as opened:
         page = opened.page
-        await page.locator(".events li").first.wait_for()
+        await expect(page.locator("header .name")).to_have_text("root")
+        await page.goto(f"{site.base}/services/web")
 
-        await to(page, "link", "web")
+        await to(page, "link", "A rollout is in progress")
         await page.keyboard.press("Enter")
         await expect(page.locator("h1")).to_be_focused()
         for action, state in (("Pause", "paused"), ("Resume", "waiting")):
