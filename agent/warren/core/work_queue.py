@@ -39,7 +39,8 @@ RECHECK_AFTER = timedelta(seconds=1)
 """The time for which the result for an unsteady service is reused at most."""
 
 _placement = attrgetter(
-    "service", "slot", "revision", "run", "node", "node_id", "desired", "leaving", "template"
+    *("service", "slot", "revision", "run", "node", "node_id", "template"),
+    *("desired", "leaving", "restart_queued"),
 )
 
 

@@ -30,7 +30,9 @@ def of_restart(state: ClusterState, name: str, now: datetime, new_id: NewId) -> 
     """Returns the replacements in their order, and says if the restart would not finish."""
     if (rollout := state.services[name].live_rollout) is not None:
         return (f"waits for rollout {rollout.id}, and then replaces the tasks that it has left",)
-    lines, after = services.simulate(state, name, now, new_id, RESTART_LINES_MAX)
+    lines, after = services.simulate(
+        state, name, now, new_id, lines_max=RESTART_LINES_MAX, label=_task_name
+    )
     left = [t for t in after.tasks_of(name) if t.restart_queued and t.wanted and t.node_id]
     if left and TRUNCATED not in lines:
         held = names.count(len(left), "task")
@@ -96,7 +98,7 @@ def _settle(
 ) -> tuple[tuple[str, ...], ClusterState]:
     """Returns the lines for one service or job, and the state that they leave."""
     if not state.services[name].spec.is_job:
-        return services.simulate(state, name, now, new_id)
+        return services.simulate(state, name, now, new_id, label=_task_name)
     after = state
     for _ in range(2):  # A task is replaced in the round after the one that stops it.
         decision = runs.decide_service(
@@ -109,6 +111,10 @@ def _settle(
     lines = [line for task in tasks if (line := _job_line(state, after, task))]
     cut = (TRUNCATED,) if len(lines) > PLAN_LINES_MAX else ()
     return (*lines[:PLAN_LINES_MAX], *cut), after
+
+
+def _task_name(task: Task) -> str:
+    return task.name
 
 
 def _job_line(before: ClusterState, after: ClusterState, task: Task) -> str:

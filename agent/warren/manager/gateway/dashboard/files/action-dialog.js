@@ -15,7 +15,7 @@ export function ActionDialog({action, onResult, onClose}) {
   const [attempt, setAttempt] = useState({});
   const body = bodyOf(action, value);
   const {plan, error} = usePlan(action, body, conflicts);
-  const failure = attempt.plan === plan && attempt.error;
+  const failure = plan && attempt.plan === plan && attempt.error;
   useEffect(() => dialog.current.showModal(), []);
 
   const confirm = async event => {
@@ -50,8 +50,8 @@ export function ActionDialog({action, onResult, onClose}) {
       ${error && html`<p class="note bad">This is not possible: ${error.message}.</p>`}
       ${plan && html`<${OwnerWarning} plan=${plan} /><${Plan} result=${plan.result} empty=${action.emptyPlan} />`}
     </div>`}
-    ${failure && html`<${Failure} error=${failure} />`}
     <div class="actions">
+      ${failure && html`<${Failure} error=${failure} />`}
       <button ref=${cancel} type="button" autofocus=${!action.input} onClick=${() => dialog.current.close()}>
         ${action.path && !attempt.pending ? "Cancel" : "Close"}</button>
       ${action.path && html`<button type="button" class=${action.variant || "main"} onClick=${confirm}

@@ -22,7 +22,7 @@ export function originFor({object, result}) {
 export function OwnerWarning({plan: {object, result}}) {
   const keys = [...new Set((result.changes || []).map(change => change.path.match(/^\w*/)[0]))];
   const text = object && keys.length > 0 && ownerWarning(object, keys);
-  return text && html`<p class="note"><strong>Warning:</strong> ${text}</p>`;
+  return text && html`<${Warning}>${text}<//>`;
 }
 
 function ownerWarning(object, keys) {
@@ -39,24 +39,31 @@ function ownerWarning(object, keys) {
 
 export function Plan({result, empty = "The leader runs an older release, which cannot plan this action."}) {
   if (!result.changed) return html`<p class="note">Nothing would change.</p>`;
-  const lines = (result.plan || []).map(parseLine), held = lines.filter(line => line.isHeld).length;
+  const lines = (result.plan || []).map(parseLine);
   return html`
-    ${warningsOf(result).map(text => html`<p key=${text} class="note"><strong>Warning:</strong> ${text}</p>`)}
-    ${held > 0 && html`<p class="note"><strong>Warning:</strong> ${count(held, "step")} of the plan would have to
-      ${" "}wait, for the ${held > 1 ? "reasons" : "reason"} shown below.</p>`}
+    ${warningsOf(result, lines).map(text => html`<${Warning}>${text}<//>`)}
     ${result.changes?.length > 0 && html`<h3>Changes</h3><${Changes} changes=${result.changes} />`}
     <h3>Plan</h3>
-    ${lines.length ? html`<ol class="lines" aria-label="Plan" tabindex="0">${lines.map(line => html`
-      <li class=${line.isHeld ? "busy" : ""}>${line.subject && html`<strong>${line.subject}</strong>`}
-        ${" "}<span class=${line.isContinued ? "continued" : ""}>${line.text}</span></li>`)}</ol>`
+    ${lines.length
+      ? html`<ol class="lines" aria-label="Plan">${lines.map(line => html`<${Line} ...${line} />`)}</ol>`
       : html`<p class="quiet">${empty}</p>`}`;
 }
 
-function warningsOf({warnings = [], pinned = [], moving_volumes: volumes = []}) {
+const Warning = ({children}) => html`<p class="note"><strong>Warning:</strong> ${children}</p>`;
+
+const Line = ({subject, text, isContinued, isHeld}) => html`<li class=${isHeld ? "busy" : ""}>
+  ${subject && html`<strong>${subject}</strong> `}<span class=${isContinued ? "continued" : ""}>${text}</span></li>`;
+
+// The first step that cannot proceed is repeated, because it may be far down in a long plan.
+function warningsOf({warnings = [], pinned = [], moving_volumes: volumes = []}, lines) {
+  const held = lines.filter(line => line.isHeld);
+  const others = held.length > 1 ? ` (and ${count(held.length - 1, "more step")})` : "";
   return [
     ...warnings,
-    ...pinned.map(each => `${count(each.tasks, "task")} of ${each.service} would stop without a replacement: ${each.reason}`),
+    ...pinned.map(({tasks, service, reason}) =>
+      `${count(tasks, "task")} of ${service} would stop without a replacement: ${reason}`),
     ...volumes.map(name => `volume ${name} moves to another node`),
+    ...held.slice(0, 1).map(({subject, text}) => `${subject} ${text}${others}`),
   ];
 }
 

@@ -44,7 +44,8 @@ export function Actions({actions, quiet = false}) {
   return html`<div class="actions">
     ${allowed.map(action => html`<button key=${action.text} type="button" class=${action.variant || ""}
       aria-haspopup="dialog" onClick=${event => open(event, action)}>${action.text}</button>`)}
-    <span key="status" ref=${message} role="status" tabindex="-1" class=${status?.bad ? "bad" : ""}>${status?.text}</span>
+    <span key="status" ref=${message} role="status" tabindex="-1" class=${status?.bad ? "bad" : ""}>
+      ${status?.text}</span>
     ${opened && html`<${ActionDialog} key="dialog" action=${opened} onResult=${setStatus}
       onClose=${() => setOpened(null)} />`}
   </div>`;

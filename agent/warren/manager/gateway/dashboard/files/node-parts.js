@@ -15,7 +15,7 @@ export const isUnreachable = node => node.state !== "ready" || Boolean(node.sile
 export function NodeState({node}) {
   const reason = node.message || node.disk_trouble;
   return html`<${State} of=${node.silent_since ? "silent" : node.state} />
-    ${" "}<span class="quiet">since <${Time} at=${node.silent_since || node.since} /></span>
+    ${" "}<span class="quiet node-since">since <${Time} at=${node.silent_since || node.since} /></span>
     ${reason && html`<div class="why">${reason}</div>`}`;
 }
 
@@ -31,7 +31,9 @@ export function DrainStatus({node}) {
 
 // A departure is a service's tasks, a volume, or an image, which only its reason names.
 function Departure({of: {service, volume, tasks, reason}}) {
-  if (service) return html`<${Link} kind="service" name=${service} /> ${count(tasks, "task")}${reason && `: ${reason}`}`;
+  if (service) {
+    return html`<${Link} kind="service" name=${service} /> ${count(tasks, "task")}${reason && `: ${reason}`}`;
+  }
   return volume ? html`volume <${Link} kind="volume" name=${volume} />: ${reason}` : reason;
 }
 

@@ -89,7 +89,8 @@ const VOLUME_COLUMNS = [
 
 function Volumes({node}) {
   const params = {node: node.name, stale: true, limit: PAGE_SIZE};
-  const {data, error} = useRead(`/volumes${query(params)}`, each => affects(each, "volumes") || affects(each, "services"));
+  const concerns = each => affects(each, "volumes") || affects(each, "services");
+  const {data, error} = useRead(`/volumes${query(params)}`, concerns);
   const {volume_drivers: drivers, custom_volume_drivers: custom} = node.description;
   const more = data ? data.total - data.items.length : 0;
   return html`<${Section} title="Volumes">
@@ -99,5 +100,6 @@ function Volumes({node}) {
     <${ErrorNotice} error=${error} data=${data} />
     ${data && html`<${Table} label="Volumes" rows=${data.items} keyOf=${volume => volume.id} columns=${VOLUME_COLUMNS}
       empty="No volume is on this node." />`}
-    ${more > 0 && html`<p><a href=${`/volumes${query({search: node.name})}`}>${count(more, "more volume")}</a></p>`}<//>`;
+    ${more > 0 && html`<p><a href=${`/volumes${query({search: node.name})}`}>${count(more, "more volume")}</a></p>`}
+  <//>`;
 }

@@ -52,6 +52,7 @@ function Status({node}) {
 }
 
 function Version({node: {description}}) {
-  const isPortable = description.host_runtime.name === "portable";
-  return html`${description.warren}${isPortable && html`<div><${Runtime} runtime=${description.host_runtime} /></div>`}`;
+  const runtime = description.host_runtime;
+  return html`${description.warren}
+    ${runtime.name === "portable" && html`<div><${Runtime} runtime=${runtime} /></div>`}`;
 }

@@ -1,0 +1,86 @@
+"""Tests on real hosts that the dashboard's actions do what their plans say."""
+
+import json
+import re
+from collections.abc import Iterator
+from datetime import timedelta
+from typing import Any
+
+import pytest
+from conftest import FLEET, run
+from playwright.async_api import Page, expect
+from warren.client import waits
+
+from tests.dashboard.checks import check_page
+from tests.dashboard.conftest import HOSTILE
+from tests.terraform.gateway import Gateway
+
+pytestmark = pytest.mark.asyncio(loop_scope="session")
+
+NAME = "actions-web"
+
+
+@pytest.fixture
+def service(gateway: Gateway, shop: None, playbook: Any) -> Iterator[None]:
+    """Deploys a service without an owner, with the bundled playbook."""
+    image = gateway.ask("GET", "/services/shop-web")["image"]
+    keys = {"name": NAME, "image": image, "replicas": 2, "labels": {"team": HOSTILE}}
+    fast = {"drain_delay": "0s", "stop_grace_period": "1s", "update": {"monitor": "0s"}}
+    deployed = playbook("deploy-service.yml", "-e", json.dumps({"service": keys | fast}))
+    assert deployed.returncode == 0, deployed.stdout
+    yield
+    gateway.client.delete_service(NAME)
+
+
+def settled(gateway: Gateway) -> dict[int, tuple[str, str]]:
+    """Waits for the service, and returns the ID and the node of each slot's task."""
+    view = waits.wait_service(gateway.client, NAME, timeout=timedelta(seconds=60))
+    tasks = zip(view.tasks, view.node_names, strict=True)
+    return {task.slot: (task.id, node) for task, node in tasks if task.wanted}
+
+
+async def confirm(opened: Any, action: str, done: str) -> str:
+    """Confirms the open dialog, and returns its text."""
+    page: Page = opened.page
+    dialog = page.get_by_role("dialog")
+    await dialog.get_by_role("list", name="Plan").wait_for()
+    await check_page(opened, f"hosts-{action.lower()}")
+    text = " ".join((await dialog.inner_text()).split())
+    await dialog.get_by_role("button", name=action, exact=True).dblclick()
+    await expect(page.get_by_text(done)).to_be_visible()
+    return text
+
+
+async def test_a_service_is_scaled_and_restarted_and_its_node_is_drained(
+    dashboard: Any, gateway: Gateway, service: None
+) -> None:
+    async with dashboard("operator", f"/services/{NAME}", manager=1) as opened:
+        page = opened.page
+        await page.get_by_role("button", name="Scale").click()
+        await page.get_by_label("Replicas").fill("3")
+        plan = await confirm(opened, "Scale", "Scaling started.")
+        scaled = settled(gateway)
+        assert f"slot 3 start on {scaled[3][1]}" in plan
+        assert f"{NAME} was configured by deploy-service.yml" in plan
+
+        await page.get_by_role("button", name="Restart").click()
+        plan = await confirm(opened, "Restart", "Restart started.")
+        restarted = settled(gateway)
+        assert not set(scaled.values()) & set(restarted.values())
+        planned = re.findall(rf"{NAME}\.(\d) replace on (\w+)", plan)
+        assert planned == [(str(slot), restarted[slot][1]) for slot in (1, 2, 3)]
+
+        node = restarted[1][1]
+        await page.goto(f"/nodes/{node}")
+        await expect(page.get_by_text(re.compile(r"of [\d.]+ used"))).to_be_visible()
+        await check_page(opened, "hosts-node")
+        await page.get_by_role("button", name="Drain").click()
+        try:
+            plan = await confirm(opened, "Drain", "Drain started.")
+            await expect(page.get_by_text("no tasks remaining")).to_be_visible(timeout=60_000)
+            assert f"{NAME}.1 replace on {settled(gateway)[1][1]} instead of {node}" in plan
+        finally:
+            gateway.ask("POST", f"/nodes/{node}/activate", {})
+
+    audit = run("warren", "--context", FLEET, "audit", "-o", "json").stdout
+    assert "dashboard, overriding deploy-service.yml" in audit
