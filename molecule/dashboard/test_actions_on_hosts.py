@@ -70,7 +70,8 @@ async def test_a_service_is_scaled_and_restarted_and_its_node_is_drained(
         planned = re.findall(rf"{NAME}\.(\d) replace on (\w+)", plan)
         assert planned == [(str(slot), restarted[slot][1]) for slot in (1, 2, 3)]
 
-        node = restarted[1][1]
+        pinned = gateway.ask("GET", "/volumes/shop-data")["node"]  # Other tests need shop-db.
+        slot, node = next((slot, at) for slot, (_, at) in restarted.items() if at != pinned)
         await page.goto(f"/nodes/{node}")
         await expect(page.get_by_text(re.compile(r"of [\d.]+ used"))).to_be_visible()
         await check_page(opened, "hosts-node")
@@ -78,7 +79,7 @@ async def test_a_service_is_scaled_and_restarted_and_its_node_is_drained(
         try:
             plan = await confirm(opened, "Drain", "Drain started.")
             await expect(page.get_by_text("no tasks remaining")).to_be_visible(timeout=60_000)
-            assert f"{NAME}.1 replace on {settled(gateway)[1][1]} instead of {node}" in plan
+            assert f"{NAME}.{slot} replace on {settled(gateway)[slot][1]} instead of {node}" in plan
         finally:
             gateway.ask("POST", f"/nodes/{node}/activate", {})
 

@@ -67,6 +67,9 @@ def test_a_drain_warns_about_tasks_without_a_replacement(
         "warning: db will be missing 1 task while m3 is drained: only m3 meets its placement "
         "rules\n"
     )
-    assert (planned.out, planned.err) == ("m3: would be drained\n", said)
+    assert planned.out.startswith(
+        "m3: would be drained\n  db.1  -task on m3\n  db.1  stays pending"
+    )
+    assert planned.err == said
     assert unchanged is Availability.ACTIVE
     assert (drained.out, drained.err.startswith(said)) == ("m3: drained\n", True)

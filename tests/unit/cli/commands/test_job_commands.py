@@ -70,7 +70,9 @@ def test_a_key_starts_only_one_run(warren: Run, manager: InMemoryManager) -> Non
 def test_an_active_run_is_cancelled_and_listed(warren: Run, manager: InMemoryManager) -> None:
     migrate(manager, "stays:1")
 
-    assert warren("job", "run", "--dry-run", "migrate").out == "migrate: run 1 would be started\n"
+    assert warren("job", "run", "--dry-run", "migrate").out == (
+        "migrate: run 1 would be started\n  migrate.1.1  +task on m1\n"
+    )
     assert warren("job", "run", "-d", "migrate").out == "migrate: run 1 started\n"
     assert warren("job", "cancel", "migrate", "1").out == "migrate: run 1 cancelled\n"
     again = warren("job", "cancel", "migrate").out

@@ -410,7 +410,9 @@ def test_a_canary_is_promoted_step_by_step(warren: Run, manager: InMemoryManager
     last = warren("rollout", "promote", "web")
 
     assert [each.code for each in (dry, first, again, last)] == [0, 0, 0, 0]
-    assert dry.out == "web: would be changed, revision 1 -> 2, running, step 2 of 2\n"
+    result, next_step, *_ = dry.out.splitlines()
+    assert result == "web: would be changed, revision 1 -> 2, running, step 2 of 2"
+    assert next_step.startswith("  step 2  50 %  slot 2  +task on ")
     assert first.out == "web: changed, revision 1 -> 2, waiting, step 2 of 2\n"
     assert again.out == "web: unchanged, revision 1 -> 2, waiting, step 2 of 2\n"
     assert last.out == "web: changed, revision 1 -> 2, complete\n"

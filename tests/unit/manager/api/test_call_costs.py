@@ -177,8 +177,11 @@ async def test_a_drain_computes_the_usage_of_all_nodes_once():
     fields = {"name": "w0", "spec": spec, "fields": ["availability"], "dry_run": True}
     state = a_cluster(nodes=100, count=10)
     tasks = {key: replace(task, node_id="w0") for key, task in state.tasks.items()}
+    # A dry run for a node that is already draining has no plan, but reports the pinned services.
+    drained = replace(state.nodes["w0"].spec, availability=Availability.DRAIN)
+    nodes = {**state.nodes, "w0": replace(state.nodes["w0"], spec=drained)}
 
-    cost = await repeated_cost(replace(state, tasks=tasks), "ApplyNode", **fields)
+    cost = await repeated_cost(replace(state, tasks=tasks, nodes=nodes), "ApplyNode", **fields)
 
     assert cost.total < 4 * 100 * 10
 

@@ -202,7 +202,8 @@ async def test_stopping_a_task_by_name_only_marks_it_and_is_idempotent(kit: Kit)
     first, again = await api.stop_task(request, ROOT), await api.stop_task(request, ROOT)
 
     stopped = warren_pb2.StopTaskResponse(changed=True, task_id="other")
-    assert (preview, first) == (stopped, stopped)
+    assert (preview.changed, preview.task_id, first) == (True, "other", stopped)
+    assert preview.plan == ["web.2  replace on w1 instead of w2 (start first)"]
     assert again == warren_pb2.StopTaskResponse(changed=False, task_id="other")
     task = kit.context.store.state.tasks["other"]
     assert (task.leaving, task.desired) == (True, DesiredState.RUNNING)
