@@ -110,7 +110,6 @@ class Terminals:
                 terminal.relay(outputs, lines),
                 terminal.wait_signed_out(),
                 self._supervise(terminal),
-                lines.keep_alive(),
                 lines.wait_disconnected(),
             )
         finally:
@@ -259,15 +258,16 @@ class _Lines:
             await self._send({"type": "http.response.start", "status": 200, "headers": headers})
         await self._write(error_responses.encode_json(line) + b"\n")
 
-    async def keep_alive(self) -> NoReturn:
-        while True:
-            await asyncio.sleep(streams.KEEPALIVE_INTERVAL)
-            if self.is_started:
-                await self._write(b"\n")
-
     async def wait_disconnected(self) -> None:
-        while (await self._receive())["type"] != "http.disconnect":
-            pass
+        """Waits until the client leaves, and sends keepalives meanwhile."""
+        while True:
+            try:
+                async with asyncio.timeout(streams.KEEPALIVE_INTERVAL):
+                    if (await self._receive())["type"] == "http.disconnect":
+                        return
+            except TimeoutError:
+                if self.is_started:
+                    await self._write(b"\n")
 
     async def finish(self, last: dict[str, Any] | None) -> None:
         """Ends the response, unless the client has stopped reading."""

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 from warren.api import warren_pb2
-from warren.manager.gateway import terminals
+from warren.manager.gateway import streams, terminals
 from warren.testing.builders import a_spec
 
 from tests.in_memory.commands import ScriptedCommands
@@ -187,3 +187,14 @@ async def test_input_that_the_command_does_not_read_is_refused(
         statuses = [(await terminal.send(number, b"x" * 45_000)).status for number in range(1, 13)]
 
     assert statuses == [204] * 11 + [412]
+
+
+async def test_a_quiet_terminal_sends_keepalives_and_notices_a_disconnect(
+    site: Site, commands: ScriptedCommands, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(streams, "KEEPALIVE_INTERVAL", 0.01)
+
+    async with a_terminal(site, CAT) as terminal:
+        assert await terminal.reader.readexactly(12) == b"1\r\n\n\r\n" * 2
+
+    await until(lambda: not commands.running)
