@@ -18,6 +18,7 @@ ROOT = Path(__file__).resolve().parent.parent
 POLLING_MODULES = (
     "throttle",
     "problems",
+    "feed",
     "conditions",
     "devices",
     "disk_check",
