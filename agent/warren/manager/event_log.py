@@ -8,13 +8,15 @@ of a large deployment or a failed rack therefore do not displace the events that
 """
 
 from collections import defaultdict, deque
-from collections.abc import Callable, Iterator
+from collections.abc import Awaitable, Callable, Iterator
 from itertools import takewhile
 from typing import NamedTuple
 
 from warren.core import events
 from warren.manager.context import ManagerContext
+from warren.model.errors import WarrenError
 from warren.model.events import Event, EventKind
+from warren.retrying import RetryBackoff
 from warren.state.cluster import ClusterState
 from warren.store.watch import Watch
 
@@ -59,9 +61,9 @@ class EventLog:
             found += takewhile(lambda entry: entry.number > number, reversed(kept))
         return iter(sorted(found, key=lambda entry: entry.number))
 
-    async def run(self) -> None:
-        """Runs until canceled. Entries applied before a leader is known produce no events."""
-        await self._context.wait_leader()
+    async def run(self, catch_up: Callable[[], Awaitable[object]]) -> None:
+        """Runs until canceled. `catch_up` waits until a follower has the leader's state."""
+        await self._wait_current(catch_up)
         store = self._context.store
         before, leader = store.state, self._context.leader()
         while True:
@@ -77,6 +79,19 @@ class EventLog:
                 subscriber(before, after, found)
             before = after
             await store.changes.wait_newer(count)
+
+    async def _wait_current(self, catch_up: Callable[[], Awaitable[object]]) -> None:
+        """Waits out the replay of the log, whose changes would look as if they happened now."""
+        retrying = RetryBackoff()
+        while True:
+            await self._context.wait_leader()
+            try:
+                if not self._context.is_leader():
+                    await catch_up()
+            except WarrenError:
+                await retrying.wait()
+            else:
+                return
 
     def _append(self, *found: Event) -> None:
         if not found:

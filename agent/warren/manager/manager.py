@@ -8,7 +8,7 @@ from datetime import timedelta
 from functools import partial
 
 import warren
-from warren.api import certificates, exposition
+from warren.api import certificates, exposition, methods
 from warren.api.metrics_server import MetricsServer
 from warren.bootstrap import demotion, node_files
 from warren.drivers.analysis import HttpAnalysisRunner
@@ -16,6 +16,7 @@ from warren.drivers.ports import AnalysisRunner
 from warren.manager import identity_metrics, metrics
 from warren.manager.api import ca, identities
 from warren.manager.api.command_streams import StreamRelays
+from warren.manager.authorization import ROOT
 from warren.manager.context import ManagerContext
 from warren.manager.event_log import EventLog
 from warren.manager.federation import metrics as federation_metrics
@@ -161,7 +162,7 @@ class Manager:
                 group.create_task(follow_moves(self._context, self._forwarder.call_manager)),
                 group.create_task(refresh_managers(self._context)),
                 group.create_task(self._stop_when_demoted(stop)),
-                group.create_task(self._event_log.run()),
+                group.create_task(self._event_log.run(self._catch_up)),
                 group.create_task(self._lock_monitor.run()),
                 group.create_task(self.gateway.run(self._router, self._event_log)),
             ]
@@ -170,6 +171,9 @@ class Manager:
             await stop.wait()
             for loop in loops:
                 loop.cancel()
+
+    async def _catch_up(self) -> None:
+        await self._router.read(methods.control("Events"), ROOT, stale=False)
 
     async def _join(self, stop: asyncio.Event) -> None:
         if not await join_log(self._context, self._credentials.newest):

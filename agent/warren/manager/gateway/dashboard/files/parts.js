@@ -48,15 +48,16 @@ export function ErrorNotice({error, data}) {
 export function Events({items, withService = true}) {
   if (!items.length) return html`<p class="quiet">No events since this manager started.</p>`;
   return html`<ol class="events">${items.map(event => html`
-    <li key=${`${event.index} ${event.at} ${event.message}`} class=${eventClass(event.kind)}>
+    <li key=${`${event.index} ${event.at} ${event.message}`} class=${eventClass(event)}>
       <${Time} at=${event.at} />
       <span class="said">${event.message}</span>
       ${withService && event.service && html`<a href=${serviceUrl(event.service)}>${event.service}</a>`}
     </li>`)}</ol>`;
 }
 
-const eventClass = kind =>
-  /failed|unhealthy|restarting|lost|down|silent|full|problem|expires|pending/.test(kind) ? "bad" : "";
+const BAD_KINDS = /fail(ed|ing)|unhealthy|restarting|lost|down|silent|full|problem|expires|pending|disconnected|unavailable/;
+const isFailedRun = event => event.kind === "run_ended" && /^\S+ run \d+ failed/.test(event.message);
+const eventClass = event => BAD_KINDS.test(event.kind) || isFailedRun(event) ? "bad" : "";
 
 export function Labels({of}) {
   const entries = Object.entries(of || {});
