@@ -199,6 +199,7 @@ async def _measure_tabs(site: Site, visit: Visit) -> None:
     report(f"{TABS} open tabs, peak growth of the manager's memory", growth, 20, "MB")
     report(f"{TABS} open tabs, growth at the end", held, None, "MB")
     report(f"{TABS} open tabs, the manager's CPU use, with the changes", share, None, "%")
+    report(f"{TABS} open tabs, failed requests", len(visit.failures), 0)
     report(f"{TABS} open tabs, refetches per second", len(visit.latencies) / TAB_SECONDS, None)
     report(
         f"{TABS} open tabs, median refetch", 1000 * statistics.median(visit.latencies), None, "ms"

@@ -1,6 +1,6 @@
 """Simulates the open tabs of many browsers, each with TLS connections of its own.
 
-A tab follows the rules of `live.js`: it holds one event stream, and refetches after each change,
+A tab follows the rules of `live.js`: it holds one event stream, and refetches one path at a time,
 with a delay that grows with the response time and while changes keep coming.
 Like a browser, it keeps its connections open.
 """
@@ -30,6 +30,8 @@ class Visit:
     refetched: Sequence[str]
     latencies: list[float] = field(default_factory=list)
     """The seconds that each refetch of any tab took."""
+    failures: list[str] = field(default_factory=list)
+    """The paths whose new connection was closed without a response."""
 
 
 class SimulatedTab:
@@ -39,6 +41,7 @@ class SimulatedTab:
         self._visit = visit
         self._idle: list[Connection] = []
         self._changed = [asyncio.Event() for _ in visit.refetched]
+        self._turn = asyncio.Lock()
         self.is_live = asyncio.Event()
 
     async def run(self) -> None:
@@ -74,14 +77,19 @@ class SimulatedTab:
             await changed.wait()
             await asyncio.sleep(max(delay, REFETCH_DELAY_FACTOR * elapsed))
             delay = min(1.5 * delay, BUSY_REFETCH_DELAY)
-            changed.clear()
-            begun = time.monotonic()
-            await self._get(path)
+            async with self._turn:
+                changed.clear()
+                begun = time.monotonic()
+                await self._get(path)
             elapsed = time.monotonic() - begun
             self._visit.latencies.append(elapsed)
 
     async def _get(self, path: str) -> None:
-        connection, head = await self._request(path)
+        try:
+            connection, head = await self._request(path)
+        except (asyncio.IncompleteReadError, ConnectionError):
+            self._visit.failures.append(path)
+            return
         length = head.lower().partition(b"content-length: ")[2].partition(b"\r\n")[0]
         try:
             await connection[0].readexactly(int(length))

@@ -28,6 +28,11 @@ EVENTS_MAX = 10_000
 """The maximum number of events in all retained transitions, apart from those in the latest."""
 HEARTBEAT = 15.0
 """The idle time in seconds after which a stream sends a keepalive."""
+BATCH_INTERVAL = 0.25
+"""The seconds after a write in which a stream collects transitions. Each write to each client costs
+more than encoding a transition.
+"""
+BATCH_MAX = 20
 NAMES_MAX = 200
 """The maximum number of names per kind in a transition. Above it, all count as changed."""
 
@@ -118,9 +123,11 @@ class ChangeFeed:
                 index = self._context.store.state.index
                 yield streams.event("reset", {"index": index}, index)
             else:
-                for transition in list(islice(reversed(self._transitions), missed))[::-1]:
-                    yield _encode(transition, service)
+                for batch in _batches(list(islice(reversed(self._transitions), missed))[::-1]):
+                    yield b"".join([_encode(transition, service) for transition in batch])
             number = newest
+            if missed:
+                await asyncio.sleep(BATCH_INTERVAL)
             try:
                 async with asyncio.timeout(HEARTBEAT):
                     await self._newest.wait_newer(newest)
@@ -133,6 +140,10 @@ class ChangeFeed:
         if not self._transitions:
             return index == newest
         return self._transitions[0].since <= index <= newest
+
+
+def _batches(transitions: list[Transition]) -> Iterator[list[Transition]]:
+    return (transitions[at : at + BATCH_MAX] for at in range(0, len(transitions), BATCH_MAX))
 
 
 def _encode(transition: Transition, service: str) -> bytes:

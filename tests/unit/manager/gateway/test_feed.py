@@ -31,12 +31,14 @@ def after(index: int, state: ClusterState = BEFORE) -> ClusterState:
 async def read_events(
     frames: AsyncGenerator[bytes, None], count: int
 ) -> list[tuple[str, str, Any]]:
-    """Reads `count` chunks, and returns the name, ID and data of each event."""
-    text = b"".join([await anext(frames) for _ in range(count)]).decode()
+    """Reads until `count` events had an ID, and returns the name, ID and data of each event."""
     found = []
-    for block in text.strip().split("\n\n"):
-        fields = dict(line.split(": ", 1) for line in block.splitlines())
-        found.append((fields["event"], fields.get("id", ""), json.loads(fields["data"])))
+    while count:
+        for block in (await anext(frames)).decode().strip().split("\n\n"):
+            if count:
+                fields = dict(line.split(": ", 1) for line in block.splitlines())
+                found.append((fields["event"], fields.get("id", ""), json.loads(fields["data"])))
+                count -= "id" in fields
     return found
 
 
@@ -99,6 +101,13 @@ async def test_a_slow_client_must_reload(
             reset = await read_events(frames, 1)
 
     assert reset == [("reset", "100", {"index": 100})]
+
+
+async def test_missed_transitions_are_sent_in_one_write() -> None:
+    async with a_kit(after(103)) as kit, aclosing(a_feed_up_to(kit, 103).frames(100)) as frames:
+        chunk = await anext(frames)
+
+    assert chunk.count(b"event: change") == 2
 
 
 async def test_events_can_be_filtered_by_service() -> None:

@@ -5,6 +5,7 @@ const API = "/api/v1";
 const STREAM_IDLE_TIMEOUT = 40_000;  // The manager sends a keepalive every 15 seconds.
 const REQUEST_TIMEOUT = 15_000;
 const WRITE_TIMEOUT = 35_000;        // The manager gives up after 30 seconds.
+const TURN_TIMEOUT = 1000;           // A slow refetch delays the next one by at most this time.
 const MIN_REFETCH_DELAY = 400;
 const BUSY_REFETCH_DELAY = 2000;     // The delay grows to this while changes keep coming.
 const REFETCH_DELAY_FACTOR = 10;     // The delay is at least this multiple of the last response time.
@@ -187,6 +188,16 @@ export function affects(change, kind, name) {
   return named === true || (Array.isArray(named) && (!name || named.includes(name)));
 }
 
+let lastTurn = Promise.resolve();
+
+// Runs a tab's refetches one after another, so that they share a connection. Each costs the manager memory.
+function inTurn(refetch) {
+  lastTurn = lastTurn.then(() => new Promise(done => {
+    setTimeout(done, TURN_TIMEOUT);
+    refetch().finally(done);
+  }));
+}
+
 // Fetches `path`, and refetches it after each change that matches `concerns`. The previous data
 // is kept until a newer response arrives. With `interval`, it also refetches periodically.
 // `wait` is the time for which the manager waits on purpose, which is no sign that it is busy.
@@ -195,6 +206,7 @@ export function useRead(path, concerns, interval = 0, wait = 0) {
   useEffect(() => {
     let disposed = false, busy = false, due = false, timer = null, elapsed = 0, finishedAt = -Infinity, delay = 0;
     const refetch = async () => {
+      if (disposed) return;
       const startedAt = performance.now();
       timer = null;
       busy = true;
@@ -215,7 +227,7 @@ export function useRead(path, concerns, interval = 0, wait = 0) {
       if (busy || timer !== null) return;
       const keepsChanging = performance.now() - finishedAt < MIN_REFETCH_DELAY;
       delay = Math.max(MIN_REFETCH_DELAY, keepsChanging ? Math.min(1.5 * delay, BUSY_REFETCH_DELAY) : 0);
-      timer = setTimeout(refetch, Math.max(delay, REFETCH_DELAY_FACTOR * elapsed));
+      timer = setTimeout(() => inTurn(refetch), Math.max(delay, REFETCH_DELAY_FACTOR * elapsed));
     };
     if (path) refetch();
     const unsubscribe = on("change", change => path && concerns(change) && scheduleRefetch());
