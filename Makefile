@@ -93,8 +93,7 @@ bench-quick: setup ## Run the main benchmarks in three minutes, on persistent ho
 dashboard: setup ## Test the dashboard in Chromium; PICTURES=1 takes the screenshots for docs/dashboard.md instead
 	@tools/apt-install tests/dashboard/apt-packages.txt
 	@python -m pip install --quiet --disable-pip-version-check -r requirements/browser.txt
-	@$(if $(PICTURES),WARREN_SCREENSHOTS=docs/screenshots) pytest -q -p no:cacheprovider tests/dashboard \
-	  $(if $(PICTURES),-k pictures)
+	@$(if $(PICTURES),python -m tests.dashboard.pictures,pytest -q -n 2 --dist loadfile -p no:cacheprovider tests/dashboard)
 
 bench-dashboard: setup ## Measure the dashboard with 5,000 tasks and 200 tabs; PARTS="list first lag tabs"
 	@tools/apt-install tests/dashboard/apt-packages.txt

@@ -6,6 +6,10 @@ release_summary: >-
   ``docs/upgrading.md`` first, especially if you deploy Compose files.
 major_changes:
   - >-
+    Dashboard - every kind of object has a page, and the overview lists everything that needs attention. Charts show the
+    last hour of CPU, memory, network, requests and errors without Prometheus. Scaling, restarts, rollbacks, job runs
+    and drains show their plan first, and warn if a playbook would undo them. Operators can open a terminal in a task.
+  - >-
     Installation - ``warren init USER@HOST ...`` checks hosts, writes an inventory and runs ``site.yml``, to create or
     extend a cluster. The new Python package ``warren-ansible`` installs the CLI, Ansible and the collection with one
     ``pipx`` command.
@@ -144,6 +148,12 @@ minor_changes:
     ``manifest=true``, and every object has an ``expected_version``. An unsupported use of ``If-None-Match`` in a write
     is an error.
   - >-
+    REST API - new endpoints list problems, jobs, stacks, the audit trail and the usage history, compare revisions,
+    restart a service and open a terminal.
+  - >-
+    Restarts - the leader performs ``warren restart``, so it continues if you disconnect, and ``warren_service`` can
+    restart a service. Dry runs of restarts, drains, job runs and rollout actions show a plan.
+  - >-
     Routes - new options ``forward_auth``, ``client_ca_secret``, ``allow_preflight``, ``default_certificate``,
     ``proxy_protocol``, ``task_ca_secret``, ``task_server_name``, ``max_body_size``, ``compression``, ``hsts``,
     ``path_match`` and ``error_pages``. Routes also support catch-all hosts, ``tls: passthrough`` and ``protocol:
@@ -167,6 +177,9 @@ minor_changes:
   - >-
     Upgrades - a task that needs a newer agent is placed only on upgraded nodes, and names the feature while it is
     pending.
+  - >-
+    Usage - ``warren usage``, and ``usage`` of ``warren_service_info`` and ``warren_node_info``, return the last hour of
+    resource usage and requests.
 breaking_changes:
   - >-
     Compose - upgrade the cluster before the next ``up``, which older managers reject. That ``up`` replaces the tasks of
@@ -290,10 +303,15 @@ bugfixes:
     and modules that remove volumes as part of an apply, a stack or a Compose project wait until the nodes have deleted
     them.
   - >-
+    Declarations - a plan no longer reports the job of ``update.before`` or ``update.after`` as missing if the same
+    declaration creates it after the service.
+  - >-
     DNS - queries for unknown names no longer loop between systemd-resolved and Warren's DNS server.
   - >-
     Event source - an action of ``ansible-rulebook`` is no longer aborted if it starts while ``warren.core.events``
     polls the cluster.
+  - >-
+    Events - a restarted manager no longer reports earlier changes as events with the current time.
   - >-
     GitHub Action - the action updates only its own comment, and does not need ``gh``. If you copied ``concurrency:
     deploy`` from ``docs/releases.md``, use one group per ref, because a push to a pull request could cancel a waiting

@@ -1,10 +1,7 @@
 """Provides the browser and a cluster. Only one cluster can run at a time, because of its port."""
 
-import os
 from collections.abc import AsyncIterator
-from pathlib import Path
 
-import pytest
 import pytest_asyncio
 from playwright.async_api import Browser
 
@@ -27,10 +24,3 @@ async def site() -> AsyncIterator[Site]:
     """Yields a cluster in which all text from users and tasks contains markup."""
     async with a_scene(HOSTILE) as found:
         yield found
-
-
-@pytest.fixture(scope="session")
-def pictures() -> Path | None:
-    """Returns the directory for screenshots, or None if none were requested."""
-    directory = os.environ.get("WARREN_SCREENSHOTS")
-    return Path(directory) if directory else None

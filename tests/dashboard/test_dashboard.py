@@ -2,7 +2,6 @@
 
 import re
 from datetime import UTC, datetime, timedelta
-from pathlib import Path
 
 import pytest
 from playwright.async_api import Browser, Page, expect
@@ -16,9 +15,9 @@ from warren.state.commands import AddNode
 from warren.testing.builders import a_node, a_portable_runtime, a_spec
 
 from tests.dashboard import journeys
-from tests.dashboard.browser import Tab, picture, tab
+from tests.dashboard.browser import Tab, tab
 from tests.dashboard.conftest import HOSTILE
-from tests.dashboard.scenes import a_federation_scene, a_mesh_scene, a_scene, sign_in
+from tests.dashboard.scenes import a_federation_scene, a_mesh_scene, sign_in
 from tests.unit.manager.gateway.gateway_kit import PORT, Site, a_site
 
 pytestmark = pytest.mark.asyncio(loop_scope="session")
@@ -351,27 +350,6 @@ async def test_a_canary_is_watched_and_promoted(chrome: Browser, site: Site) -> 
 
         assert site.manager.context.store.state.services["web"].live_rollout is None
         assert opened.complaints == []
-
-
-async def test_pictures_for_the_docs(chrome: Browser, pictures: Path | None) -> None:
-    """Uses a cluster without markup. It must run alone, because both clusters use the same port."""
-    if pictures is None:
-        pytest.skip("`make dashboard PICTURES=1` makes them")
-    async with a_scene() as site:
-        for screen in SCREENS:
-            async with tab(chrome, await sign_in(site), dark=screen == "rollout") as opened:
-                page = await at(opened, site, screen)
-                await page.locator(WRITTEN[screen]).first.wait_for()
-                await page.wait_for_timeout(500)
-                (pictures / f"{screen}.webp").write_bytes(await picture(page))
-    async with a_mesh_scene() as site, tab(chrome, await sign_in(site)) as opened:
-        await opened.page.get_by_role("link", name="Traffic").click()
-        await opened.page.locator(".graph").wait_for()
-        (pictures / "traffic.webp").write_bytes(await picture(opened.page))
-    async with a_federation_scene() as site, tab(chrome, await sign_in(site)) as opened:
-        await opened.page.get_by_role("link", name="Federation").click()
-        await opened.page.get_by_text("failed over").wait_for()
-        (pictures / "federation.webp").write_bytes(await picture(opened.page))
 
 
 async def listen(site: Site, port: int) -> None:
