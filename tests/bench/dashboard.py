@@ -2,7 +2,8 @@
 
 One real manager on loopback holds 1,000 services with 5,000 tasks on 25 simulated workers. One of
 the services has 4,001 of the tasks. While tasks change, ten of them per second turn unhealthy or
-recover. The parts are `list`, `first`, `lag` and `tabs`.
+recover. The workers keep no usage history, so the charts are empty.
+The parts are `list`, `first`, `lag` and `tabs`.
 """
 
 import asyncio
@@ -136,7 +137,7 @@ async def _measure_first_view(site: Site, chrome: Browser) -> None:
         "first view, until its problems are painted, median", statistics.median(times), 300, "ms"
     )
     report("first view, the first after the manager's start", times[0], None, "ms")
-    report("first view, transferred, including its charts", max(sizes), 150, "KB")
+    report("first view, transferred, with the charts' code", max(sizes), 150, "KB")
 
 
 async def _measure_lag(site: Site, chrome: Browser, path: str) -> None:
@@ -163,7 +164,7 @@ async def _record_visit(site: Site, chrome: Browser) -> Visit:
         page.on("request", lambda each: requested.update([each.url.removeprefix(site.url)]))
         await page.goto(site.url)
         await page.locator(".chart-sources").wait_for()
-        while max(requested.values()) < 5:
+        while sum(count for path, count in requested.items() if "/problems?" in path) < 4:
             await page.wait_for_event("request")
     return Visit(
         address=site.manager.address,
