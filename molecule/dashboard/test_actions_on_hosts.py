@@ -85,3 +85,42 @@ async def test_a_service_is_scaled_and_restarted_and_its_node_is_drained(
 
     audit = run("warren", "--context", FLEET, "audit", "-o", "json").stdout
     assert "dashboard, overriding deploy-service.yml" in audit
+
+
+async def test_a_deployer_rolls_a_service_back_and_stops_a_task(
+    dashboard: Any, gateway: Gateway, service: None
+) -> None:
+    gateway.ask("PATCH", f"/services/{NAME}", {"env": {"MODE": HOSTILE}})
+    settled(gateway)
+    async with dashboard("deployer", f"/services/{NAME}", manager=2) as opened:
+        page = opened.page
+        await page.get_by_role("button", name="Roll back", exact=True).click()
+        plan = await confirm(opened, "Roll back", "Rollback started.")
+        task, _ = settled(gateway)[1]
+        assert "env.MODE" in plan
+        assert not gateway.client.get_service(NAME).service.spec.env
+
+        await page.goto(f"/tasks/{task}")
+        await page.get_by_role("button", name="Stop task").click()
+        await confirm(opened, "Stop task", "The task is being stopped.")
+        assert settled(gateway)[1][0] != task
+
+
+async def test_a_job_is_run_once_and_canceled(dashboard: Any, gateway: Gateway) -> None:
+    name, image = "actions-job", gateway.ask("GET", "/services/shop-web")["image"]
+    gateway.ask("PUT", f"/services/{name}", {"image": image, "mode": "job"})
+    try:
+        async with dashboard("deployer", f"/jobs/{name}") as opened:
+            page = opened.page
+            await page.get_by_role("button", name="Run now").click()
+            await confirm(opened, "Run now", "Run started.")
+            await page.get_by_role("link", name="run 1", exact=True).click()
+            await expect(page.get_by_text("serving on port")).to_be_visible()
+
+            await page.get_by_role("button", name="Cancel run").click()
+            await confirm(opened, "Cancel run", "Run canceled.")
+
+        runs = gateway.ask("GET", f"/services/{name}/runs")["items"]
+        assert [each["state"] for each in runs] == ["cancelled"]
+    finally:
+        gateway.client.delete_service(name)

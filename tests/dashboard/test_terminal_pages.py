@@ -77,9 +77,11 @@ async def test_a_shell_is_used_and_left_by_keyboard(scene: Scene) -> None:
         await tab_to(page, page.get_by_role("button", name="Reconnect"))
         await page.keyboard.press("Enter")
         await says(page, "Connected to web.1 on m1.")
+        await expect(page.locator("header")).to_contain_text("updates paused")
         await page.get_by_role("button", name="Disconnect").click()
 
         await says(page, "Disconnected.")
+        await expect(page.locator("header .live")).to_have_text("live")
         await until(lambda: not scene.commands.running)
         assert opened.complaints == []
 

@@ -163,6 +163,7 @@ export function pauseStream() {
   return () => emit("pause", false);
 }
 
+// Follows the event stream, and returns whether a page has paused it.
 export function useStream() {
   const visible = useVisible();
   const [isPaused, setPaused] = useState(false);
@@ -173,6 +174,7 @@ export function useStream() {
     follow(stream.signal);
     return () => stream.abort();
   }, [visible, isPaused]);
+  return isPaused;
 }
 
 export function useConnection() {

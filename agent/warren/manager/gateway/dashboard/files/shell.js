@@ -108,8 +108,9 @@ function Menu({isOpen, onFollow}) {
     </div>`)}</nav>`;
 }
 
-function ConnectionStatus({manager}) {
+function ConnectionStatus({manager, isPaused}) {
   const connection = useConnection();
+  if (isPaused) return html`<span class="quiet">updates paused</span>`;
   if (connection.live) return html`<span class="live" title=${`from ${manager}`}>live</span>`;
   if (connection.first) return html`<span class="quiet">connecting</span>`;
   return html`<span class="live lost">not live</span>`;
@@ -137,7 +138,7 @@ function Warnings({manager}) {
 export function Shell({who, onSignOut}) {
   const address = useLocation();
   const [isMenuOpen, setMenuOpen] = useState(false);
-  useStream();
+  const isPaused = useStream();
   const signOut = async () => {
     await write("DELETE", "/session").catch(() => null);
     onSignOut("You are signed out.");
@@ -148,7 +149,8 @@ export function Shell({who, onSignOut}) {
       <button type="button" class="menu-button" aria-controls="menu" aria-expanded=${isMenuOpen}
         onClick=${() => setMenuOpen(!isMenuOpen)}>Menu</button>
       <strong><a href="/">${who.cluster}</a></strong>
-      <span class="who"><${ConnectionStatus} manager=${who.manager} /> <span class="name">${who.name}</span>
+      <span class="who"><${ConnectionStatus} manager=${who.manager} isPaused=${isPaused} />
+        <span class="name">${who.name}</span>
         <button type="button" class="plain" onClick=${signOut}>Sign out</button></span>
     </header>
     <${Warnings} manager=${who.manager} />
