@@ -8,6 +8,7 @@ import {serviceUrl} from "./links.js";
 import {ErrorNotice, State, Title} from "./parts.js";
 import {PAGE_SIZE, Pagination, RadioGroup, Search, Table, pageParams} from "./lists.js";
 
+const MIN_SCALE = 0.85;  // A graph that does not fit at this scale scrolls.
 const WINDOW = 2000;       // The manager measures for this long before it responds.
 const INTERVAL = 5000;
 const MAX_ARROWS = 60;
@@ -153,7 +154,8 @@ function Graph({pairs}) {
     ${all.length > MAX_ARROWS && html`<p class="note">The graph shows ${MAX_ARROWS} of ${count(all.length, "arrow")}, failing
       ones first. Filter by service to see the others.</p>`}
     <div class="graph" tabindex="0" role="group" aria-label="Service graph">
-      <svg ...${size} viewBox=${`${-margin} ${-margin} ${size.width} ${size.height}`}>
+      <svg ...${size} viewBox=${`${-margin} ${-margin} ${size.width} ${size.height}`}
+        style=${{maxWidth: `max(100%, ${MIN_SCALE * size.width}px)`, height: "auto"}}>
         ${routes.map(route => html`<${Arrow} key=${route.arrow.key} dimmed=${isDimmed(route.arrow)} ...${route} />`)}
         ${boxes.map(box => html`<a key=${box.name} href=${serviceUrl(box.name)} aria-label=${box.name}
           onMouseEnter=${() => select(box.name)} onMouseLeave=${() => select(null)}
