@@ -57,38 +57,47 @@
          if deploy_answers.deploy_update else deploy_given }}
     deploy_rollouts: "{{ deploy_result.services | rejectattr('rollout_id', 'equalto', '') }}"
     deploy_rollout_ids: "{{ deploy_rollouts | map(attribute='rollout_id') }}"
+    deploy_wait_failed: "{{ deploy_result.error | default('') == 'WaitFailed' }}"
+    deploy_log_lines: >-
+      {{ deploy_result.logs | default([]) | subelements('lines') | map(attribute='0.name')
+         | zip(deploy_result.logs | default([]) | map(attribute='lines') | flatten) | map('join', ' | ') | list }}
   tasks:
-    - name: Apply the manifests, and publish the rollout IDs even on failure
-      block:
-        - name: Apply the manifests
-          warren.core.warren_apply:
-            src: "{{ deploy_answers.deploy_src }}"
-            services: "{{ deploy_manifests }}"
-            routes: "{{ deploy_answers.routes }}"
-            imports: "{{ deploy_answers.imports }}"
-            admission_policies: "{{ deploy_answers.admission_policies }}"
-            custom_resource_definitions: "{{ deploy_answers.custom_resource_definitions }}"
-            custom_resources: "{{ deploy_answers.custom_resources }}"
-            compose: "{{ deploy_answers.compose }}"
-            without_docker_socket: "{{ deploy_answers.without_docker_socket }}"
-            owner: "{{ deploy_owner | default(omit, true) }}"
-            prune: "{{ deploy_answers.deploy_prune or deploy_answers.compose | length > 0 }}"
-            prune_keys: "{{ deploy_answers.deploy_prune_keys }}"
-            forget_keys: "{{ deploy_answers.deploy_forget_keys }}"
-            build_force: "{{ deploy_answers.deploy_build_force }}"
-            build_pull: "{{ deploy_answers.deploy_build_pull }}"
-            wait: "{{ deploy_answers.deploy_wait }}"
-            wait_timeout: "{{ deploy_answers.deploy_wait_timeout }}"
-            context: "{{ lookup('warren.core.context_name') | default(omit, true) }}"
-          register: deploy_result
-      always:
-        - name: Pass the rollout IDs to later workflow jobs
-          ansible.builtin.set_stats:
-            data:
-              rollout_id: "{{ deploy_rollout_ids | first | default('') }}"
-              rollout_ids: >-
-                {{ dict(deploy_rollouts | map(attribute='service.name') | zip(deploy_rollout_ids)) }}
-          when: deploy_result.services is defined
+    - name: Apply the manifests
+      warren.core.warren_apply:
+        src: "{{ deploy_answers.deploy_src }}"
+        services: "{{ deploy_manifests }}"
+        routes: "{{ deploy_answers.routes }}"
+        imports: "{{ deploy_answers.imports }}"
+        admission_policies: "{{ deploy_answers.admission_policies }}"
+        custom_resource_definitions: "{{ deploy_answers.custom_resource_definitions }}"
+        custom_resources: "{{ deploy_answers.custom_resources }}"
+        compose: "{{ deploy_answers.compose }}"
+        without_docker_socket: "{{ deploy_answers.without_docker_socket }}"
+        owner: "{{ deploy_owner | default(omit, true) }}"
+        prune: "{{ deploy_answers.deploy_prune or deploy_answers.compose | length > 0 }}"
+        prune_keys: "{{ deploy_answers.deploy_prune_keys }}"
+        forget_keys: "{{ deploy_answers.deploy_forget_keys }}"
+        build_force: "{{ deploy_answers.deploy_build_force }}"
+        build_pull: "{{ deploy_answers.deploy_build_pull }}"
+        wait: "{{ deploy_answers.deploy_wait }}"
+        wait_timeout: "{{ deploy_answers.deploy_wait_timeout }}"
+        context: "{{ lookup('warren.core.context_name') | default(omit, true) }}"
+      register: deploy_result
+      # A later task reports a failed wait. Here, the reason would be hidden among hundreds of lines of results.
+      failed_when: deploy_result is failed and not deploy_wait_failed
+
+    - name: Pass the rollout IDs to later workflow jobs
+      ansible.builtin.set_stats:
+        data:
+          rollout_id: "{{ deploy_rollout_ids | first | default('') }}"
+          rollout_ids: >-
+            {{ dict(deploy_rollouts | map(attribute='service.name') | zip(deploy_rollout_ids)) }}
+      when: deploy_result.services is defined
+
+    - name: Report why the deployment failed
+      ansible.builtin.fail:
+        msg: "{{ ([deploy_result.msg] + deploy_log_lines) | join('\n') }}"
+      when: deploy_wait_failed
 
     - name: Show the deployment summary
       ansible.builtin.debug:

@@ -141,6 +141,9 @@ minor_changes:
     less memory, and keep serving calls during large deployments. Long lists are read in pages, and playbooks take less
     time for each host.
   - >-
+    Playbooks - when a rollout fails or the wait times out, ``deploy-service.yml`` ends with the reason and the last log
+    lines. The task that applies the manifests reports ``changed``, and prints its whole result only with ``-v``.
+  - >-
     Python API - some classes, functions and modules have new names. The names of 0.1.0 and 0.2.0 remain as aliases; see
     ``docs/python-api.md``.
   - >-

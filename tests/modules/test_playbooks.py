@@ -74,6 +74,17 @@ def test_an_unknown_key_fails_with_its_path(playbook: Play, tmp_path: Path) -> N
     assert "web.ports[0].targt: unknown key (did you mean target?)" in played.output
 
 
+def test_a_failed_wait_ends_with_its_reason_instead_of_the_whole_result(playbook: Play) -> None:
+    service = '{"service": {"name": "web", "image": "w", "placement": {"constraints": ["%s"]}}}'
+    nowhere = service % "node.labels.zone == none"
+
+    played = playbook("deploy-service.yml", "-e", nowhere, "-e", "deploy_wait_timeout=1")
+
+    assert played.code == 2
+    assert "0 of 1 tasks are running" in played.output.rpartition("TASK [")[2]
+    assert "rollout_plan" not in played.output
+
+
 def test_a_file_without_services_is_refused(playbook: Play) -> None:
     played = playbook("deploy-service.yml")
 
