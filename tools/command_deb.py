@@ -31,6 +31,7 @@ def build(wheel: Path, version: str, release: str, work: Path, place: Path) -> P
     tree = work / "tree"
     argv = [sys.executable, "-m", "pip", "install", "--quiet", "--disable-pip-version-check"]
     argv += ["--target", str(tree / LIBRARY), "--only-binary=:all:", "--no-compile"]
+    argv += ["--no-warn-conflicts"]  # pip would check the environment that it runs in.
     argv += ["--implementation=cp", f"--python-version={python}"]
     argv += [f"--abi={abi}" for abi in (f"cp{python.replace('.', '')}", "abi3", "none")]
     machine = bundle_wheels.MACHINES[architecture]
