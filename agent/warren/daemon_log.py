@@ -24,6 +24,12 @@ def configure(level: str, source: str = "", *, log_format: str = "text") -> None
     text = SingleLineFormatter(f"%(levelname)s{source and f' {source}:'} %(message)s")
     handler.setFormatter(JsonFormatter(source) if log_format == "json" else text)
     logging.basicConfig(level=level.upper(), handlers=[handler])
+    logging.getLogger("grpc._cython.cygrpc").addFilter(_is_actionable)
+
+
+def _is_actionable(record: logging.LogRecord) -> bool:
+    """Rejects the traceback that gRPC logs if a caller disconnects while its response is sent."""
+    return not record.exc_info or type(record.exc_info[1]).__name__ != "ExecuteBatchError"
 
 
 class SingleLineFormatter(logging.Formatter):

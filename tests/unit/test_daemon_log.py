@@ -4,7 +4,9 @@ import io
 import json
 import logging
 
-from warren.daemon_log import DeduplicatingHandler, JsonFormatter, SingleLineFormatter
+import pytest
+from grpc._cython import cygrpc
+from warren.daemon_log import DeduplicatingHandler, JsonFormatter, SingleLineFormatter, configure
 
 
 class Journal:
@@ -116,3 +118,17 @@ def test_an_exception_is_part_of_the_object() -> None:
 
     assert (line["daemon"], line["message"]) == ("manager", "it failed")
     assert line["exception"].endswith("ValueError: of a kind")
+
+
+def test_a_response_that_grpc_could_not_deliver_is_not_logged_as_an_error(
+    caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    logger = logging.getLogger(cygrpc.__name__)
+    monkeypatch.setattr(logger, "filters", [])
+    monkeypatch.setattr(logging, "basicConfig", lambda **_: None)
+    configure("info")
+
+    logger.error("the caller has left", exc_info=cygrpc.ExecuteBatchError())
+    logger.error("a bug", exc_info=KeyError())
+
+    assert caplog.messages == ["a bug"]
