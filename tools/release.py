@@ -69,18 +69,27 @@ def _build(arguments: argparse.Namespace, version: str, place: Path) -> None:
     with tempfile.TemporaryDirectory() as temporary:
         work = Path(temporary)
         if arguments.only != "bundles":
+            _announce("the collection")
             collection(version, work, place)
         if not arguments.only:
+            _announce("the package warren-cluster")
             bundle_wheels.build_agent(ROOT / "agent", work, place)
             (wheel,) = place.glob("*.whl")
             for release in DEBIAN_RELEASES:
+                _announce(f"the CLI's package for {release}")
                 command_deb.build(wheel, version, release, work / release, place)
+            _announce("the package warren-ansible")
             control_node_wheel(work / "control-node", place)
         if arguments.bundles or arguments.only == "bundles":
+            _announce("the portable bundles")
             changes = release_bundles.build(version, work / "bundles", place, arguments.published)
             if changes:
                 heading = f"The portable bundles of Warren {version}, with updated packages:\n\n"
                 (place / "notes.md").write_text(heading + "".join(f"- {x}\n" for x in changes))
+
+
+def _announce(artifact: str) -> None:
+    print(f"release: building {artifact}", file=sys.stderr)
 
 
 def version_of(root: Path, tag: str = "") -> str:
