@@ -13,6 +13,7 @@ from warren.core.jobs import runs
 from warren.core.placement import eligibility, loads, scheduler
 from warren.core.plans import services
 from warren.core.plans.services import PLAN_LINES_MAX, TRUNCATED
+from warren.core.volume_moves import drains
 from warren.model.nodes import Node
 from warren.model.tasks import Task
 from warren.state.apply import apply
@@ -59,12 +60,14 @@ def of_node(state: ClusterState, name: str, now: datetime, new_id: NewId) -> tup
     here = {task.service for task in state.tasks_on(node.id) if task.wanted}
     everywhere = {each.spec.name for each in state.services.values() if each.spec.is_global}
     ranks = scheduler.service_ranks(state, here if is_leaving else everywhere)
+    moving = drains.planned_outcomes(state, node)  # The simulation does not move volumes.
+    lines += tuple(f"{task}  {outcome}" for task, outcome in sorted(moving.items()))
     # The tasks of global services are the last to leave a node.
     for service in sorted(ranks, key=lambda each: (each in everywhere, ranks[each])):
         if len(lines) > PLAN_LINES_MAX:
             return (*lines[:PLAN_LINES_MAX], TRUNCATED)
         found, after = _settle(after, service, now, new_id)
-        lines += found
+        lines += tuple(line for line in found if line.partition("  ")[0] not in moving)
     if is_leaving:
         lines += tuple(_remaining(after, node, lines))[:PLAN_LINES_MAX]
     return lines or (NO_CHANGE,)

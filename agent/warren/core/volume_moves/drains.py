@@ -83,6 +83,17 @@ def progress(group: MoveGroup, node: Node) -> str:
     return f"volume {name} is waiting for its turn to move"
 
 
+def planned_outcomes(state: ClusterState, node: Node) -> dict[str, str]:
+    """Describes, by task name, what the drain does with the tasks whose volumes it moves."""
+    outcomes = {}
+    for group in movable_groups(state, node):
+        here, reason = node.spec.name, _next_step(group, node).reason
+        moves = f"stop on {here} once volume {group.names[0]} is copied, and start on its new node"
+        outcome = f"stays on {here} for now: {reason}" if reason else moves
+        outcomes.update({task.name: outcome for task in group.placed_tasks if task.wanted})
+    return outcomes
+
+
 def _is_copying(group: MoveGroup) -> bool:
     moves = (each.move for each in group.volumes if each.move is not None)
     return any(move.live and move.phase is not MovePhase.WAITING for move in moves)

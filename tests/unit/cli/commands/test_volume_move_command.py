@@ -97,5 +97,10 @@ def test_a_drain_moves_the_volume_only_on_request(warren: Run, manager: InMemory
     drained = warren("node", "drain", "m1", "--move-volumes")
 
     assert "pg will be missing 1 task" in plain.err
-    assert planned == CliResult(0, "m1: would be drained; volume data would move\n", "")
+    assert planned == CliResult(
+        0,
+        "m1: would be drained; volume data would move\n"
+        "  pg.1  stop on m1 once volume data is copied, and start on its new node\n",
+        "",
+    )
     assert (drained.code, nodes_of_pg(manager)) == (0, ["m2"])
