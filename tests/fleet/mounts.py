@@ -5,6 +5,7 @@ without unmounting first would delete the mounted contents.
 """
 
 import shutil
+from contextlib import suppress
 from pathlib import Path
 
 from tests.fleet import commands
@@ -18,8 +19,9 @@ def remove_tree(directory: Path) -> None:
             commands.run(["umount", point])
         except FleetError:  # the mount is busy and may stay so
             commands.run(["umount", "--lazy", point])
-    if directory.exists():
-        shutil.rmtree(directory)
+    while directory.exists():
+        with suppress(FileNotFoundError):  # ssh removes its control socket when a host stops
+            shutil.rmtree(directory)
 
 
 def below(directory: Path) -> list[str]:

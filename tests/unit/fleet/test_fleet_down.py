@@ -1,5 +1,6 @@
 """Tests that `down` continues after a failure and reports what is left."""
 
+import os
 from pathlib import Path
 
 import pytest
@@ -75,3 +76,21 @@ def test_nothing_is_deleted_below_a_mount_that_stays(
     point = str(tmp_path / "tree" / "data")
     assert asked == [["umount", point], ["umount", "--lazy", point]]
     assert (tmp_path / "tree" / "data" / "theirs").exists()
+
+
+def test_a_file_that_disappears_during_the_removal_is_not_an_error(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    (tmp_path / "tree").mkdir()
+    (tmp_path / "tree/control-socket").touch()
+    unlink = os.unlink
+
+    def unlink_after_ssh(name: str, *, dir_fd: int) -> None:
+        unlink(name, dir_fd=dir_fd)
+        raise FileNotFoundError(name)
+
+    monkeypatch.setattr(os, "unlink", unlink_after_ssh)
+
+    mounts.remove_tree(tmp_path / "tree")
+
+    assert not (tmp_path / "tree").exists()
