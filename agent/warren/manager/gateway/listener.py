@@ -8,7 +8,7 @@ import asyncio
 import socket
 from contextlib import suppress
 from http import HTTPStatus
-from typing import Any
+from typing import Any, cast
 
 import h11
 import uvicorn
@@ -57,6 +57,10 @@ class _Protocol(H11Protocol):
     def connection_lost(self, exc: Exception | None) -> None:
         self._stop_waiting()
         super().connection_lost(exc)
+
+    def timeout_keep_alive_handler(self) -> None:
+        super().timeout_keep_alive_handler()
+        cast("TlsConnection", self.transport).close_idle()
 
     def send_400_response(self, msg: str) -> None:  # noqa: ARG002 - uvicorn's signature
         """Rejects input that h11 cannot parse, with a JSON body like all other errors."""
@@ -141,6 +145,8 @@ class HttpsListener:
             listening = socket.create_server((address, port), backlog=BACKLOG)
         except OSError as error:
             raise Unavailable(f"cannot listen on {address}:{port}: {error.strerror}") from error
+        # Connections inherit this. Otherwise, a body waits 40 ms for the ACK of its headers.
+        listening.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self._server = await asyncio.get_running_loop().create_server(
             self._connection, sock=listening, backlog=BACKLOG
         )

@@ -21,6 +21,9 @@ HANDSHAKE_TIMEOUT = 10.0
 CLOSE_TIMEOUT = 30.0
 """The seconds in which a client must read the last response and close its end."""
 _RECORD_BYTES = 16 * 2**10
+_SMALL_RECORD_BYTES = 2 * 2**10
+_LARGE_WRITE_BYTES = 64 * 2**10
+"""Smaller writes use small records, because a connection's buffer never shrinks."""
 _CIPHERS = b"@SECLEVEL=2:ECDH+AESGCM:ECDH+CHACHA20:ECDH+AES:!aNULL:!SHA1:!AESCCM"
 """The default of Python's `ssl` module for TLS 1.2."""
 
@@ -161,10 +164,13 @@ class TlsConnection(asyncio.BufferedProtocol, asyncio.Transport):
         return self._tcp.get_extra_info(name, default)
 
     def write(self, data: bytes | bytearray | memoryview) -> None:
-        view = memoryview(data)
+        view, records = memoryview(data), []
+        size = _RECORD_BYTES if len(view) > _LARGE_WRITE_BYTES else _SMALL_RECORD_BYTES
         while view and not self.is_closing():
-            view = view[self._tls.send(view[:_RECORD_BYTES]) :]
-            self._flush()
+            view = view[self._tls.send(view[:size]) :]
+            records.append(self._tls.bio_read(2 * _RECORD_BYTES))
+        if records:
+            self._tcp.write(b"".join(records))
 
     def pause_reading(self) -> None:
         self._is_paused = True
@@ -193,6 +199,11 @@ class TlsConnection(asyncio.BufferedProtocol, asyncio.Transport):
             self._tcp.write_eof()
         self._set_deadline(CLOSE_TIMEOUT)
         self._update_reading()
+
+    def close_idle(self) -> None:
+        """Closes without waiting for the client, which may not notice for minutes."""
+        self.close()
+        self._tcp.close()
 
     def abort(self) -> None:
         self._tcp.abort()
