@@ -104,7 +104,7 @@ async def test_only_a_visible_tab_refreshes(chrome: Browser, shop: Site) -> None
         await page.clock.install()
         await open_service(page)
         await expect(page.locator(".chart")).to_have_count(5)
-        async with page.expect_response(HISTORY):
+        async with page.expect_request(HISTORY):
             await page.clock.run_for(60_000)
         await page.evaluate(HIDE, True)
         for _ in range(2):  # The second period lets a request that was already due finish.
@@ -116,6 +116,6 @@ async def test_only_a_visible_tab_refreshes(chrome: Browser, shop: Site) -> None
         await page.evaluate("fetch('/api/v1/session')")
         assert not list(filter(HISTORY.search, asked))
 
-        async with page.expect_response(HISTORY):
+        async with page.expect_request(HISTORY):
             await page.evaluate(HIDE, False)
             await page.clock.run_for(100)

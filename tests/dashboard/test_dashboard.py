@@ -33,7 +33,7 @@ SCREENS = {
 }
 """The path of each screen, by name."""
 WRITTEN = {
-    "overview": ".why",
+    "overview": ".reason",
     "nodes": ".labels",
     "services": ".why",
     "service": "pre",
