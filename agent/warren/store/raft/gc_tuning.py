@@ -14,7 +14,9 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 LONG_COLLECTION = 0.01
-"""The duration in seconds of a full collection after which the survivors are frozen."""
+"""The CPU seconds of a full collection after which the survivors are frozen. Elapsed time would
+make a busy host freeze, and so leak, again and again.
+"""
 _THRESHOLDS = (700, 10, 3)
 """The GC thresholds. The last makes full collections frequent enough to stay short."""
 _DEFAULT_THRESHOLDS = gc.get_threshold()
@@ -52,6 +54,6 @@ def frozen_allocations() -> Iterator[None]:
 def _after_collection(phase: str, info: dict[str, int]) -> None:
     global _began_at
     if phase == "start":
-        _began_at = time.perf_counter()
-    elif info["generation"] == 2 and time.perf_counter() - _began_at > LONG_COLLECTION:
+        _began_at = time.thread_time()
+    elif info["generation"] == 2 and time.thread_time() - _began_at > LONG_COLLECTION:
         gc.freeze()

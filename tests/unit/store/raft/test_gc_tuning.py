@@ -1,6 +1,7 @@
 """Tests which objects the cyclic garbage collector traverses."""
 
 import gc
+import threading
 from collections.abc import Iterator
 
 import pytest
@@ -41,6 +42,29 @@ def test_a_short_collection_freezes_nothing(monkeypatch: pytest.MonkeyPatch) -> 
     gc.collect()
 
     assert gc.get_freeze_count() == before
+
+
+def test_a_collection_that_only_waits_for_the_cpu_freezes_nothing(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """Every freeze leaks the cycles that are alive, so a busy host must not cause any."""
+
+    class Descheduled:
+        def __del__(self) -> None:
+            threading.Event().wait(2 * gc_tuning.LONG_COLLECTION)
+
+    monkeypatch.setattr(gc_tuning, "LONG_COLLECTION", 0.05)
+    gc_tuning.enable_short_collections()
+    gc.freeze()
+    before = gc.get_freeze_count()
+    alive = [[number] for number in range(1000)]
+    garbage = Descheduled()
+    garbage.cycle = garbage
+    del garbage
+
+    gc.collect()
+
+    assert gc.get_freeze_count() < before + len(alive) // 2
 
 
 def test_the_default_settings_can_be_restored() -> None:
