@@ -36,6 +36,8 @@ def way(private_network: None) -> Iterator[str]:
         run("ip link set near up")
         run(f"ip -n {other} addr add 10.86.0.2/24 dev far")
         run(f"ip -n {other} link set far up")
+        # A new link can drop the first ARP request, which is repeated only after a second.
+        run("busybox ping -c 1 -W 10 10.86.0.2")
         yield other
 
 
