@@ -35,7 +35,7 @@ def gateway(
 def shop(gateway: Gateway, tmp_path_factory: pytest.TempPathFactory) -> None:
     """Deploys shop.yml with the owner `shop-playbook`, and runs its job, which fails."""
     image = run("examples/hello/build.sh", REGISTRY, "1").stdout.strip()
-    text = Path(__file__).with_name("shop.yml").read_text()
+    text = (Path(__file__).parent / "files/shop.yml").read_text()
     path = tmp_path_factory.mktemp("shop") / "shop.yml"
     path.write_text(text.replace("IMAGE", image).replace("MARKUP", json.dumps(HOSTILE)))
     run("warren", "--context", FLEET, "apply", "-f", str(path), "--owner", "shop-playbook")
