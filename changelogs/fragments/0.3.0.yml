@@ -371,6 +371,9 @@ bugfixes:
   - >-
     Managers - demoting or removing a manager right after a leader or membership change no longer fails.
   - >-
+    Managers - a manager on a host that is short of CPU no longer exempts objects from garbage collection again and
+    again.
+  - >-
     Manifests - common YAML mistakes, such as a tab or a no-break space, are explained with their line number.
   - >-
     Mesh - the mesh comes up with kernel WireGuard, the default on hosts with Debian's kernel, and preflight accepts the
@@ -403,6 +406,8 @@ bugfixes:
     Prometheus and the Swarm import. With containerd 2, ``resolve`` uses the settings in
     ``warren_containerd_registries``.
   - >-
+    REST API - responses are no longer delayed by 40 ms, and idle connections are released sooner.
+  - >-
     REST API - a token or cookie works even if the client also sends an expired certificate or one from another CA.
   - >-
     Rollouts - ``canary-service.yml``, ``blue-green-service.yml``, ``deploy_update`` and the AWX canary workflow no
@@ -431,4 +436,5 @@ bugfixes:
     ``from_image`` works with images of more than 53 layers. An upgrade no longer removes a Python driver silently.
   - >-
     Workers - a failed request no longer crashes the worker, and canceling ``warren logs`` no longer disconnects it. A
-    restarting agent always gets 30 seconds before its node is marked as down.
+    restarting agent always gets 30 seconds before its node is marked as down. A connection that ends during a write no
+    longer logs a traceback.
