@@ -1,8 +1,8 @@
 // The entry point: signs the user in, and then shows the shell.
-import {html, render, useEffect, useRef, useState} from "./preact.js";
+import {html, render, useLayoutEffect, useRef, useState} from "./preact.js";
 import {onSignedOut, read, write} from "./live.js";
 import {Title} from "./parts.js";
-import {Shell, focusSearch, followLink} from "./shell.js";
+import {Shell, focusSearch, followLink, loadCurrentView} from "./shell.js";
 
 function SignIn({reason, onSignedIn}) {
   const ref = useRef();
@@ -34,9 +34,10 @@ function App() {
     set(null);
     setReason(message || "You are signed out.");
   };
-  useEffect(() => {
+  useLayoutEffect(() => {  // An ordinary effect would delay the first request by a frame.
     const hasCode = location.hash.startsWith("#code=");
-    startSession().then(set, error => setReason(error.status === 401 && !hasCode ? "" : `${error.message}.`));
+    Promise.all([startSession(), loadCurrentView()]).then(([session]) => set(session),
+      error => setReason(error.status === 401 && !hasCode ? "" : `${error.message}.`));
     return onSignedOut(signedOut);
   }, []);
   if (who) return html`<${Shell} who=${who} onSignOut=${signedOut} />`;

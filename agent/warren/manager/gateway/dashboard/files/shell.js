@@ -55,15 +55,20 @@ function decode(text) {
   }
 }
 
+const viewAt = path => VIEWS.find(each => each.pattern.test(path));
+const load = name => import(`./${name}`).then(module => modules.set(name, module));
+
+// Loads the current page's module, so that the first render can show it. `View` reports a failure.
+export async function loadCurrentView() {
+  const view = viewAt(location.pathname);
+  if (view) await load(view.module).catch(() => null);
+}
+
 // Returns the module `name` once it is loaded, and the error if loading it failed.
 function useModule(name) {
   const [outcome, set] = useState({});
   useEffect(() => {
-    if (modules.has(name)) return;
-    import(`./${name}`).then(module => {
-      modules.set(name, module);
-      set({});
-    }, error => set({error}));
+    if (!modules.has(name)) load(name).then(() => set({}), error => set({error}));
   }, []);
   return [modules.get(name), outcome.error];
 }
@@ -88,7 +93,7 @@ function View({view, path}) {
 
 function Router() {
   const {path} = useContext(LocationContext);
-  const view = VIEWS.find(each => each.pattern.test(path));
+  const view = viewAt(path);
   if (view) return html`<${View} key=${path} view=${view} path=${path} />`;
   return html`<${Title} of="Page not found" /><p><a href="/">Overview</a></p>`;
 }
