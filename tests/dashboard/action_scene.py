@@ -6,6 +6,7 @@ from typing import Any
 
 from playwright.async_api import Browser, expect
 
+from tests.dashboard import scenes
 from tests.dashboard.browser import Tab, tab
 from tests.dashboard.conftest import HOSTILE
 from tests.dashboard.hosts import hosts
@@ -44,9 +45,7 @@ async def an_action_scene() -> AsyncIterator[Site]:
 
 async def change(site: Site, verb: str, path: str, body: Any) -> Any:
     """Sends a request as a playbook does."""
-    answer = await site.ask(verb, path, body, warren_origin=PLAYBOOK)
-    assert answer.status == 200, answer.body
-    return answer.body
+    return await scenes.change(site, verb, path, body, warren_origin=PLAYBOOK)
 
 
 @asynccontextmanager

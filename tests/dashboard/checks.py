@@ -7,7 +7,7 @@ from playwright.async_api import Locator, Page, expect
 
 from tests.dashboard.browser import DESK, PHONE, Tab
 
-TAB_PRESSES_MAX = 300
+TAB_PRESSES_MAX = 200
 UNREACHABLE = """() => [...document.querySelectorAll("main :is(a[href], button, input, select)")]
   .filter(each => each.checkVisibility() && !each.disabled)
   .filter(each => each.tabIndex < 0 ||

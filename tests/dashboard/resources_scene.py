@@ -12,7 +12,7 @@ from warren.state.cluster import ClusterState
 
 from tests.certificate_files import HOST, a_bundle, a_leaf, a_pair
 from tests.dashboard.hosts import hosts
-from tests.dashboard.scenes import until
+from tests.dashboard.scenes import change, until
 from tests.unit.manager.gateway.gateway_kit import Site, a_site
 
 SECRET = "never-shown-in-the-dashboard"
@@ -91,13 +91,6 @@ async def _report_status(site: Site, words: str) -> None:
     version = (await site.ask("GET", path)).body["version"]
     status = {"message": words, "observed_version": version, "data": {"error": words}}
     await change(site, "PUT", f"{path}/status", status, authorization=f"Bearer {token['text']}")
-
-
-async def change(site: Site, verb: str, path: str, body: Any, **headers: str) -> Any:
-    """Sends a request that must succeed, and returns the body of its response."""
-    response = await site.ask(verb, path, body, **headers)
-    assert response.status == 200, response.body
-    return response.body
 
 
 async def wait_state(site: Site, condition: Callable[[ClusterState], bool]) -> None:

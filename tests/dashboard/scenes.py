@@ -6,6 +6,7 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
+from typing import Any
 
 from warren.api import warren_pb2
 from warren.model import manifest
@@ -133,6 +134,13 @@ async def sign_in(site: Site) -> str:
     """Returns the sign-in URL that `warren ui` prints."""
     url: str = (await site.control.CreateSignIn(warren_pb2.CreateSignInRequest())).url
     return url
+
+
+async def change(site: Site, verb: str, path: str, body: Any, **headers: str) -> Any:
+    """Sends a request that must succeed, and returns the body of its response."""
+    response = await site.ask(verb, path, body, **headers)
+    assert response.status == 200, response.body
+    return response.body
 
 
 async def until(site: Site, *names: str) -> None:

@@ -16,6 +16,7 @@ from warren.testing.builders import a_node, a_portable_runtime, a_spec
 
 from tests.dashboard import journeys
 from tests.dashboard.browser import Tab, tab
+from tests.dashboard.checks import tab_to
 from tests.dashboard.conftest import HOSTILE
 from tests.dashboard.scenes import a_federation_scene, a_mesh_scene, sign_in
 from tests.unit.manager.gateway.gateway_kit import PORT, Site, a_site
@@ -134,7 +135,7 @@ async def test_the_graph_shows_calls_and_leads_to_services_by_keyboard(chrome: B
         await expect(page.locator(".graph .arrow:not(.dimmed)")).to_have_count(1)
         await page.get_by_text("failing", exact=True).click()
         await expect(page.locator(".graph a text")).to_have_text(["checkout", "payments"])
-        await to(page, "link", "checkout")
+        await tab_to(page, page.get_by_role("link", name="checkout", exact=True).first)
         await page.keyboard.press("Enter")
 
         await expect(page.locator("h1")).to_be_focused()
@@ -306,11 +307,13 @@ async def test_a_rollout_is_paused_and_resumed_with_keys_alone(chrome: Browser, 
         await expect(page.locator("header .name")).to_have_text("root")
         await page.goto(f"{site.base}/services/web")
 
-        await to(page, "link", "A rollout is in progress")
+        await tab_to(
+            page, page.get_by_role("link", name="A rollout is in progress", exact=True).first
+        )
         await page.keyboard.press("Enter")
         await expect(page.locator("h1")).to_be_focused()
         for action, state in (("Pause", "paused"), ("Resume", "waiting")):
-            await to(page, "button", action)
+            await tab_to(page, page.get_by_role("button", name=action, exact=True).first)
             await page.keyboard.press("Enter")
             await expect(page.get_by_role("dialog").get_by_role("button").last).to_be_enabled()
             await page.keyboard.press("Tab")
@@ -364,14 +367,3 @@ async def at(opened: Tab, site: Site, screen: str) -> Page:
     await expect(opened.page.locator("header .name")).to_be_attached()
     await opened.page.goto(site.base + SCREENS[screen])
     return opened.page
-
-
-async def to(page: Page, role: str, name: str) -> None:
-    """Presses Tab until the element has the focus."""
-    wanted = page.get_by_role(role, name=name, exact=True).first  # type: ignore[arg-type]
-    await wanted.wait_for()
-    for _ in range(200):
-        await page.keyboard.press("Tab")
-        if await wanted.evaluate("each => each === document.activeElement"):
-            return
-    raise AssertionError(f"no key leads to {name}")

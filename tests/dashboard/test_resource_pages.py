@@ -16,8 +16,8 @@ from warren.model.clusters import ClusterSpec
 from tests.dashboard.browser import Tab, tab
 from tests.dashboard.checks import check_page, tab_to
 from tests.dashboard.conftest import HOSTILE
-from tests.dashboard.resources_scene import BINARY, SECRET, a_resources_scene, change
-from tests.dashboard.scenes import sign_in
+from tests.dashboard.resources_scene import BINARY, SECRET, a_resources_scene
+from tests.dashboard.scenes import change, sign_in
 from tests.unit.manager.gateway.gateway_kit import Site
 
 pytestmark = pytest.mark.asyncio(loop_scope="session")

@@ -10,8 +10,8 @@ from playwright.async_api import Browser, Locator, Page, expect
 from tests.dashboard.browser import Tab, tab
 from tests.dashboard.checks import check_page, tab_to
 from tests.dashboard.conftest import HOSTILE
-from tests.dashboard.scenes import sign_in
-from tests.dashboard.workload_scene import SECRET_VALUE, a_workload_scene, change, run
+from tests.dashboard.scenes import change, sign_in
+from tests.dashboard.workload_scene import SECRET_VALUE, a_workload_scene, run
 from tests.unit.manager.gateway.gateway_kit import Site
 
 pytestmark = pytest.mark.asyncio(loop_scope="session")

@@ -7,7 +7,7 @@ from typing import Any
 from warren.api import warren_pb2
 
 from tests.dashboard.hosts import hosts
-from tests.dashboard.scenes import until, waiting
+from tests.dashboard.scenes import change, until, waiting
 from tests.unit.manager.gateway.gateway_kit import Site, a_site
 
 SECRET_VALUE = "never-shown-in-the-dashboard"
@@ -33,12 +33,6 @@ async def a_workload_scene(words: str) -> AsyncIterator[Site]:
         await run(site, "report", env={"DAY": words}, args=[words])
         await waiting(site, "web")
         yield site
-
-
-async def change(site: Site, verb: str, path: str, body: Any) -> None:
-    """Sends a request that must succeed."""
-    answer = await site.ask(verb, path, body)
-    assert answer.status < 300, answer.body
 
 
 async def run(site: Site, job: str, **body: Any) -> None:
