@@ -9,6 +9,7 @@ import hashlib
 from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import cache, lru_cache
+from weakref import WeakValueDictionary
 
 from warren.drivers.edge.syntax import quote, section
 from warren.drivers.proxy import header_case, policies, servers
@@ -34,8 +35,6 @@ it opens a connection to retry a request that failed on a reused one.
 _HEADER_BYTES = 23_552
 """The size limit for headers. HAProxy copies the whole buffer of each request that it may retry."""
 _REWRITE_BYTES = 1024
-_CACHED_SECTIONS = 1024
-"""The tasks of a service usually have equal sections, and few change at a time."""
 HTTP2 = (AppProtocol.HTTP2, AppProtocol.GRPC)
 _TLS_FILES = f"crt {CERTIFICATE} ca-file {CA} verify required"
 _POOL = "pool-purge-delay 30s pool-low-conn 1000"
@@ -59,12 +58,28 @@ _HTTP_CLIENTS = (
 _HTTP_SERVERS = ("option abortonclose", "option h1-case-adjust-bogus-server", "http-reuse always")
 
 
+@dataclass(frozen=True, slots=True, weakref_slot=True, kw_only=True)
+class Section:
+    """The text for one listener, and the digest of its structure."""
+
+    text: str
+    structure: str
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RenderedConfig:
     """The text of a configuration, and the digest of its structure."""
 
     text: str
     structure: str
+    sections: tuple[Section, ...]
+    """The sections of the listeners. Later calls of `render` reuse them while they are held."""
+
+
+_sections: WeakValueDictionary[tuple[str, str, Listener], Section] = WeakValueDictionary()
+"""The tasks of a service usually have equal sections, and few change at a time. A cache of fixed
+size would fill up with outdated ones, because each endpoint change makes a new section.
+"""
 
 
 def render(desired: DesiredProxy, layout: ProxyLayout) -> RenderedConfig:
@@ -72,11 +87,11 @@ def render(desired: DesiredProxy, layout: ProxyLayout) -> RenderedConfig:
     plan, settings = desired.plan, desired.settings
     sizes = (f"nbthread {settings.threads}", f"maxconn {settings.max_connections}")
     head = section("global", sizes) + _common() + _inbound(plan.service, plan.ports, plan.policy)
-    outbound = [
-        _outbound(desired.cluster_id, servers.backend_name(name), listener)
+    outbound = tuple(
+        _shared_outbound(desired.cluster_id, servers.backend_name(name), listener)
         for name, listener in layout.items()
         if listener.local_port
-    ]
+    )
     # Replacing the CA through the runtime API crashes HAProxy, so it is part of the structure.
     fixed = (head, desired.identity.trusted_cas, *policies.files().values())
     structure = _digest("".join((*fixed, *(each.structure for each in outbound))))
@@ -85,7 +100,7 @@ def render(desired: DesiredProxy, layout: ProxyLayout) -> RenderedConfig:
         f"set-var {CERTIFICATE_VARIABLE} str({certificate_digest(desired.identity)})",
     )
     text = "".join((section("global", variables), head, *(each.text for each in outbound)))
-    return RenderedConfig(text=text, structure=structure)
+    return RenderedConfig(text=text, structure=structure, sections=outbound)
 
 
 def certificate_digest(identity: TaskIdentity) -> str:
@@ -151,7 +166,7 @@ def _target(port: Port) -> str:
 # ---------------------------------------------------------------- inbound
 
 
-@lru_cache(_CACHED_SECTIONS)
+@lru_cache(256)
 def _inbound(service: str, ports: tuple[Port, ...], policy: TrafficPolicy) -> str:
     backends = (
         section(f"backend in.{port_label(port)} {_defaults(port)}", _application(port, policy))
@@ -229,8 +244,14 @@ def _application(port: Port, policy: TrafficPolicy) -> Iterator[str]:
 # ---------------------------------------------------------------- outbound
 
 
-@lru_cache(_CACHED_SECTIONS)
-def _outbound(cluster_id: str, name: str, listener: Listener) -> RenderedConfig:
+def _shared_outbound(cluster_id: str, name: str, listener: Listener) -> Section:
+    key = (cluster_id, name, listener)
+    if (found := _sections.get(key)) is None:
+        found = _sections[key] = _outbound(*key)
+    return found
+
+
+def _outbound(cluster_id: str, name: str, listener: Listener) -> Section:
     port, defaults = listener.port, _defaults(listener.port)
     head = section(f"frontend {name} {defaults}", _outbound_frontend(name, listener))
     if _is_http(port):
@@ -246,7 +267,7 @@ def _outbound(cluster_id: str, name: str, listener: Listener) -> RenderedConfig:
             address, state = slot.server.address, f"weight {slot.server.weight}"
         fixed.append(f"{slot.name}{suffix}")
         lines.append(f"    server {slot.name} {address}{suffix} {state}\n")
-    return RenderedConfig(text="".join(lines), structure=_digest("".join(fixed)))
+    return Section(text="".join(lines), structure=_digest("".join(fixed)))
 
 
 def _outbound_frontend(name: str, listener: Listener) -> Iterator[str]:

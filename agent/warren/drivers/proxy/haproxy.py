@@ -107,6 +107,8 @@ class _Proxy:
         """The contents of the files, as far as they have been read or written."""
         self._layout = stored_layout.decode(self._read(_LAYOUT))
         """The layout in the files."""
+        self._sections: tuple[config.Section, ...] = ()
+        """The sections in the files, which are held so that they are not rendered again."""
         self._served: _Served | None = None
         """None while the process may differ from the files: it is new, or a change has failed."""
 
@@ -183,7 +185,7 @@ class _Proxy:
         """Writes the files that HAProxy reads, and returns the digest of their structure."""
         rendered = config.render(desired, layout)
         self._write({_LAYOUT: stored_layout.encode(layout)})
-        self._layout = layout
+        self._layout, self._sections = layout, rendered.sections
         self._write(
             {
                 **policies.files(),

@@ -1,5 +1,6 @@
 """Tests which changes of a proxy need a reload, and the commands for the others."""
 
+import sys
 from dataclasses import replace
 from datetime import UTC, datetime
 
@@ -40,6 +41,17 @@ def test_only_the_structure_needs_a_reload(
     before, after = config.render(DESIRED, {"api": API}), config.render(desired, {"api": listener})
 
     assert (before.structure != after.structure) is reloads
+
+
+def test_proxies_share_a_section_only_while_one_of_them_uses_it() -> None:
+    listener = replace(API, callee="replaced")
+    references = sys.getrefcount(listener)
+
+    first, second = (config.render(DESIRED, {"api": listener}) for _ in range(2))
+    assert first.sections[0] is second.sections[0]
+
+    del first, second
+    assert sys.getrefcount(listener) == references
 
 
 def test_a_new_server_is_enabled_before_the_old_one_is_disabled() -> None:
