@@ -117,14 +117,16 @@ async def read_all(stream: AsyncGenerator[bytes, None]) -> list[bytes]:
 
 def services(state: ClusterState, query: ListQuery, *, is_short: bool = False) -> bytes:
     """Returns a page of services. `is_short` limits each to the columns of a table."""
-
     report = short if is_short else partial(reports.service, share_defaults=True)
-
-    def write(service: Service) -> dict[str, Any]:
-        return report(ServiceView(service=service, status=_status(state, service)))
-
     found = [state.services[name] for name in sorted(state.services)]
-    return page(found, partial(_service_value, state), query, write)
+    return page(
+        found, partial(_service_value, state), query, lambda each: report(view_of(state, each))
+    )
+
+
+def view_of(state: ClusterState, service: Service) -> ServiceView:
+    """Returns a service with its status, but without its tasks."""
+    return ServiceView(service=service, status=_status(state, service))
 
 
 def short(view: ServiceView) -> dict[str, Any]:

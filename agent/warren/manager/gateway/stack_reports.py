@@ -9,7 +9,6 @@ from dataclasses import dataclass
 from typing import Any
 
 from warren.client import job_results, stacks
-from warren.core import views
 from warren.manager.gateway import lists
 from warren.model.errors import NotFound
 from warren.model.provenance import ObjectKind
@@ -97,12 +96,8 @@ def object_report(found: StackObject) -> dict[str, Any]:
 
 
 def _views(state: ClusterState, services: Iterable[Service]) -> tuple[ServiceView, ...]:
-    return tuple(
-        ServiceView(
-            service=each, status=views.service_status(state, each, state.tasks_of(each.spec.name))
-        )
-        for each in sorted(services, key=lambda each: each.spec.name)
-    )
+    ordered = sorted(services, key=lambda each: each.spec.name)
+    return tuple(lists.view_of(state, each) for each in ordered)
 
 
 def _ready(status: ServiceStatus) -> int:
