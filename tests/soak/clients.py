@@ -1,23 +1,26 @@
 """Implements the clients that use the cluster's API and its gateway throughout a soak test."""
 
+import functools
 import itertools
 import ssl
 import time
 import urllib.request
 from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from http.client import HTTPException, HTTPResponse
 from threading import Event
 
 from warren.client.client import Client
 from warren.client.connection import Connection
+from warren.store.idempotency import KEYS_RETAINED
 
 from tests.chaos import registers
-from tests.soak.cluster import GATEWAY_PORT
-from tests.soak.trends import WARM_UP_SECONDS
+from tests.soak.cluster import GATEWAY_PORT, patiently
 
 KEYS_PER_CLIENT = 3
-PAUSE_SECONDS, WARM_UP_PAUSE_SECONDS = 5.0, 0.4
+PAUSE_SECONDS = 5.0
+FILLING_CLIENTS = 8
 TAB_SECONDS, REFRESH_SECONDS = 90.0, 10.0
 PAGES = (
     ("/cluster", "/nodes", "/services?short=true", "/past-events", "/usage/history"),
@@ -28,23 +31,32 @@ PAGES = (
 """What each of four dashboard pages reads."""
 
 
-class SlowRegisters(registers.Registers):
-    """Writes a fixed set of registers, and reads each value back just before it overwrites it.
-
-    The clients are faster during the warm-up, to fill the managers' logs and event buffers.
+def fill_buffers(connection: Connection) -> None:
+    """Fills the managers' logs, idempotency keys and event buffers up to their limits. Otherwise
+    they would grow for more than an hour, and that could not be told from a leak.
     """
+
+    def fill(number: int) -> None:
+        with Client(connection, timeout=30.0) as client:
+            for count in range(KEYS_RETAINED // FILLING_CLIENTS):
+                patiently(functools.partial(registers.write, client, f"fill-{number}", str(count)))
+
+    with ThreadPoolExecutor(FILLING_CLIENTS) as pool:
+        list(pool.map(fill, range(FILLING_CLIENTS)))
+
+
+class SlowRegisters(registers.Registers):
+    """Writes a fixed set of registers, and reads each value back just before it overwrites it."""
 
     def _work(self, number: int) -> None:
         endpoints, turn = self._connection.endpoints, number % len(self._connection.endpoints)
         own = replace(self._connection, endpoints=endpoints[turn:] + endpoints[:turn])
-        warm = time.monotonic() + WARM_UP_SECONDS
         with Client(own, timeout=registers.CALL_TIMEOUT) as client:
             for count in itertools.count():
                 key = self._epoch.key(number * KEYS_PER_CLIENT + count % KEYS_PER_CLIENT)
                 self._read(client, key)
                 self._write(client, key, f"{number}-{count}")
-                pause = PAUSE_SECONDS if time.monotonic() > warm else WARM_UP_PAUSE_SECONDS
-                if self._stop.wait(pause):
+                if self._stop.wait(PAUSE_SECONDS):
                     return
 
 

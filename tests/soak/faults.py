@@ -4,16 +4,20 @@ import time
 from collections import Counter
 from collections.abc import Callable
 from contextlib import suppress
+from dataclasses import replace
 from datetime import timedelta
 from typing import assert_never
 
 from warren.client import drains
 from warren.client.client import Client
+from warren.client.connection import Connection
 from warren.model.errors import WaitFailed
 from warren.model.nodes import Availability
 
+from tests.chaos.health import wait_healthy
 from tests.chaos.hosts import TABLE, UNIT, Hosts, find_pid
-from tests.soak.cluster import CLUSTER, NODE_DOWN_SECONDS, SPARED, patiently
+from tests.contract.support.manager_processes import wait_until
+from tests.soak.cluster import CLUSTER, NODE_DOWN_SECONDS, PATIENCE, SPARED, patiently
 from tests.soak.plan import Fault, Kind
 
 WORKER = "warren-worker"
@@ -27,10 +31,11 @@ KILL_TASKS = (
 
 
 class Faults:
-    def __init__(self, hosts: Hosts, client: Client) -> None:
+    def __init__(self, hosts: Hosts, connection: Connection) -> None:
         self.kills: Counter[tuple[str, str]] = Counter()
         """How often each (host, unit) was killed."""
-        self._hosts, self._client = hosts, client
+        self._hosts, self._connection = hosts, connection
+        self._client = Client(connection, timeout=30.0)
 
     def inject(self, fault: Fault) -> None:  # noqa: C901 - it has one case for each kind
         host = fault.host
@@ -73,8 +78,8 @@ class Faults:
             if is_wanted(leader := self._leader()):
                 return leader
             with self._hosts.suspended(leader, UNIT):
-                time.sleep(SHORT[0])
-            time.sleep(1)  # A manager can win the next election only after it has caught up.
+                self._wait_successor(leader)
+            wait_healthy(self._connection)
         raise RuntimeError("the wanted manager won none of 30 elections")
 
     def revert(self) -> None:
@@ -86,6 +91,16 @@ class Faults:
 
     def _leader(self) -> str:
         return patiently(lambda: self._client.get_cluster().leader)
+
+    def _wait_successor(self, frozen: str) -> None:
+        address = f"{self._hosts.addresses[frozen]}:"
+        others = tuple(each for each in self._connection.endpoints if not each.startswith(address))
+        with Client(replace(self._connection, endpoints=others), timeout=2.0) as client:
+            wait_until(
+                lambda: patiently(client.get_cluster).leader != frozen,
+                f"another manager than {frozen} leads",
+                PATIENCE.total_seconds(),
+            )
 
     def _kill(self, host: str, unit: str) -> None:
         self._hosts.run(host, f"{find_pid(unit)}; kill -KILL $pid")

@@ -43,7 +43,7 @@ class Run:
         self._connection, self._directory = connection, directory
         self._client = Client(connection, timeout=30.0)
         self._hosts = Hosts(NAME)
-        self._faults = Faults(self._hosts, self._client)
+        self._faults = Faults(self._hosts, connection)
         self._sampler = sampling.Sampler(self._hosts, connection, directory)
         self._application = application.Application(Client(connection, timeout=30.0))
         self._registers = clients.SlowRegisters(connection)
@@ -62,6 +62,8 @@ class Run:
         self._faults.revert()
         application.remove_all(self._client)
         before = [self._sampler.probe(host) for host in HOSTS]
+        say("filling the managers' buffers")
+        clients.fill_buffers(self._connection)
         say("deploying the application")
         self._application.deploy()
         if problems := _wait_none(lambda: self._unconverged(application.SERVICES)):
