@@ -424,6 +424,9 @@ bugfixes:
     Swarm import - the plan starts a stack only when all of its tasks can be placed, copies volumes only after their
     containers have stopped, and does not overwrite data in Warren. You can repeat the import during a migration.
   - >-
+    Tasks - a task that started shortly before a power failure is now removed after the reboot. containerd refused that
+    if the task's cached network configuration was empty.
+  - >-
     Tasks - on Debian 13 with AppArmor, the processes of a task can signal each other, which PostgreSQL needs. Replace
     tasks that started before the upgrade with ``warren restart``.
   - >-

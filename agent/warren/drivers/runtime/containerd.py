@@ -42,6 +42,7 @@ from warren.drivers.runtime import (
     image_groups,
     image_platforms,
     key_owners,
+    network_cache,
     processes,
     registry_hosts,
     reserve,
@@ -496,7 +497,8 @@ class Containerd:
                     runtime.RemovePodSandbox(remove, timeout=_WRITE_TIMEOUT)
                 )
             except grpc.aio.AioRpcError as error:
-                if not (cri_errors.is_still_starting(error) or cri_errors.is_shim_gone(error)):
+                is_busy = cri_errors.is_still_starting(error) or cri_errors.is_shim_gone(error)
+                if not (is_busy or network_cache.discard_damaged(sandbox_id)):
                     raise
                 await retrying.wait()
         raise RuntimeUnavailable(

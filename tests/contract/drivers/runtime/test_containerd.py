@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 from warren.drivers.ports import ExecOutput, Instance, InstanceState, Mount
+from warren.drivers.runtime import network_cache
 from warren.drivers.runtime.containerd import Containerd
 from warren.model.errors import DriverError, RuntimeUnavailable
 from warren.model.services import Bytes, ResourceLimits, ResourceReservations, Resources
@@ -294,6 +295,19 @@ async def test_another_process_finds_an_attempt_in_the_sandbox_of_the_one_before
     assert found == (second,)
     assert left == ()
     assert cgroups_of(containerd, "web-1-aaaaa") == []
+
+
+async def test_removes_a_task_whose_network_cache_a_power_failure_emptied(
+    real_runtime: Containerd, log_dir: Path
+) -> None:
+    started = await real_runtime.start(a_start_request(log_dir))
+    (cached,) = network_cache.DIRECTORY.glob(f"*-{started.sandbox_id}-eth0")
+    cached.write_bytes(b"")
+
+    await real_runtime.remove(started)
+
+    assert await real_runtime.instances() == ()
+    assert not cached.exists()
 
 
 async def test_frees_the_address(
