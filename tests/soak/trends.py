@@ -2,8 +2,8 @@
 
 A restart hides a leak, so each lifetime of a process is judged separately. So are a manager's times
 as the leader and as a follower. Usage varies with the tasks that a node happens to run, but a leak
-also raises the low values. A trend therefore compares the lower quartiles of the first and the last
-third of the samples after the warm-up.
+is never returned, and raises even the lowest value. A trend therefore compares the lowest value of
+the last third of the samples after the warm-up with the lower quartile of the first third.
 """
 
 from collections import defaultdict
@@ -110,8 +110,8 @@ def _values(sample: Sample) -> Iterator[tuple[Series, float]]:
 
 
 def _trend(series: Series, points: Sequence[tuple[Sample, float]]) -> Trend:
-    early, late = _lower_quartiles([value for _, value in points])
-    before, after = _lower_quartiles([_explained(series, sample) for sample, _ in points])
+    early, late = _low_values([value for _, value in points])
+    before, after = _low_values([_explained(series, sample) for sample, _ in points])
     minutes = (points[-1][0].at - points[0][0].at) / 60
     return Trend(
         series=series, minutes=minutes, early=early, late=late, explained=max(0, after - before)
@@ -125,7 +125,7 @@ def _explained(series: Series, sample: Sample) -> float:
     return amount
 
 
-def _lower_quartiles(values: Sequence[float]) -> tuple[float, float]:
-    """Returns the lower quartiles of the first and of the last third."""
+def _low_values(values: Sequence[float]) -> tuple[float, float]:
+    """Returns the lower quartile of the first third, and the minimum of the last third."""
     third = len(values) // 3
-    return sorted(values[:third])[third // 4], sorted(values[-third:])[third // 4]
+    return sorted(values[:third])[third // 4], min(values[-third:])

@@ -49,7 +49,7 @@ def growth(samples: list[Sample]) -> list[str]:
 @pytest.mark.parametrize("resource", ["memory", "descriptors", "threads"])
 def test_a_steady_leak_is_found(resource: str) -> None:
     assert growth(an_hour(lambda minute: 100 + minute / 2, resource)) == [
-        f"m1: {resource} of warren-manager grew from 107 to 124 within 50 minutes"
+        f"m1: {resource} of warren-manager grew from 107 to 122 within 50 minutes"
     ]
 
 
@@ -59,6 +59,12 @@ def test_growth_during_the_warm_up_is_not_a_leak() -> None:
 
 def test_late_peaks_are_not_a_leak() -> None:
     assert growth(an_hour(lambda minute: 200 if minute > 40 and minute % 2 else 100)) == []
+
+
+def test_a_busy_daemon_that_returns_to_its_early_usage_has_not_leaked() -> None:
+    samples = an_hour(lambda minute: 60 if minute > 40 and minute % 8 else 30, "descriptors")
+
+    assert growth(samples) == []
 
 
 def test_additional_containers_explain_only_their_own_descriptors() -> None:
@@ -101,5 +107,5 @@ def test_short_lifetimes_are_not_judged_and_do_not_pass_for_a_spared_daemon() ->
 def test_only_directories_without_a_limit_of_their_own_must_be_flat() -> None:
     assert growth(an_hour(float, directory="/var/lib/warren/raft")) == []
     assert growth(an_hour(float, directory="/var/lib/containerd")) == [
-        "m1: disk of /var/lib/containerd grew from 14 to 48 within 50 minutes"
+        "m1: disk of /var/lib/containerd grew from 14 to 44 within 50 minutes"
     ]
