@@ -17,6 +17,7 @@ from conftest import ROOT, run, wait_until
 from support import proxied_pair, service_mesh, workload
 from support.fleet_cluster import MANAGERS, FleetCluster
 from warren.client.client import Client
+from warren.client.restarts import restart
 from warren.client.waits import wait_service, wait_service_gone
 from warren.model import manifest
 from warren.model.errors import WarrenError
@@ -53,11 +54,15 @@ def test_an_upgrade_loses_no_request_and_restarts_no_task(
         assert_the_service_mesh_is_refused(cluster)
         assert_federation_is_refused(cluster)
         assert_extensions_are_refused(cluster)
+        assert_a_restart_replaces_the_tasks_on_w1(cluster)
         cluster.play("upgrade.yml", "--limit", ",".join(MANAGERS[:-1]))
         assert_the_service_mesh_is_refused(cluster)
         assert_federation_is_refused(cluster)
         assert_extensions_are_refused(cluster)
+        assert_a_restart_replaces_the_tasks_on_w1(cluster)
         cluster.play("upgrade.yml", "--limit", MANAGERS[-1])
+        assert_a_restart_replaces_the_tasks_on_w1(cluster)
+        assert_the_usage_history_lacks_only_w1(cluster)
         with tasks_that_wait_for_the_upgrade_of_w1(cluster):
             cluster.play("upgrade.yml")
 
@@ -107,6 +112,28 @@ def assert_extensions_are_refused(cluster: FleetCluster) -> None:
             print(f"{name}: {refused.value}")
         assert "ranked" not in [view.service.spec.name for view in client.list_services()]
         assert "early" not in [view.spec.name for view in client.list_configs()]
+
+
+def assert_a_restart_replaces_the_tasks_on_w1(cluster: FleetCluster) -> None:
+    """The client replaces the tasks while a manager is old, and the leader does it afterward."""
+    service = {"name": "restarted", "image": f"{cluster.registry}/hello:1", "replicas": 2}
+    service |= {"placement": service_mesh.on_node("w1"), "stop_grace_period": "0s"}
+    with cluster.client() as client, service_mesh.deployed(client, service):
+        before = {task.id for task in client.get_service("restarted").tasks}
+        view = restart(client, "restarted", timeout=workload.TIMEOUT)
+        assert [task.id in before for task in view.tasks if task.ready] == [False, False]
+
+
+def assert_the_usage_history_lacks_only_w1(cluster: FleetCluster) -> None:
+    problem = "No samples from w1: the agent is too old to keep a history; upgrade it."
+
+    def lacks_only_w1() -> bool:
+        history = client.get_usage_history(per_node=True)
+        sampled = [each.node for each in history.nodes]
+        return problem in history.problems and sampled == sorted(MANAGERS)
+
+    with cluster.client() as client:
+        wait_until(lacks_only_w1, seconds=60)
 
 
 @contextmanager
