@@ -1,7 +1,7 @@
 """Lets a sandbox be removed when a power failure has damaged its cached CNI result.
 
-The runtime does not sync that file, so it can be empty after a reboot. containerd 1.7 then refuses
-to stop the sandbox, although the network plugins do not need the result to remove a network.
+The runtime does not sync that file, so it can be empty after a reboot. containerd 1.6 and 1.7 then
+refuse to stop the sandbox, although the network plugins do not need the result to remove a network.
 """
 
 import json
