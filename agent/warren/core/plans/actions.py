@@ -5,10 +5,10 @@ controllers on it. A plan has at least one line, so that a client can tell it fr
 an older leader.
 """
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from datetime import datetime
 
-from warren.core import drain_status, names
+from warren.core import drain_status, names, orchestrator
 from warren.core.jobs import runs
 from warren.core.placement import eligibility, loads, scheduler
 from warren.core.plans import services
@@ -18,7 +18,7 @@ from warren.model.nodes import Node
 from warren.model.tasks import Task
 from warren.state.apply import apply
 from warren.state.cluster import ClusterState
-from warren.state.commands import AssignTask, Batch
+from warren.state.commands import AssignTask, Batch, CreateTask
 
 NewId = Callable[[], str]
 
@@ -59,11 +59,9 @@ def of_node(state: ClusterState, name: str, now: datetime, new_id: NewId) -> tup
     lines, after = ((), state) if is_leaving else _place_pending(state, node, now)
     here = {task.service for task in state.tasks_on(node.id) if task.wanted}
     everywhere = {each.spec.name for each in state.services.values() if each.spec.is_global}
-    ranks = scheduler.service_ranks(state, here if is_leaving else everywhere)
     moving = drains.planned_outcomes(state, node)  # The simulation does not move volumes.
     lines += tuple(f"{task}  {outcome}" for task, outcome in sorted(moving.items()))
-    # The tasks of global services are the last to leave a node.
-    for service in sorted(ranks, key=lambda each: (each in everywhere, ranks[each])):
+    for service in _placement_order(state, here if is_leaving else everywhere, now, new_id):
         if len(lines) > PLAN_LINES_MAX:
             return (*lines[:PLAN_LINES_MAX], TRUNCATED)
         found, after = _settle(after, service, now, new_id)
@@ -71,6 +69,25 @@ def of_node(state: ClusterState, name: str, now: datetime, new_id: NewId) -> tup
     if is_leaving:
         lines += tuple(_remaining(after, node, lines))[:PLAN_LINES_MAX]
     return lines or (NO_CHANGE,)
+
+
+def _placement_order(
+    state: ClusterState, affected: Collection[str], now: datetime, new_id: NewId
+) -> list[str]:
+    """Sorts services as the scheduler will get to their tasks, which decides their nodes.
+
+    The first decision places all replacements that can start while the old task runs. The others
+    follow when their old tasks have ended. The tasks of global services leave a node last.
+    """
+    ranks = scheduler.service_ranks(state, affected)
+
+    def position(name: str) -> tuple[bool, bool, tuple[int, int], str]:
+        own = {name: {task.id: task for task in state.tasks_of(name)}}
+        first = orchestrator.decide(state, now, new_id, among=own)
+        is_delayed = not any(isinstance(each, CreateTask) for each in first.commands)
+        return state.services[name].spec.is_global, is_delayed, ranks[name], name
+
+    return sorted(affected, key=position)
 
 
 def _place_pending(
