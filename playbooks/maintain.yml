@@ -3,8 +3,9 @@
 # node's availability. A lease keeps other plays from taking another host down at the same time. If a node
 # does not drain in time, its availability is restored and the play fails. See docs/maintenance.md.
 #
-#   ansible-playbook -i inventory maintain.yml -e maintain_nodes=w1,w2
-#   ansible-playbook -i inventory maintain.yml -e maintain_nodes=w1 -e maintain_tasks=examples/maintenance-tasks.yml
+#   ansible-playbook -i inventory/mine maintain.yml -e maintain_nodes=w1,w2
+#   ansible-playbook -i inventory/mine maintain.yml -e maintain_nodes=w1 \
+#     -e maintain_tasks=examples/maintenance-tasks.yml
 #
 # Variables (set them as extra variables or in an AWX survey):
 #   maintain_nodes           names of the nodes, in the order to maintain them

@@ -4,8 +4,8 @@
 # the inventory, replace the old host with the new one under the same node name. A host that is already the
 # node is skipped. See docs/nodes.md.
 #
-#   ansible-playbook -i inventory replace-node.yml --limit w1 --check --diff
-#   ansible-playbook -i inventory replace-node.yml --limit w1
+#   ansible-playbook -i inventory/mine replace-node.yml --limit w1 --check --diff
+#   ansible-playbook -i inventory/mine replace-node.yml --limit w1
 #
 # Variables (set them as extra variables or in an AWX survey):
 #   replace_volumes         if yes, replace the node even if it has local volumes. They start empty on the new

@@ -3,7 +3,7 @@
 # on disk unless you also pass -e warren_reset_volumes=yes. Nodes are not drained first. The etcd of the group
 # warren_etcd is removed only if the run includes all its hosts, and no manager still uses it. See docs/nodes.md.
 #
-#   ansible-playbook -i inventory reset.yml --limit w4 -e warren_reset_confirm=yes
+#   ansible-playbook -i inventory/mine reset.yml --limit w4 -e warren_reset_confirm=yes
 #
 # Variables:
 #   warren_reset_confirm  must be yes, to confirm the reset (default: no)

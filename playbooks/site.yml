@@ -1,8 +1,8 @@
 ---
 # Creates a cluster from the inventory, or updates an existing one to match it. See docs/bootstrap.md.
 #
-#   ansible-playbook -i inventory site.yml --check --diff
-#   ansible-playbook -i inventory site.yml
+#   ansible-playbook -i inventory/mine site.yml --check --diff
+#   ansible-playbook -i inventory/mine site.yml
 #
 # Its variables are those of the roles; see docs/roles.md.
 - name: Run preflight checks
