@@ -26,7 +26,7 @@ SEEDS ?= 500
 START ?= 1
 
 .PHONY: help setup apt generate lock lint types contracts unit simulation modules sanity molecule applications \
-        vm test test-quick test-full test-repeat dashboard bench bench-quick bench-dashboard bench-edge bench-federation bench-extensions bench-install bench-scale bench-service-mesh bench-store bench-workloads simulate simulate-rollouts simulate-jobs \
+        vm test test-quick test-full test-repeat dashboard bench bench-quick bench-components bench-dashboard bench-edge bench-federation bench-extensions bench-install bench-scale bench-service-mesh bench-store bench-workloads simulate simulate-rollouts simulate-jobs \
         chaos soak demo demo-down demo-federation demo-federation-down example example-bench example-down fleet fleet-down drill traffic rollouts bundle terraform-provider release release-bundles site test-release test-core format clean
 
 help: ## List the targets
@@ -99,6 +99,9 @@ bench-dashboard: setup ## Measure the dashboard with 5,000 tasks and 200 tabs; P
 	@tools/apt-install tests/dashboard/apt-packages.txt
 	@python -m pip install --quiet --disable-pip-version-check -r requirements/browser.txt
 	@python -m tests.bench.dashboard $(PARTS)
+
+bench-components: setup ## Benchmark the API, the log, planning and the network without hosts; records the results
+	@PARTS="$(PARTS)" tools/run-tests bench_components
 
 bench-edge: setup ## Benchmark an ingress node against HAProxy, nginx, Rust and Go proxies; records the results
 	@python -m tests.bench.proxies

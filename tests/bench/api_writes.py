@@ -18,6 +18,7 @@ from warren.client import Client
 from warren.client.connection import Connection, Credentials
 from warren.model.services import ServiceSpec
 
+from tests.bench import figures
 from tests.bench.manager_latency import API_PORT, grow
 from tests.bench.processes import Process
 from tests.contract.support.manager_processes import Host, hosts
@@ -47,6 +48,9 @@ def main() -> None:
             rate = throughput(connection, options.clients, options.each)
             print(f"{options.clients} in flight, via {name}: {rate:.0f} writes/s")
             _print_cpu(h, before, options.clients * options.each)
+            if first is leader:
+                figures.offer("one write through the API, p50, p99", p50, p99)
+                figures.offer("64 writes in flight through the API", rate)
 
 
 def operator_connection(leader: Host, order: list[Host]) -> Connection:

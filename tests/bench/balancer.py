@@ -23,6 +23,7 @@ from warren.model.assignments import Endpoint, ServiceTraffic
 from warren.model.services import Port
 from warren.state import maps
 
+from tests.bench import figures
 from tests.contract.support import namespaces
 from tests.contract.support.balancer_network import (
     CONFIG,
@@ -39,6 +40,7 @@ from tests.contract.support.namespaces import run
 
 WAYS = {"direct": SECOND, "virtual": VIP}
 CHANGES = 100
+RUNS = 3
 ROUNDS = 10
 SECONDS = 2
 
@@ -72,13 +74,15 @@ async def measure_changes(balancer: Nftables, config: BalancerConfig, count: int
     before = memory_kb()
     began, cpu = time.perf_counter(), processor_seconds()
     await balancer.apply(config, services)
+    seconds = time.perf_counter() - began
     print_result(
         "full load",
         services=count,
         endpoints=3 * count,
-        seconds=time.perf_counter() - began,
+        seconds=seconds,
         processor_seconds=processor_seconds() - cpu,
     )
+    figures.offer("rules of 10,000 services with 3 endpoints each, loaded", seconds)
     print_result("memory of the process", before_mb=before / 1024, after_mb=memory_kb() / 1024)
     times = []
     cpu = processor_seconds()
@@ -101,8 +105,11 @@ async def measure_changes(balancer: Nftables, config: BalancerConfig, count: int
     )
 
 
-async def measure_way(balancer: Nftables, network: Network) -> None:
-    """Measures traffic between two tasks on one host, directly and through a virtual IP."""
+async def measure_way(balancer: Nftables, network: Network) -> tuple[float, float]:
+    """Measures traffic between two tasks on one host, directly and through a virtual IP.
+
+    Returns the lost throughput and the added round-trip time, in percent.
+    """
     await balancer.apply(CONFIG, {"web": a_service(SECOND, target=5201)})
     server = subprocess.Popen(  # noqa: ASYNC220 - nothing else runs
         ["ip", "netns", "exec", network.second, "iperf3", "-s", "--forceflush"],
@@ -118,7 +125,7 @@ async def measure_way(balancer: Nftables, network: Network) -> None:
             printed = run(f"iperf3 -J -t {SECONDS} -c {address}", netns=network.first)
             rates[way].append(json.loads(printed)["end"]["sum_received"]["bits_per_second"] / 1e9)
     end(server)
-    compare("throughput, Gbit/s", rates)
+    lost = -compare("throughput, Gbit/s", rates)
     await balancer.apply(CONFIG, {"web": a_service(SECOND, target=9090)})
     server = network.start("-m", "tests.bench.round_trips", "serve", netns=network.second)
     assert line(server) == "listening"
@@ -131,8 +138,9 @@ async def measure_way(balancer: Nftables, network: Network) -> None:
             trips[way].append(trip)
             connections[way].append(connection)
     end(server)
-    compare("round trip on one connection, us", trips)
+    added = compare("round trip on one connection, us", trips)
     compare("new connection with one round trip, us", connections)
+    return lost, added
 
 
 async def measure_shares(balancer: Nftables, network: Network) -> None:
@@ -154,11 +162,11 @@ async def measure_shares(balancer: Nftables, network: Network) -> None:
     print_result("distribution", connections=total, error_percent=error, per_second=total / seconds)
 
 
-def compare(what: str, results: dict[str, list[float]]) -> None:
+def compare(what: str, results: dict[str, list[float]]) -> float:
     direct, virtual = (statistics.median(results[way]) for way in ("direct", "virtual"))
-    print_result(
-        what, direct=direct, virtual=virtual, difference_percent=100 * (virtual / direct - 1)
-    )
+    percent = 100 * (virtual / direct - 1)
+    print_result(what, direct=direct, virtual=virtual, difference_percent=percent)
+    return percent
 
 
 def percentiles(times: list[float]) -> dict[str, float]:
@@ -182,8 +190,8 @@ def memory_kb() -> int:
     return int(Path("/proc/self/statm").read_text().split()[1]) * resource.getpagesize() // 1024
 
 
-def print_result(what: str, **figures: float) -> None:
-    rounded = {name: round(value, 3) for name, value in figures.items()}
+def print_result(what: str, **values: float) -> None:
+    rounded = {name: round(value, 3) for name, value in values.items()}
     load = float(Path("/proc/loadavg").read_text().split()[0])
     print(json.dumps({"figure": what, **rounded, "load": load}), flush=True)
 
@@ -201,8 +209,11 @@ async def main() -> None:
         network = Network(stack)
         network.build()
         balancer = Nftables(layout=options.layout)
-        await measure_way(balancer, network)
+        runs = [await measure_way(balancer, network) for _ in range(RUNS)]
         await measure_shares(balancer, network)
+    lost, added = ((min(each), max(each)) for each in zip(*runs, strict=True))
+    figures.offer("virtual address instead of direct: throughput lost, least and most", *lost)
+    figures.offer("… round trip longer, least and most", *added)
 
 
 if __name__ == "__main__":

@@ -16,6 +16,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+from tests.bench import figures
 from tests.contract.support.log_process import Member
 from tests.contract.support.raft_members import a_pki
 
@@ -99,8 +100,11 @@ def endure(members: list[Member], load: int, seconds: float, nicer: int) -> None
         average = os.getloadavg()[0]
     gaps = [after - before for before, after in itertools.pairwise(written)]
     show(f"{load} busy loops for {seconds:.0f} s", f"load average {average:.0f} at the end")
-    show("  elections", str(newest_term(members) - term))
+    elections = newest_term(members) - term
+    show("  elections", str(elections))
     show("  sequential writes", f"{len(gaps) - 1}, longest gap {max(gaps):.1f} s")
+    figures.offer("elections in 90 s beside 60 busy loops", elections)
+    figures.offer("… longest time without a write", max(gaps))
 
 
 @contextmanager

@@ -46,6 +46,8 @@ from warren.testing.builders import (
     counting_ids,
 )
 
+from tests.bench import figures
+
 T = TypeVar("T")
 
 NODES, REPLICAS, RUNS = 100, 3, 5
@@ -131,9 +133,14 @@ def measure_plans(state: ClusterState) -> None:
     }
     removal = partial(services.removal_plan, name=NAME, now=at(1), new_id=counting_ids())
     plans["its removal"] = removal
+    took = {}
     for what, plan in plans.items():
         plan(state)
-        print_result(f"plan: {what}", min(spent(partial(plan, each))[0] for each in others(state)))
+        took[what] = min(spent(partial(plan, each))[0] for each in others(state))
+        print_result(f"plan: {what}", took[what])
+    figures.offer("plan of a new service beside 10,000 others", took["a new service"])
+    updates = took["another image"], took["twice the replicas"]
+    figures.offer("… of another image; of twice the replicas", *updates)
 
 
 def measure_leader(state: ClusterState) -> None:

@@ -41,6 +41,7 @@ from warren.worker.network import node_network, traffic
 from warren.worker.session import membership
 from warren.worker.worker import Drivers, Worker
 
+from tests.bench import figures
 from tests.bench.balancer import percentiles, print_result
 from tests.bench.kernels import Kernel, changed
 from tests.bench.manager_latency import grow
@@ -90,7 +91,10 @@ def main() -> None:
                 wait_until(partial(is_loaded, host, options.services), "rules", LOADING)
             wait_quiet(kernels)
             times = [change(nodes, kernels, number) for number in range(options.changes)]
-    print_result("an endpoint in every kernel", services=options.services, **percentiles(times))
+    found = percentiles(times)
+    print_result("an endpoint in every kernel", services=options.services, **found)
+    figure = "one endpoint among them changed, to every node's kernel, p50, p99"
+    figures.offer(figure, found["p50_ms"], found["p99_ms"])
 
 
 # ------------------------------------------------------------------ hosts

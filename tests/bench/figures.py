@@ -120,6 +120,16 @@ def record(name: str, who: str, values: Iterable[float], *, busy: bool = False) 
     write(read().measured(name, who, values, machine))
 
 
+def offer(name: str, *values: float) -> None:
+    """Records Warren's result if `WARREN_RECORD` is set, as by `make bench-components`.
+
+    The name is checked in every run, so that a wrong one does not wait for the next recording.
+    """
+    read().named(name)
+    if os.environ.get("WARREN_RECORD"):
+        record(name, WARREN, values)
+
+
 def summary(runs: Sequence[float]) -> tuple[float, ...]:
     """Returns the median and the worst value, or the only value."""
     return (statistics.median(runs), max(runs)) if len(runs) > 1 else tuple(runs)

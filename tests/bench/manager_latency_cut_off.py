@@ -25,13 +25,14 @@ from warren.client.connection import Connection, Credentials
 from warren.model.errors import WarrenError
 from warren.model.services import ServiceSpec
 
+from tests.bench import figures
 from tests.bench.manager_latency import grow
 from tests.contract.support.manager_networks import BOTH, INPUT, OUTPUT, cut, three_hosts
 from tests.contract.support.manager_processes import SPEC, Host, members, wait_until
 
 WAYS = {"both": BOTH, "output": OUTPUT, "input": INPUT}
 TARGETS = {"first": "0.6 s, worst 1.0 s", "refused": "0.6 s"}
-Figures = dict[str, list[float]]
+Results = dict[str, list[float]]
 
 
 def main() -> None:
@@ -41,12 +42,15 @@ def main() -> None:
     options = parser.parse_args()
     with tempfile.TemporaryDirectory() as name, three_hosts(Path(name)) as made:
         grow(made)
+        refused: list[float] = []
         for way in options.ways:
-            figures: Figures = {}
+            results: Results = {}
             for number in range(options.cuts):
                 for what, value in measure(made, way, number).items():
-                    figures.setdefault(what, []).append(value)
-            show(way, figures)
+                    results.setdefault(what, []).append(value)
+            show(way, results)
+            refused += results["refused"]
+    figures.offer("a leader that was cut off refuses a read after", *figures.summary(refused))
 
 
 def measure(made: list[Host], way: str, number: int) -> dict[str, float]:
@@ -180,9 +184,9 @@ def _settled(made: list[Host]) -> Host:
     return wait_until(found, "everyone is in contact with one leader")
 
 
-def show(way: str, figures: Figures) -> None:
+def show(way: str, results: Results) -> None:
     """Prints the median and the worst value of each result."""
-    for what, values in figures.items():
+    for what, values in results.items():
         median, worst = statistics.median(values), max(values)
         figure = f"{median:.2f} s, worst {worst:.2f} s"
         print(f"partitioned ({way}), {what:16} {figure:>26}  {TARGETS.get(what, '')}", flush=True)

@@ -18,6 +18,7 @@ from pathlib import Path
 
 from warren.drivers import mesh_key
 
+from tests.bench import figures
 from tests.contract.support import mesh_hosts, namespaces
 from tests.contract.support.mesh_hosts import Host, peer_of
 from tests.contract.support.namespaces import run
@@ -43,6 +44,7 @@ def main() -> None:
         f"mesh throughput {other:.3f} Gbit/s, {other / one:.1%} of bare wireguard-go "
         f"({one:.3f}); target {TARGET:.0%}: {verdict}"
     )
+    figures.offer("mesh throughput, compared with bare wireguard-go", 100 * other / one)
 
 
 def measure(seconds: int, *, ours: bool) -> float:

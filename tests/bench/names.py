@@ -26,6 +26,7 @@ from warren.drivers.ports import ResolverConfig
 from warren.model.assignments import ServiceTraffic
 from warren.state import maps
 
+from tests.bench import figures
 from tests.bench.balancer import many, percentiles, print_result
 from tests.contract.support import namespaces
 from tests.contract.support.dns_client import Asker
@@ -73,7 +74,9 @@ def environment() -> dict[str, str]:
     return dict(re.findall(r"^Environment=(\w+)=(.*)$", UNIT.read_text(), re.MULTILINE))
 
 
-async def measure_changes(unbound: Unbound, services: Mapping[str, ServiceTraffic]) -> None:
+async def measure_changes(
+    unbound: Unbound, services: Mapping[str, ServiceTraffic]
+) -> dict[str, float]:
     """Measures the time from the worker learning of a change until its DNS server serves it."""
     names, times = RecordCache(), []
     await unbound.apply(CONFIG, names.of(CONFIG.domain, services))
@@ -90,9 +93,9 @@ async def measure_changes(unbound: Unbound, services: Mapping[str, ServiceTraffi
                     f"{asked} still has its old answer"
                 )
         times.append((time.perf_counter() - began) * 1000)
-    print_result(
-        "an endpoint changed, until DNS serves it", services=len(services), **percentiles(times)
-    )
+    found = percentiles(times)
+    print_result("an endpoint changed, until DNS serves it", services=len(services), **found)
+    return found
 
 
 def measure_rate(running: Running, questions: Path, others: str) -> None:
@@ -113,6 +116,8 @@ def measure_rate(running: Running, questions: Path, others: str) -> None:
         worst=min(rates),
         share_of_the_core=statistics.median(costs),
     )
+    figure = "name server, questions on one core with 10,000 services"
+    figures.offer(figure, statistics.median(rates))
 
 
 def _figure(pattern: str, printed: str) -> str:
@@ -147,7 +152,9 @@ async def main() -> None:
         unbound = Unbound(directory, restart=running.restart, resolv_conf=directory / "resolv.conf")
         try:
             for some in (100, options.services):
-                await measure_changes(unbound, maps.bucketed_if_large(many(some)))
+                found = await measure_changes(unbound, maps.bucketed_if_large(many(some)))
+            figure = "… to the answer of the name server, p50, p99"
+            figures.offer(figure, found["p50_ms"], found["p99_ms"])
             write_questions(directory / "questions", services)
             measure_rate(running, directory / "questions", others)
         finally:

@@ -13,6 +13,7 @@ import time
 from pathlib import Path
 from typing import Any
 
+from tests.bench import figures
 from tests.bench.store_member import apply_cost
 from tests.contract.support.etcd_servers import EtcdCluster
 from tests.contract.support.log_engines import new_log
@@ -131,6 +132,9 @@ def measure_traffic(cluster: Cluster) -> None:
     show("linearizable read, p99", f"{read['p99_ms']:.2f} ms", "")
     many = leader.ask("flood", in_flight=64, seconds=5)
     show("64 writes in flight", f"{many['per_second']:.0f} /s", "8000 /s")
+    figures.offer("one durable write to the log, p50, p99", one["p50_ms"], one["p99_ms"])
+    figures.offer("linearizable read, p50", read["p50_ms"])
+    figures.offer("64 writes in flight to the log", many["per_second"])
     metrics = leader.ask("metrics")
     show("journal sync, p50", f"{metrics['sync_p50_ms']:.2f} ms", "")
     show("journal sync, p99", f"{metrics['sync_p99_ms']:.2f} ms", "")
@@ -181,10 +185,16 @@ def measure_size(objects: int) -> None:
             began = time.perf_counter()
             member.start()
             cluster.leader()
-            show("restart with them", f"{time.perf_counter() - began:.1f} s", "10 s")
+            restart = time.perf_counter() - began
+            show("restart with them", f"{restart:.1f} s", "10 s")
             show("memory after it", f"{member.started['memory_mib']:.0f} MiB", "400 MiB")
         finally:
             cluster.close()
+    pause, memory = paused["during"]["max_ms"], (filled["memory_mib"], member.started["memory_mib"])
+    figures.offer("one command applied to 100,000 objects", costs[1]["apply"])
+    figures.offer("longest pause of writes while snapshots of them are written", pause)
+    figures.offer("restart with 100,000 objects", restart)
+    figures.offer("memory with 100,000 objects; after a restart", *memory)
 
 
 def _longest(times: dict[str, float]) -> str:

@@ -14,6 +14,8 @@ from warren.core.rollouts import starts
 from warren.model.rollouts import CanaryStep, Strategy, UpdatePolicy
 from warren.testing.builders import NOON, a_node, a_service, a_state, a_task, at, counting_ids
 
+from tests.bench import figures
+
 NODES = 100
 RUNS = 7
 
@@ -44,12 +46,17 @@ def measure(tasks: int, strategy: Strategy) -> Iterator[tuple[float, float]]:
 def main() -> None:
     """Prints one line per strategy."""
     tasks = int(sys.argv[1]) if len(sys.argv) > 1 else 1000
+    best = {}
     for strategy in Strategy:
         runs, spent = zip(*measure(tasks, strategy), strict=True)
+        best[strategy] = min(spent)
         print(
             f"{strategy.value}: {statistics.median(runs):.0f} ms, best {min(runs):.0f} ms, "
-            f"{min(spent):.0f} ms of the processor"
+            f"{best[strategy]:.0f} ms of CPU time"
         )
+    rolling = "plan of 1,000 tasks on 100 nodes, a tenth at a time: rolling"
+    figures.offer(rolling, best[Strategy.ROLLING])
+    figures.offer("… canary; blue/green", best[Strategy.CANARY], best[Strategy.BLUE_GREEN])
 
 
 if __name__ == "__main__":

@@ -21,6 +21,7 @@ from warren.store import locking, passphrases
 from warren.store.raft.raft_state import Timing
 from warren.testing.builders import NOON
 
+from tests.bench import figures
 from tests.contract.support.raft_members import CLUSTER
 from tests.contract.support.secret_managers import SecretManager, three_managers
 
@@ -44,8 +45,8 @@ class Cost:
     """The resident memory per manager."""
 
     def show(self, what: str, target: str) -> None:
-        figures = f"{self.wall_s:.2f} s, CPU {self.processor_s:.2f} s"
-        print(f"{what:36}{figures}, memory of each {self.resident_mb:+.1f} MB  {target}")
+        times = f"{self.wall_s:.2f} s, CPU {self.processor_s:.2f} s"
+        print(f"{what:36}{times}, memory of each {self.resident_mb:+.1f} MB  {target}")
 
 
 def main() -> None:
@@ -75,6 +76,8 @@ async def measure(count: int, *, locked: bool) -> None:
             await leader.rotate()
             resealed = await cost(leader.reseal())
             resealed.show(f"all re-encrypted, plus {WARM_UP} more", "5 s")
+    figures.offer("1,000 secrets of 1 KiB: more memory for each manager", created.resident_mb)
+    figures.offer("… all sealed anew with new keys", resealed.wall_s)
 
 
 async def put(manager: SecretManager, prefix: str, count: int) -> None:

@@ -21,6 +21,7 @@ from pathlib import Path
 from warren.client.connection import Connection, ConnectionOptions, resolve
 from warren.model.stores import StoreEngine, StoreView
 
+from tests.bench.figures import offer
 from tests.chaos import calm, cluster, figures, plan
 from tests.chaos.cluster import ROOT, say
 from tests.chaos.figures import Report
@@ -93,6 +94,9 @@ def _inject_faults(
         faults = plan.endless(possible, chance)
         report = run.carry_out(faults, total=None, seconds=options.minutes * 60)
     print(figures.render(report), flush=True)
+    if options.plan and report.store is StoreEngine.RAFT and not report.failures:
+        for name, values in figures.benchmark_rows(report.outcomes).items():
+            offer(name, *values)
     if report.failures or figures.slow(report.outcomes, report.store):
         keep_evidence(hosts, EVIDENCE / f"seed-{report.seed}-{time.time():.0f}", evidence(report))
     return 1 if report.failures else 0

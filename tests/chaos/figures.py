@@ -12,6 +12,19 @@ from warren.model.stores import StoreEngine
 from tests.chaos import plan
 from tests.simulation.linearizability import Operation, OperationKind
 
+BENCHMARK_ROWS = {
+    plan.Kind.LEADER_KILLED: "leader killed",
+    plan.Kind.CUT: "leader cut off, in both directions",
+    plan.Kind.CUT_IN: "… incoming packets only",
+    plan.Kind.CUT_OUT: "… outgoing packets only",
+    plan.Kind.STOPPED: "leader stopped (SIGSTOP)",
+    plan.Kind.TORN: "leader killed and its journal torn",
+    plan.Kind.LEADER_DISK_FULL: "the leader's disk full",
+    plan.Kind.FOLLOWER_DISK_FULL: "a follower's disk full",
+    plan.Kind.ALL_KILLED: "all managers killed",
+}
+"""The name of each fault's row in docs/benchmark.json."""
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Outcome:
@@ -49,6 +62,15 @@ def slow(outcomes: Sequence[Outcome], store: StoreEngine = StoreEngine.RAFT) -> 
     """Returns the leader faults whose failover exceeded the worst-case target."""
     alone = (outcome for outcome in outcomes if plan.hurts_leader_alone(outcome.kind))
     return tuple(outcome for outcome in alone if outcome.next_write > plan.TARGET_WORST[store])
+
+
+def benchmark_rows(outcomes: Sequence[Outcome]) -> dict[str, tuple[float, float]]:
+    """Returns the median and the worst time to the next write, for each row that has faults."""
+    return {
+        name: (statistics.median(times), max(times))
+        for kind, name in BENCHMARK_ROWS.items()
+        if (times := [each.next_write for each in outcomes if each.kind is kind])
+    }
 
 
 def longest_gap(begin: float, times: Sequence[float], end: float) -> float:

@@ -1,3 +1,4 @@
+from tests.bench import figures as benchmarks
 from tests.chaos import figures, plan
 from tests.chaos.figures import Outcome, Report
 from tests.simulation.linearizability import Operation, OperationKind
@@ -109,3 +110,13 @@ def test_a_failure_replaces_the_success_verdict() -> None:
         "  errors returned to clients: none",
         "  FAILED: managers differ",
     ]
+
+
+def test_each_kind_of_fault_gets_its_median_and_worst_time_in_the_benchmarks() -> None:
+    outcomes = [an_outcome(plan.Kind.LEADER_KILLED, seconds) for seconds in (0.2, 1.5, 0.3)]
+    outcomes += [an_outcome(plan.Kind.CUT_IN, 0.5), an_outcome(plan.Kind.ETCD_ALL_KILLED, 9)]
+
+    rows = figures.benchmark_rows(outcomes)
+
+    assert rows == {"leader killed": (0.3, 1.5), "… incoming packets only": (0.5, 0.5)}
+    assert set(figures.BENCHMARK_ROWS.values()) <= {row.name for row in benchmarks.read().rows}
