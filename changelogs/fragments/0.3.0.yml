@@ -399,6 +399,8 @@ bugfixes:
     Published ports - a host process that listens only on IPv6 no longer keeps the node from publishing that port over
     IPv4.
   - >-
+    Python API - a client no longer ends another thread's call with ``Channel closed!`` when it switches to the leader.
+  - >-
     Python API - seven names of 0.1.0 that were missing in 0.2.0, such as ``warren.bootstrap.backups.Checked``, can be
     imported again.
   - >-

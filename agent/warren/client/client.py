@@ -134,9 +134,9 @@ class Client(
         self._forwarded_calls = 0
         self._preferred_leader = ""
         """The leader that the client last switched to, so that an unreachable one is tried once."""
-        self._open_streams = 0
-        """The number of open streams. The client does not switch to the leader while one is
-        open.
+        self._open_calls = 0
+        """The number of open streams and of calls that wait for their response. Switching to the
+        leader closes the connection, which would end them.
         """
         self.mark = ""
         """The most recent mark that a response carried. See `api/context_fingerprint.py`."""
@@ -398,7 +398,7 @@ class Client(
             metadata = attempts.next_metadata()
             return RunningCommand(lambda inputs: call(inputs, metadata=metadata), start, explain)
 
-        self._open_streams += 1  # Never decremented: only the caller knows when the command ends.
+        self._open_calls += 1  # Never decremented: only the caller knows when the command ends.
         return self._retry(attempts, begin)
 
     # ------------------------------------------------------------ transport
@@ -409,9 +409,13 @@ class Client(
         attempts = Attempts(method, timeout or self._timeout, self._origin, duration)
 
         def ask(call: Any) -> Any:
-            response, state = call.with_call(
-                request, timeout=attempts.patience(), metadata=attempts.next_metadata()
-            )
+            self._open_calls += 1
+            try:
+                response, state = call.with_call(
+                    request, timeout=attempts.patience(), metadata=attempts.next_metadata()
+                )
+            finally:
+                self._open_calls -= 1
             marks = dict(state.trailing_metadata() or ())
             self.mark = marks.get(context_fingerprint.KEY, self.mark)
             self._record_forwarding(marks.get(status.LEADER_KEY, ""))
@@ -428,7 +432,7 @@ class Client(
             return stream, next(stream, None)
 
         stream, message = self._retry(attempts, open_stream)
-        self._open_streams += 1
+        self._open_calls += 1
         try:
             while message is not None:
                 yield message
@@ -436,7 +440,7 @@ class Client(
         except grpc.RpcError as error:
             raise self._stream_error(error) from None
         finally:
-            self._open_streams -= 1
+            self._open_calls -= 1
             stream.cancel()
 
     def _record_forwarding(self, leader: str) -> None:
@@ -447,7 +451,7 @@ class Client(
         self._forwarded_calls = self._forwarded_calls + 1 if leader else 0
         if (
             self._forwarded_calls < MAX_FORWARDED_CALLS
-            or self._open_streams
+            or self._open_calls
             or leader == self._preferred_leader
         ):
             return

@@ -3,7 +3,8 @@
 import socket
 import threading
 from collections.abc import Callable, Iterator
-from contextlib import suppress
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, suppress
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
@@ -26,6 +27,7 @@ from warren.model.nodes import Availability, NodeRole, NodeSpec
 from warren.model.services import Port, ServiceSpec
 from warren.model.views import Change
 
+from tests.contract.support.manager_processes import wait_until
 from tests.in_memory.manager import InMemoryManager
 
 WEB = ServiceSpec(name="web", image="web:1", replicas=3)
@@ -205,6 +207,25 @@ def test_switches_to_the_leader_when_its_calls_are_forwarded(
             it.get_cluster()
 
     assert follower.calls == ["GetCluster"] * MAX_FORWARDED_CALLS
+
+
+def test_does_not_switch_to_the_leader_while_another_thread_waits_for_a_response(
+    start_manager: Callable[[], InMemoryManager], endpoint: str, tmp_path: Path
+) -> None:
+    follower = start_manager()
+    follower.faults.leader, follower.faults.hanging = endpoint, True
+    endpoints = (follower.listen_unix(tmp_path / "follower.sock"), endpoint)
+    connection = Connection(endpoints=endpoints, credentials=None, source="test")
+
+    with ThreadPoolExecutor() as pool, closing(Client(connection)) as it:
+        command = pool.submit(it.execute, "web.1", ("true",), timeout=timedelta(minutes=1))
+        wait_until(lambda: follower.calls, "the command has arrived")
+        follower.faults.hanging = False
+        for _ in range(MAX_FORWARDED_CALLS + 2):
+            it.get_cluster()
+
+        assert follower.calls.count("GetCluster") == MAX_FORWARDED_CALLS + 2
+        assert not command.done()
 
 
 def test_does_not_switch_to_a_leader_that_is_not_a_configured_endpoint(
