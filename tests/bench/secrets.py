@@ -77,7 +77,7 @@ async def measure(count: int, *, locked: bool) -> None:
             resealed = await cost(leader.reseal())
             resealed.show(f"all re-encrypted, plus {WARM_UP} more", "5 s")
     figures.offer("1,000 secrets of 1 KiB: more memory for each manager", created.resident_mb)
-    figures.offer("… all sealed anew with new keys", resealed.wall_s)
+    figures.offer("re-encryption of 1,000 secrets", resealed.wall_s)
 
 
 async def put(manager: SecretManager, prefix: str, count: int) -> None:
