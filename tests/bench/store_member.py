@@ -29,6 +29,7 @@ from warren.state.commands import (
 from warren.state.versions import COMMANDS_VERSION
 from warren.store.log import LogMember
 from warren.store.raft.compaction import SnapshotLimits
+from warren.store.raft.raft_state import Timing
 from warren.store.store import Store, snapshot_chunks
 from warren.testing.builders import NOON, a_cluster, a_node, a_spec, a_task, at
 
@@ -44,7 +45,7 @@ class Bench:
 
     def __init__(self, directory: Path, number: int, port: int, limits: SnapshotLimits) -> None:
         self.log = Engines(directory, port).make(
-            number, limits=limits, version=COMMANDS_VERSION, on_failure=_die
+            number, limits=limits, timing=Timing(), version=COMMANDS_VERSION, on_failure=_die
         )
         self.store = Store(self.log)
         self.port = port

@@ -12,10 +12,11 @@ from warren.store.etcd import seeding
 from warren.store.etcd.engine import EtcdConfig, EtcdLog
 from warren.store.raft.compaction import SnapshotLimits
 from warren.store.raft.engine import RaftLog
+from warren.store.raft.raft_state import Timing
 from warren.store.seeds import LogSeed
 
 from tests.contract.support import raft_members
-from tests.contract.support.raft_members import CLUSTER, PORT, Pki, address, node_id
+from tests.contract.support.raft_members import CLUSTER, PORT, SLOW, Pki, address, node_id
 
 if TYPE_CHECKING:  # Member processes start faster without this import.
     from tests.contract.support.etcd_servers import EtcdCluster
@@ -45,6 +46,7 @@ class Engines:
         number: int = 1,
         *,
         limits: SnapshotLimits | None = None,
+        timing: Timing = SLOW,
         version: int = 1,
         on_failure: Callable[[str], None] | None = None,
     ) -> RaftLog | EtcdLog:
@@ -52,7 +54,7 @@ class Engines:
         limits, on_failure = limits or SnapshotLimits(), on_failure or _fail
         if self.location.engine is StoreEngine.RAFT:
             raft = raft_members.a_config(self.directory, number, self.pki, port=self.port)
-            raft = replace(raft, limits=limits, commands_version=version)
+            raft = replace(raft, limits=limits, timing=timing, commands_version=version)
             self._made.append(RaftLog(raft, on_failure=on_failure))
         else:
             etcd = EtcdConfig(

@@ -23,6 +23,7 @@ from typing import Any
 from warren.model.errors import DeadlineExceeded, WarrenError
 from warren.store.log import LogMember, ReplicatedLog
 from warren.store.raft.compaction import SnapshotLimits
+from warren.store.raft.raft_state import Timing
 
 from tests.contract.support.log_engines import Engines
 from tests.contract.support.raft_members import address, node_id
@@ -144,7 +145,7 @@ async def _serve(directory: Path, number: int, port: int) -> None:
         print(f"fatal: {reason}", file=sys.stderr, flush=True)
         os._exit(3)
 
-    log = Engines(directory, port).make(number, limits=limits, on_failure=fail)
+    log = Engines(directory, port).make(number, limits=limits, timing=Timing(), on_failure=fail)
     await log.start(registers)
     reader = asyncio.StreamReader(limit=1 << 24)
     await loop.connect_read_pipe(lambda: asyncio.StreamReaderProtocol(reader), sys.stdin)

@@ -16,6 +16,10 @@ from warren.store.raft.transport import Contact
 
 CLUSTER = "cluster1"
 PORT = 21545
+SLOW = Timing(heartbeat=0.2, election_min=4.0, election_max=8.0, quorum_check=5.0, pause_after=1.0)
+"""The Raft timing for tests that expect a stable leader. A manager's own timing starts an election
+when a disk stalls for half a second, which happens while other stages build images.
+"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,7 +73,7 @@ def a_config(
     *,
     port: int = PORT,
     limits: SnapshotLimits | None = None,
-    timing: Timing | None = None,
+    timing: Timing = SLOW,
 ) -> RaftConfig:
     """Returns a member's configuration. Member 1 creates the cluster, and the others contact it
     first.
@@ -83,7 +87,7 @@ def a_config(
         contacts=(Contact(node_id=node_id(1), address=address(1, port)),),
         bootstrap=number == 1,
         limits=limits or SnapshotLimits(),
-        timing=timing or Timing(),
+        timing=timing,
     )
 
 

@@ -33,11 +33,9 @@ from warren.store.raft.raft_state import Timing
 from warren.store.store import Store
 from warren.testing.builders import a_cluster, a_node
 
-from tests.contract.support.raft_members import CLUSTER, a_config, a_pki, address, node_id
+from tests.contract.support.raft_members import CLUSTER, SLOW, a_config, a_pki, address, node_id
 
 TIMEOUT = timedelta(seconds=60)
-SLOW = Timing(heartbeat=0.2, election_min=4.0, election_max=8.0, quorum_check=5.0, pause_after=1.0)
-"""The Raft timing for a busy machine."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
