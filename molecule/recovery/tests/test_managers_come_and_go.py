@@ -32,6 +32,7 @@ from support.recovery import (
 from warren.client.client import Client, connect
 from warren.client.connection import ConnectionOptions, resolve
 
+from tests.bench.figures import offer
 from tests.chaos import checks, figures
 from tests.chaos.registers import Registers
 
@@ -90,8 +91,9 @@ def test_an_upgrade_transfers_leadership_once_and_loses_no_write(
     assert after.term == before.term + 1
     assert {task.id for task in client.get_service("hello").tasks} == tasks
     assert set(registers.errors) <= {"Conflict"}, "two clients wrote one register at once"
-    assert gap < 1.0
     print(f"upgraded in order {started}, at most {gap:.2f} s without a write")
+    offer("upgrade of all managers", gap)
+    assert gap < 1.0
 
 
 def newer_bundle(directory: Path) -> Path:

@@ -9,6 +9,8 @@ from warren.client.client import Client
 from warren.client.rollouts import RolloutWaitFailed, explained
 from warren.model.rollouts import RolloutState, UpdatePolicy
 
+from tests.bench.figures import offer
+
 BAD_FOR = 10.0
 """The longest allowed outage in seconds. It covers three health checks one second apart,
 propagation to every node, and the 2 s drain delay of keep-alive connections.
@@ -44,5 +46,7 @@ def test_a_revision_that_becomes_unhealthy_is_rolled_back(
             finished(client, applied, MidwayAction())
 
     print(f"  {len(report.failures)} of {report.sent} requests failed")
+    offer("late rollback: requests", len(report.failures), report.sent)
+    offer("late rollback: outage", report.outage_seconds())
     assert report.outage_seconds() < BAD_FOR, report
     assert shares(addresses) == {"1": 100}

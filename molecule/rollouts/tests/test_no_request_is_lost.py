@@ -22,6 +22,8 @@ from warren.client import rollouts
 from warren.client.client import Client
 from warren.model.rollouts import CanaryStep, RolloutPhase, RolloutState, Strategy, UpdatePolicy
 
+from tests.bench.figures import offer
+
 pytestmark = pytest.mark.parametrize(
     ("middle", "way"),
     [("led", "all"), ("leader killed", "all"), ("leader killed", "ingress")],
@@ -95,6 +97,7 @@ def test_canary(
     states = [each.rollout.state for each in (first, second, last)]
     assert states == [RolloutState.WAITING, RolloutState.WAITING, RolloutState.COMPLETE]
     print(f"  shares of the new revision: {at_ten['2']:.2f} %, {at_fifty['2']:.2f} %")
+    offer("canary shares", at_ten["2"], at_fifty["2"])
     assert at_ten["2"] == pytest.approx(10, abs=1)
     assert at_fifty["2"] == pytest.approx(50, abs=1)
     assert report.failures == [], report

@@ -9,6 +9,8 @@ from support.web_load import Loaded, Scale, all_nodes, image, loaded, scale, web
 from warren.client.client import Client
 from warren.model.clusters import ClusterSpec
 
+from tests.bench.figures import offer
+
 Fleet = Callable[..., str]
 HOSTS = ("m1", "m2", "m3", "w1", "w2")
 WITHDRAWN_WITHIN = 6.0
@@ -41,6 +43,7 @@ def test_a_power_cut_costs_requests_for_six_seconds_at_most(
             fleet("kill", host)
             time.sleep(AFTER)
         print(f"  failed requests for {report.outage_seconds():.2f} s after the power of {host}")
+        offer(f"power loss of {'a worker' if victim in HOSTS else victim}", report.outage_seconds())
         assert report.outage_seconds() <= WITHDRAWN_WITHIN, report
     finally:
         fleet("start", host)

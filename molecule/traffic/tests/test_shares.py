@@ -13,6 +13,7 @@ from warren.client.client import Client
 from warren.model.nodes import NodeSpec
 from warren.model.views import ServiceView
 
+from tests.bench.figures import offer
 from tests.load.running import Stream, answers, finish, load
 
 Fleet = Callable[..., str]
@@ -50,6 +51,7 @@ def test_twenty_thousand_connections_are_shared_by_weight(
     for each in counted:
         print(f"\n  {CONNECTIONS} connections, {worst(each, expected):.2%} from the weights")
     means = {name: sum(each[name] for each in counted) / ROUNDS for name in expected}
+    offer("deviation from weights", 100 * worst(means, expected))
     assert sum(expected.values()) == 1
     assert worst(means, expected) < 0.01, counted
 
