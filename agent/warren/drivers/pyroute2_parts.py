@@ -32,3 +32,5 @@ with _bare_package("pyroute2"):
     from pyroute2.netlink import NLM_F_REQUEST as NLM_F_REQUEST
     from pyroute2.netlink.exceptions import NetlinkError as NetlinkError
     from pyroute2.netlink.generic import wireguard as wireguard
+    from pyroute2.netlink.nfnetlink.nfctsocket import AsyncNFCTSocket as AsyncNFCTSocket
+    from pyroute2.netlink.nfnetlink.nfctsocket import NFCTAttrTuple as NFCTAttrTuple

@@ -24,6 +24,7 @@ from ipaddress import IPv4Address, IPv4Network
 from pathlib import Path
 from typing import NamedTuple
 
+from warren.drivers import conntrack_entries
 from warren.drivers.balancer.plan import ANY_PORT, Frontend
 from warren.drivers.balancer.route import local_addresses
 from warren.drivers.balancer.scoped_plan import ScopedFrontend
@@ -77,7 +78,9 @@ class Conntrack:
             return 0
         local = await local_addresses()
         found = stale_flows(flows, config, endpoints, local, scoped, links=self.link_addresses)
-        await self._delete(found, flows, Protocol.UDP)
+        for selector in selectors(found, flows):
+            await run((self._command, "-D", "-p", "udp", *selector))  # Exit code 1 is no match.
+        _log_deletion(Protocol.UDP, found)
         return len(found)
 
     async def end_connections(
@@ -88,15 +91,18 @@ class Conntrack:
         The connections of a removed task that still responds are kept.
         """
         stdout = await self._list(Protocol.TCP)
-        flows = set(_parse_flows(stdout))
+        lines = conntrack_entries.open_entries(stdout)
+        entries = {line: flow for line in lines for flow in _parse_flows(line)}
+        flows = set(entries.values())
         if not flows:
             return True
         responsive = responsive_addresses(stdout, _established_seconds())
         local = await local_addresses()
         found = dangling_connections(flows, config, task_exists, local, links=self.link_addresses)
-        remaining = {flow for flow in found if flow.reply_address in responsive}
-        await self._delete(found - remaining, flows, Protocol.TCP)
-        return not remaining
+        dead = {flow for flow in found if flow.reply_address not in responsive}
+        await conntrack_entries.delete(line for line, flow in entries.items() if flow in dead)
+        _log_deletion(Protocol.TCP, dead)
+        return dead == found
 
     async def _list(self, protocol: Protocol) -> str:
         # Without a family, conntrack also lists IPv6 flows, which never go to tasks.
@@ -106,13 +112,11 @@ class Conntrack:
             raise DriverError(f"cannot list conntrack entries: {stderr}")
         return stdout
 
-    async def _delete(self, flows: Set[Flow], every: Set[Flow], protocol: Protocol) -> None:
-        """Deletes all entries that match these flows. Exit code 1 (no match) is not an error."""
-        for selector in selectors(flows, every):
-            await run((self._command, "-D", "-p", protocol.value, *selector))
-        if flows:
-            name = protocol.value.upper()
-            log.info("deleted stale %s conntrack entries for %d destinations", name, len(flows))
+
+def _log_deletion(protocol: Protocol, flows: Set[Flow]) -> None:
+    if flows:
+        name = protocol.value.upper()
+        log.info("deleted stale %s conntrack entries for %d destinations", name, len(flows))
 
 
 def selectors(flows: Set[Flow], every: Set[Flow]) -> Iterable[tuple[str, ...]]:

@@ -1,6 +1,7 @@
 """Tests what happens to connections when their task drains, exits or loses its host."""
 
 import asyncio
+import re
 import subprocess
 from collections.abc import Iterator
 from dataclasses import replace
@@ -10,6 +11,7 @@ import pytest
 from warren.drivers.balancer.conntrack import Conntrack
 from warren.drivers.balancer.nftables import Nftables
 from warren.model.assignments import ServiceTraffic
+from warren.model.services import Protocol
 
 from tests.contract.support.balancer_network import (
     CONFIG,
@@ -180,6 +182,32 @@ async def test_a_source_port_last_used_with_a_dead_host_reaches_another_task(
 
     client.communicate("", timeout=10)
     assert heard == ["silence", FIRST]
+
+
+def add_entry(client_port: int, task: str, state: str) -> None:
+    original = f"-s 192.0.2.9 -d {NODE} --sport {client_port} --dport 80"
+    reply = f"-r {task} -q 192.0.2.9 --reply-port-src 8080 --reply-port-dst {client_port}"
+    run(f"conntrack -I -p tcp --state {state} -t 100 {original} {reply}")
+
+
+@pytest.mark.usefixtures("network")
+async def test_a_new_connection_from_the_port_of_a_stale_one_survives_the_cleanup() -> None:
+    class Overtaken(Conntrack):
+        async def _list(self, protocol: Protocol) -> str:
+            listing = await super()._list(protocol)
+            run(f"conntrack -D -p tcp --sport {PORT}")
+            add_entry(PORT, SECOND, "ESTABLISHED")
+            return listing
+
+    run("conntrack -F")
+    add_entry(PORT, FIRST, "CLOSE")
+    add_entry(PORT + 1, FIRST, "ESTABLISHED")
+    add_entry(PORT + 2, FIRST, "TIME_WAIT")
+
+    assert await Overtaken().end_connections(ENDING, {SECOND}.__contains__)
+
+    left = re.findall(r"src=(\S+) \S+ sport=8080 dport=(\d+)", run("conntrack -L -s 192.0.2.9"))
+    assert set(left) == {(SECOND, str(PORT)), (FIRST, str(PORT + 2))}
 
 
 @pytest.mark.usefixtures("no_rules")

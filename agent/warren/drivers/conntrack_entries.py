@@ -1,0 +1,48 @@
+"""Deletes exactly the conntrack entries that `conntrack -L` has listed.
+
+`conntrack -D` is not safe for TCP. It lists the matching entries and then deletes each by its
+original direction. If the client has reused its port in between, that deletes the new connection
+and resets it. This module deletes by the reply direction, which names the endpoint.
+"""
+
+import errno
+import os
+import re
+from collections.abc import Iterable
+
+from warren.drivers.pyroute2_parts import AsyncNFCTSocket, NetlinkError, NFCTAttrTuple
+from warren.model.errors import DriverError
+
+_REPLY = re.compile(r"\w+ +(\d+) .* src=(\S+) dst=(\S+) sport=(\d+) dport=(\d+)")
+"""Matches the protocol number and the last tuple of a line, which is the reply direction."""
+
+
+def open_entries(listing: str) -> list[str]:
+    """Returns the lines of a listing, without the TCP connections that have been closed.
+
+    These are most of the table on a busy host. They need no deletion, because the kernel replaces
+    such an entry when the client opens a new connection.
+    """
+    return [line for line in listing.splitlines() if " TIME_WAIT " not in line]
+
+
+async def delete(lines: Iterable[str]) -> None:
+    """Deletes the listed IPv4 entries that have ports, unless they are already gone."""
+    replies = [match for line in lines if (match := _REPLY.match(line))]
+    if not replies:
+        return
+    async with AsyncNFCTSocket() as netlink:
+        for match in replies:
+            reply = NFCTAttrTuple(
+                proto=int(match[1]),
+                saddr=match[2],
+                daddr=match[3],
+                sport=int(match[4]),
+                dport=int(match[5]),
+            )
+            try:
+                await netlink.entry("del", tuple_reply=reply)
+            except NetlinkError as error:
+                if error.code != errno.ENOENT:
+                    reason = os.strerror(error.code)
+                    raise DriverError(f"cannot delete a conntrack entry: {reason}") from error
