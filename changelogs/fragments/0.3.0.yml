@@ -345,6 +345,9 @@ bugfixes:
     Load balancing - an out-of-window TCP segment no longer resets a connection. ``site.yml`` and ``upgrade.yml`` set
     ``net.netfilter.nf_conntrack_tcp_be_liberal`` on each node.
   - >-
+    Load balancing - the cleanup after a task has stopped no longer resets a new connection from a client that has
+    reused its source port.
+  - >-
     Logs - ``warren logs`` shows both the old and the new task of a slot during a canary, and ``warren job logs`` shows
     replaced tasks.
   - >-
