@@ -110,8 +110,11 @@ def _process(stream: Stream, ssh_config: Path | None) -> Iterator[subprocess.Pop
         command = ["ssh", "-F", str(ssh_config), stream.where, python, "/run/generator", *options]
     else:
         command = [sys.executable, str(GENERATOR), *options]
+    # Linux divides CPU time between sessions first. In the test's session, a playbook could starve
+    # the generator until its requests timed out.
+    pipe = subprocess.PIPE
     process = subprocess.Popen(
-        command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True
+        command, stdin=pipe, stdout=pipe, stderr=pipe, text=True, start_new_session=True
     )
     try:
         yield process
@@ -119,9 +122,9 @@ def _process(stream: Stream, ssh_config: Path | None) -> Iterator[subprocess.Pop
         if process.poll() is None:
             process.kill()
             process.wait()
-        for pipe in (process.stdout, process.stderr):
-            if pipe is not None:
-                pipe.close()
+        for output in (process.stdout, process.stderr):
+            if output is not None:
+                output.close()
 
 
 def _summary(process: subprocess.Popen[str], patience: float = ENDING_SECONDS) -> dict[str, Any]:
