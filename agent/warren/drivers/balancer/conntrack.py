@@ -24,7 +24,7 @@ from ipaddress import IPv4Address, IPv4Network
 from pathlib import Path
 from typing import NamedTuple
 
-from warren.drivers import conntrack_entries
+from warren.drivers.balancer import conntrack_entries
 from warren.drivers.balancer.plan import ANY_PORT, Frontend
 from warren.drivers.balancer.route import local_addresses
 from warren.drivers.balancer.scoped_plan import ScopedFrontend

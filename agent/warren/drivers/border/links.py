@@ -13,7 +13,7 @@ from dataclasses import replace
 from datetime import timedelta
 from pathlib import Path
 
-from warren.drivers import conntrack_entries, mesh_key
+from warren.drivers import mesh_key
 from warren.drivers.border import peers
 from warren.drivers.border.firewall import BorderFirewall
 from warren.drivers.border.interface import KernelInterface, UserspaceInterface
@@ -140,15 +140,14 @@ class WireGuardLinks:
     async def _end_removed_connections(self, links: tuple[BorderLink, ...]) -> None:
         """Deletes conntrack entries, so that a task gets a reset when it next sends data."""
         for selector in _removed(self._links, links):
-            _, listing, _ = await run(("conntrack", "-L", "-f", "ipv4", *selector))
-            await conntrack_entries.delete(conntrack_entries.open_entries(listing))
+            await run(("conntrack", "-D", *selector))  # Exit code 1 means that nothing matched.
         self._links = links
 
 
 def _removed(
     before: Iterable[BorderLink], after: Iterable[BorderLink]
 ) -> Iterator[tuple[str, str]]:
-    """Yields the arguments of `conntrack -L` for the links and exports that are gone."""
+    """Yields the arguments of `conntrack -D` for the links and exports that are gone."""
     kept = {(each.block, each.peering): each for each in after}
     for old in before:
         new = kept.get((old.block, old.peering))
