@@ -44,11 +44,11 @@ except ConnectionResetError:
 """
 _FROM_ONE_PORT = f"""
 import socket, sys
-for _ in sys.stdin:
+for seconds, _ in zip((0.5, 10), sys.stdin):  # The first attempt is expected to time out.
     with socket.socket() as connection:
         connection.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         connection.bind(("", {PORT}))
-        connection.settimeout(0.5)
+        connection.settimeout(seconds)
         try:
             connection.connect(("{NODE}", 80))
             print(connection.makefile().readline().split()[1], flush=True)
@@ -190,7 +190,7 @@ def add_entry(client_port: int, task: str, state: str) -> None:
     run(f"conntrack -I -p tcp --state {state} -t 100 {original} {reply}")
 
 
-@pytest.mark.usefixtures("network")
+@pytest.mark.usefixtures("no_rules")
 async def test_a_new_connection_from_the_port_of_a_stale_one_survives_the_cleanup() -> None:
     class Overtaken(Conntrack):
         async def _list(self, protocol: Protocol) -> str:
@@ -199,7 +199,6 @@ async def test_a_new_connection_from_the_port_of_a_stale_one_survives_the_cleanu
             add_entry(PORT, SECOND, "ESTABLISHED")
             return listing
 
-    run("conntrack -F")
     add_entry(PORT, FIRST, "CLOSE")
     add_entry(PORT + 1, FIRST, "ESTABLISHED")
     add_entry(PORT + 2, FIRST, "TIME_WAIT")
