@@ -1,6 +1,6 @@
 """Driver tests that `full/test_drivers_on_the_kernel.py` runs with pytest inside a VM.
 
-The imported tests are part of the `Mesh` contract. Here, their `mesh` fixture is kernel WireGuard.
+The imported tests are contract tests. Here, their `mesh` fixture is kernel WireGuard.
 """
 
 import subprocess
@@ -21,6 +21,9 @@ from warren.model.errors import DriverError
 from warren.model.services import Port, Protocol
 from warren.testing.builders import a_mesh_key
 
+from tests.contract.drivers.network.test_connections import (  # noqa: F401  # pytest collects it
+    test_a_new_connection_from_the_port_of_a_stale_one_survives_the_cleanup,
+)
 from tests.contract.drivers.network.test_mesh import (  # noqa: F401  # pytest collects them
     test_a_subnet_moves_to_another_peer,
     test_packets_fit_into_the_underlay,
@@ -31,6 +34,7 @@ from tests.contract.support import namespaces
 from tests.contract.support.balancer_network import (
     FIRST,
     GATEWAY,
+    NODE,
     REMOTE,
     Network,
     a_service,
@@ -44,6 +48,12 @@ from tests.contract.support.peers import a_config, a_peer
 def private_network():
     with namespaces.own_network():
         yield
+
+
+@pytest.fixture
+def no_rules():
+    """Adds the node's address. The test's own network namespace needs no cleanup."""
+    run(f"ip addr add {NODE}/32 dev lo")
 
 
 @pytest.fixture
