@@ -27,7 +27,7 @@ def open_entries(listing: str) -> list[str]:
 
 
 async def delete(lines: Iterable[str]) -> None:
-    """Deletes the listed IPv4 entries that have ports, unless they are already gone."""
+    """Deletes the listed TCP entries over IPv4, unless they are already gone."""
     replies = [match for line in lines if (match := _REPLY.match(line))]
     if not replies:
         return
