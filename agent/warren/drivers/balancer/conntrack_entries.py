@@ -8,13 +8,14 @@ and resets it. This module deletes by the reply direction, which names the endpo
 import errno
 import os
 import re
+import socket
 from collections.abc import Iterable
 
 from warren.drivers.pyroute2_parts import AsyncNFCTSocket, NetlinkError, NFCTAttrTuple
 from warren.model.errors import DriverError
 
-_REPLY = re.compile(r"\w+ +(\d+) .* src=(\S+) dst=(\S+) sport=(\d+) dport=(\d+)")
-"""Matches the protocol number and the last tuple of a line, which is the reply direction."""
+_REPLY = re.compile(r"tcp .* src=(\S+) dst=(\S+) sport=(\d+) dport=(\d+)")
+"""Matches the last tuple of a line, which is the reply direction."""
 
 
 def open_entries(listing: str) -> list[str]:
@@ -34,11 +35,11 @@ async def delete(lines: Iterable[str]) -> None:
     async with AsyncNFCTSocket() as netlink:
         for match in replies:
             reply = NFCTAttrTuple(
-                proto=int(match[1]),
-                saddr=match[2],
-                daddr=match[3],
-                sport=int(match[4]),
-                dport=int(match[5]),
+                proto=socket.IPPROTO_TCP,
+                saddr=match[1],
+                daddr=match[2],
+                sport=int(match[3]),
+                dport=int(match[4]),
             )
             try:
                 await netlink.entry("del", tuple_reply=reply)
