@@ -5,6 +5,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import timedelta
 from functools import cache
+from statistics import mean
 
 import pytest
 from conftest import REGISTRY, run, wait_until
@@ -23,9 +24,7 @@ PER_SECOND = 200
 """The request rate for measuring traffic shares, in addition to the load of 500 a second."""
 PIECE_SECONDS = 20.0
 FEW, MANY = 1_000, 20_000
-"""The numbers of connections needed to see which versions respond, and to measure their shares. A
-measured share of 50% has a standard deviation of 0.35%, and is off by 1% once in 200 runs.
-"""
+"""The numbers of connections needed to see which versions respond, and to measure their shares."""
 
 
 @pytest.fixture(scope="session", autouse=True)
@@ -100,6 +99,19 @@ def shares(
     """
     urls = tuple(f"http://{address}:{PUBLISHED}/" for address in addresses.values())
     return shares_of(urls, connections=connections, where=where)
+
+
+def canary_share(addresses: Mapping[str, str], *, weight: int) -> float:
+    """Returns version 2's percentage of new connections, precisely enough for a limit of 1%.
+
+    In one round, a share of 50% has a standard deviation of 0.35%, so it is off by 1% once in 200
+    runs. If the first round is off by more than 0.7%, the result is the mean of three rounds.
+    """
+    rounds = [shares(addresses, connections=MANY)["2"]]
+    if abs(rounds[0] - weight) > 0.7:
+        rounds += [shares(addresses, connections=MANY)["2"] for _ in range(2)]
+    print(f"\n  shares at weight {weight}: " + ", ".join(f"{each:.2f} %" for each in rounds))
+    return mean(rounds)
 
 
 def shares_of(urls: Sequence[str], *, connections: int = FEW, where: str = "") -> dict[str, float]:

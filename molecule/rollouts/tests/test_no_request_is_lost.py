@@ -6,11 +6,11 @@ from datetime import timedelta
 
 import pytest
 from support.rollouts import (
-    MANY,
     ROLLOUT_TIMEOUT,
     Fleet,
     MidwayAction,
     begin,
+    canary_share,
     finished,
     leader_killed,
     managers_are_back,
@@ -85,10 +85,10 @@ def test_canary(
     with loaded(way=way) as report:
         applied = begin(client, "2", policy)
         first = finished(client, applied, middle)
-        at_ten = shares(addresses, connections=MANY)
+        at_ten = canary_share(addresses, weight=10)
         client.promote_rollout(WEB, applied.rollout, step=1)
         second = finished(client, applied, MidwayAction())
-        at_fifty = shares(addresses, connections=MANY)
+        at_fifty = canary_share(addresses, weight=50)
         client.promote_rollout(WEB, applied.rollout, step=2)
         last = finished(client, applied, MidwayAction())
         at_the_end = shares(addresses)
@@ -96,9 +96,8 @@ def test_canary(
     managers_are_back(client)
     states = [each.rollout.state for each in (first, second, last)]
     assert states == [RolloutState.WAITING, RolloutState.WAITING, RolloutState.COMPLETE]
-    print(f"  shares of the new revision: {at_ten['2']:.2f} %, {at_fifty['2']:.2f} %")
-    offer("canary shares", at_ten["2"], at_fifty["2"])
-    assert at_ten["2"] == pytest.approx(10, abs=1)
-    assert at_fifty["2"] == pytest.approx(50, abs=1)
+    offer("canary shares", at_ten, at_fifty)
+    assert at_ten == pytest.approx(10, abs=1)
+    assert at_fifty == pytest.approx(50, abs=1)
     assert report.failures == [], report
     assert at_the_end == {"2": 100}
