@@ -311,6 +311,8 @@ bugfixes:
   - >-
     DNS - queries for unknown names no longer loop between systemd-resolved and Warren's DNS server.
   - >-
+    DNS - the worker of an overloaded host waits 30 seconds instead of 5 before it restarts a slow DNS server.
+  - >-
     Event source - an action of ``ansible-rulebook`` is no longer aborted if it starts while ``warren.core.events``
     polls the cluster.
   - >-

@@ -45,7 +45,10 @@ for 10,000 services of three tasks each.
 """
 _LINES_MAX = 500
 _COMMAND_BYTES_MAX = 4 << 20
-_RESPONSE_TIMEOUT = 5.0
+_RESPONSE_TIMEOUT = 30.0
+"""The time after which unbound counts as hung, and is restarted. It is long because a restart
+interrupts DNS, and on an overloaded host also adds to the load. A dead unbound is detected at once.
+"""
 _POLL_INTERVAL = 0.02
 _ADDRESS = NameServer()
 _LOG_PREFIX = re.compile(r"^\[\d+\] unbound-checkconf\[[\d:]+\] ")
@@ -173,7 +176,7 @@ class Unbound:
         for batch in unbound_plan.in_batches(changes, _LINES_MAX):
             await self._send_update(batch)
         if await self._pid() != local_data.process:
-            raise DriverError("unbound restarted during a record update")
+            raise DriverError("unbound restarted or stopped responding during a record update")
         for name in valid:
             local_data.put(name, names.get(name, ()))
         self._write_shards(local_data, {_shard(name) for name in valid})
@@ -311,7 +314,9 @@ class Unbound:
                     response = await reader.read()
                 finally:
                     writer.close()
-        except (OSError, TimeoutError) as error:
+        except TimeoutError:
+            raise DriverError(f"unbound did not respond within {_RESPONSE_TIMEOUT:g} s") from None
+        except OSError as error:
             raise DriverError(f"unbound is not responding: {error}") from error
         return response.decode(errors="replace").strip().rpartition("\n")[2]
 

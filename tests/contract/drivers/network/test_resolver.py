@@ -275,6 +275,46 @@ async def test_a_dead_unbound_is_restarted_with_its_records(
     assert await dig("web.warren.internal") == ("10.92.0.7",)
 
 
+async def apply_during_a_stall(
+    unbound: Unbound, running: UnboundProcess, web: ServiceTraffic, *, seconds: float
+) -> None:
+    """Freezes unbound while the driver waits for it, and advances the event loop's clock."""
+    loop = asyncio.get_running_loop()
+    running.process.send_signal(signal.SIGSTOP)
+    applied = asyncio.create_task(unbound.apply(*given(CONFIG, {"web": web})))
+    await asyncio.sleep(0)
+    clock = loop.time
+    loop.time = lambda: clock() + seconds
+    loop.call_later(0, running.process.send_signal, signal.SIGCONT)
+    await applied
+
+
+@pytest.mark.parametrize("vip", [WEB.vip, "10.92.0.9"], ids=["check", "update"])
+async def test_a_slow_unbound_is_not_restarted(
+    unbound: Unbound, running: UnboundProcess, vip: str
+) -> None:
+    await unbound.apply(*given(CONFIG, {"web": WEB}))
+
+    await apply_during_a_stall(unbound, running, replace(WEB, vip=vip), seconds=20)
+
+    assert running.starts == 1
+    assert await dig("web.warren.internal") == (vip,)
+
+
+async def test_a_hung_unbound_is_reported_and_restarted(
+    unbound: Unbound, running: UnboundProcess
+) -> None:
+    moved = replace(WEB, vip="10.92.0.9")
+    await unbound.apply(*given(CONFIG, {"web": WEB}))
+
+    with pytest.raises(DriverError, match="unbound did not respond within 30 s"):
+        await apply_during_a_stall(unbound, running, moved, seconds=31)
+    await unbound.apply(*given(CONFIG, {"web": moved}))
+
+    assert running.starts == 2
+    assert await dig("web.warren.internal") == ("10.92.0.9",)
+
+
 async def test_an_invalid_record_is_reported_and_affects_no_other_service(
     unbound: Unbound, running: UnboundProcess
 ) -> None:
