@@ -12,7 +12,7 @@ from typing import Any
 
 from warren.client import rollouts, volumes
 from warren.client.client import Client
-from warren.client.waits import wait_service_gone
+from warren.client.waits import wait_service, wait_service_gone
 from warren.model import manifest
 from warren.model.errors import WaitFailed
 from warren.model.jobs import RunState
@@ -97,6 +97,14 @@ class Application:
 
     def _apply(self, service: dict[str, Any]) -> None:
         patiently(lambda: self._client.apply_service(*manifest.parse_service(service)))
+
+
+def use_every_host(client: Client) -> None:
+    """Runs a task on every host and removes it. Only then does a worker keep a sandbox reserve."""
+    service = _server("first", mode="global")
+    patiently(lambda: client.apply_service(*manifest.parse_service(service)))
+    wait_service(client, "first", timeout=PATIENCE)
+    remove_all(client)
 
 
 def remove_all(client: Client) -> None:

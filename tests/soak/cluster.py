@@ -24,6 +24,7 @@ SPARED = ("m1", "w1")
 """The hosts whose daemons are never ended, because a restart would hide a leak."""
 GATEWAY_PORT = 7442
 NODE_DOWN_SECONDS = 45
+SANDBOX_RESERVE = 1
 CLUSTER = Cluster(name=NAME, subnet=SUBNET, directory=ROOT / "inventory" / f".{NAME}")
 _REGISTRY = SUBNET.replace(".0/24", ".1:5000")
 IMAGE, ETCD_IMAGE = f"{_REGISTRY}/meshapp:1", f"{_REGISTRY}/etcd:debian"
@@ -46,7 +47,7 @@ def create(*, vm: bool) -> None:
         warren_cluster_node_down_after=f"{NODE_DOWN_SECONDS}s",
         warren_ingress=True,
         warren_gateway_port=GATEWAY_PORT,
-        warren_sandbox_reserve=1,
+        warren_sandbox_reserve=SANDBOX_RESERVE,
     )
     CLUSTER.run("ansible-playbook", "-i", "localhost,", "bundle.yml")
     if vm:

@@ -24,7 +24,16 @@ from tests.chaos.hosts import Hosts
 from tests.load.running import Stream, load
 from tests.simulation.linearizability import OperationKind
 from tests.soak import application, clients, plan, report, sampling, trends, verdicts
-from tests.soak.cluster import HOSTS, MANAGERS, NAME, PATIENCE, SPARED, patiently, say
+from tests.soak.cluster import (
+    HOSTS,
+    MANAGERS,
+    NAME,
+    PATIENCE,
+    SANDBOX_RESERVE,
+    SPARED,
+    patiently,
+    say,
+)
 from tests.soak.faults import Faults
 from tests.soak.report import Outcome
 
@@ -60,8 +69,7 @@ class Run:
     def carry_out(self, minutes: float, seed: int) -> bool:
         """Runs the test, writes its report, and returns True if all checks passed."""
         self._faults.revert()
-        application.remove_all(self._client)
-        before = [self._sampler.probe(host) for host in HOSTS]
+        before = self._baseline()
         say("filling the managers' buffers")
         clients.fill_buffers(self._connection)
         say("deploying the application")
@@ -83,6 +91,16 @@ class Run:
         self._judge(before, is_full=minutes >= FULL_MINUTES)
         print(self._write_report())
         return not any(self._verdicts.values())
+
+    def _baseline(self) -> list[trends.Sample]:
+        """Samples the hosts while they have no tasks, but already have their sandbox reserve."""
+        application.remove_all(self._client)
+        application.use_every_host(self._client)
+        if problems := _wait_none(
+            lambda: verdicts.not_idle(map(self._sampler.probe, HOSTS), SANDBOX_RESERVE)
+        ):
+            raise RuntimeError(f"the hosts are not idle: {'; '.join(problems)}")
+        return [self._sampler.probe(host) for host in HOSTS]
 
     def _start_clients(self) -> None:
         (self._directory / "ca.pem").write_bytes(self._application.ca.certificate)

@@ -75,6 +75,17 @@ def over_limit(retained: Mapping[str, float]) -> list[str]:
     ]
 
 
+def not_idle(samples: Iterable[Sample], reserve: int) -> list[str]:
+    """Finds the hosts that still have parts of a task, or do not have their sandbox reserve yet."""
+    expected = {"containers": reserve, "task log directories": 0}
+    return [
+        f"{sample.host}: {sample.objects[name]} {name} instead of {count}"
+        for sample in samples
+        for name, count in expected.items()
+        if sample.objects[name] != count
+    ]
+
+
 def leftovers(before: Iterable[Sample], after: Iterable[Sample]) -> list[str]:
     """Finds what the hosts have more of after all services are gone than before they existed."""
     baseline = {sample.host: sample.objects for sample in before}

@@ -54,6 +54,17 @@ def test_objects_that_outlive_the_services_are_leftovers() -> None:
     assert verdicts.leftovers([before], [after]) == ["w1: 3 mounts, and 2 before the run"]
 
 
+def test_a_host_is_idle_with_its_sandbox_reserve_and_no_task_logs() -> None:
+    idle = a_sample("m1", objects={"containers": 1, "task log directories": 0})
+    unused = a_sample("w1", objects={"containers": 0, "task log directories": 0})
+    stopping = a_sample("w2", objects={"containers": 1, "task log directories": 1})
+
+    assert verdicts.not_idle([idle, unused, stopping], 1) == [
+        "w1: 0 containers instead of 1",
+        "w2: 1 task log directories instead of 0",
+    ]
+
+
 def test_retained_data_may_reach_its_limit_but_not_exceed_it() -> None:
     retained = {"Raft snapshots": 3, "audit files": 100}
 
