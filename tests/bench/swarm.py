@@ -94,6 +94,10 @@ class Swarm:
             if all(status.get(name, 0) >= wanted for name, wanted in services.items()):
                 return
 
+    def replicas_on(self, name: str, host: str) -> int:
+        asked = {"service": [name], "node": [host], "desired-state": ["running"]}
+        return len(self._call("GET", f"/tasks?filters={quote(json.dumps(asked))}"))
+
     def wait_elsewhere(self, name: str, replicas: int, lost: str) -> None:
         nodes = self._call("GET", "/nodes")
         there = {each["ID"] for each in nodes if each["Description"]["Hostname"] != lost}

@@ -10,6 +10,7 @@ from datetime import timedelta
 from warren.client.client import Client
 from warren.client.connection import Connection
 from warren.client.waits import wait_service_gone
+from warren.core.placement.condition_filters import is_starting
 from warren.model.errors import WarrenError
 from warren.model.rollouts import UpdatePolicy
 from warren.model.security import Security
@@ -47,12 +48,18 @@ class Warren:
         return self._client.get_cluster().leader
 
     def wait_whole(self) -> None:
-        """Waits until all managers and workers are ready, and switches to the leader."""
+        """Waits until all managers are ready and all nodes accept tasks, and switches to the
+        leader.
+        """
         for _ in until(WAIT_TIMEOUT, "all nodes of the cluster are ready", pause=0.2):
             with suppress(WarrenError, OSError, StopIteration):
                 self.ask(self.hosts[0])
                 view = self._client.get_cluster()
-                if view.nodes_ready == len(self.hosts) and all(m.reachable for m in view.managers):
+                if (
+                    view.nodes_ready == len(self.hosts)
+                    and all(manager.reachable for manager in view.managers)
+                    and not any(is_starting(each.node) for each in self._client.list_nodes())
+                ):
                     self.ask(view.leader)
                     return
 
@@ -72,6 +79,9 @@ class Warren:
             for view in self._client.watch_service(name, timeout=WAIT_TIMEOUT):
                 if view.status.running >= wanted:
                     break
+
+    def replicas_on(self, name: str, host: str) -> int:
+        return self._client.get_service(name).node_names.count(host)
 
     def wait_elsewhere(self, name: str, replicas: int, lost: str) -> None:
         for view in self._client.watch_service(name, timeout=WAIT_TIMEOUT):
