@@ -22,15 +22,20 @@ FACTS = {
     "distribution": "debian",
     "release": "trixie",
     "architecture": "amd64",
+    "package_manager": "apt",
     "cgroup": "v2",
     "cgroup_mixed": False,
     "apparmor": {"enabled": False, "usable": False, "loaded": False},
     "cap_sys_resource": True,
     "wireguard": "kernel",
     "member": {},
+    "selinux": "disabled",
     "mesh_key": "",
+    "keepalive_peers": "all",
     "serves": False,
     "edge": False,
+    "border": False,
+    "own_haproxy": False,
     "firewalls": [],
     "runtime": runtimes.describe("system", "trixie"),
     "containerd": {},
@@ -38,6 +43,7 @@ FACTS = {
     "enabled": [],
     "running": [],
     "paths": {},
+    "volume_drivers": {"managed": [], "mounted": []},
 }
 
 
