@@ -15,7 +15,7 @@ A test compares every dataclass with its descriptor, and reports missing fields.
 import re
 import types
 from collections.abc import Callable, Mapping
-from dataclasses import fields, is_dataclass, replace
+from dataclasses import fields, is_dataclass
 from datetime import UTC, datetime, timedelta
 from enum import Enum
 from functools import cache, partial
@@ -37,6 +37,7 @@ from google.protobuf.message import Message
 
 from warren.api import warren_pb2
 from warren.model.errors import InvalidInput
+from warren.model.records import replace
 
 if TYPE_CHECKING:
     from warren.state import commands
@@ -124,10 +125,10 @@ def _command_from_message(message: warren_pb2.Command) -> "commands.Command":
 
 
 def _fill(message: Any, value: object) -> None:
-    """Sets the message's fields. Empty values are skipped, because unset fields read as empty."""
+    """Sets the message's fields. It skips None, and the empty values that unset fields read as."""
     for name, write, is_optional in _class_codec(type(value)).writers:
         current = getattr(value, name)
-        if current or is_optional:
+        if current is not None and (current or is_optional):
             write(message, current, name)
 
 
@@ -225,8 +226,6 @@ def _optional(codec: tuple[Encoder, Decoder], is_message: bool) -> tuple[Encoder
     write, read = codec
 
     def write_present(message: Any, value: Any, name: str) -> None:
-        if value is None:
-            return
         if is_message:
             getattr(message, name).SetInParent()
         write(message, value, name)

@@ -1,18 +1,58 @@
-"""Provides a version of `dataclasses.replace` that is twice as fast, for hot paths.
+"""Copies and compares records on hot paths, faster than the functions of `dataclasses`.
 
-It works on frozen dataclasses with slots, such as model objects, commands and the state. It copies
-slots without calling `__init__`, so do not use it on a dataclass with `__post_init__`. Slots that
-are not fields, such as the state's cache, are copied too.
+A record is a frozen dataclass with slots, such as a model object, a command or the state.
+
+`replace` is twice as fast as `dataclasses.replace`. It copies slots without calling `__init__`, so
+do not use it on a dataclass with `__post_init__`. Slots that are not fields, such as the state's
+cache, are copied too.
 """
 
-from typing import TYPE_CHECKING, Any
+import dataclasses
+from collections.abc import Callable, Mapping
+from functools import cache
+from itertools import compress
+from operator import attrgetter, ne
+from typing import TYPE_CHECKING, Any, TypeVar
+
+R = TypeVar("R")
+
+
+def fields_of(record: object) -> Mapping[str, dataclasses.Field[Any]]:
+    """Returns the fields of a record by name, in their order."""
+    kind: type = type(record)
+    return _fields(kind)
+
+
+def changed_fields(before: R, after: R) -> tuple[str, ...]:
+    """Returns the names of the fields whose values differ, in their order."""
+    kind: type = type(after)
+    values = _values_getter(kind)
+    return tuple(compress(_fields(kind), map(ne, values(before), values(after))))
+
+
+def replace_if_changed(record: R, /, **changes: Any) -> R:
+    """Works like `dataclasses.replace`, but returns the record itself if it has these values."""
+    if all(getattr(record, name) == value for name, value in changes.items()):
+        return record
+    return dataclasses.replace(record, **changes)  # type: ignore[type-var]
+
+
+@cache
+def _fields(kind: type) -> Mapping[str, dataclasses.Field[Any]]:
+    return {field.name: field for field in dataclasses.fields(kind)}
+
+
+@cache
+def _values_getter(kind: type) -> Callable[[Any], tuple[Any, ...]]:
+    names = tuple(_fields(kind))
+    if len(names) > 1:
+        return attrgetter(*names)
+    return lambda record: tuple(getattr(record, name) for name in names)
+
 
 if TYPE_CHECKING:
     from dataclasses import replace as replace
 else:
-    from collections.abc import Callable
-    from functools import cache
-    from operator import attrgetter
 
     def replace(record: Any, /, **changes: Any) -> Any:
         """Returns a copy with some fields changed, or raises AttributeError for an unknown

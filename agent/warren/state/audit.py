@@ -7,13 +7,12 @@ managers of different versions write the same hash-chained trail.
 
 import json
 from collections.abc import Iterator, Mapping
-from dataclasses import fields
 from operator import attrgetter
 from typing import Any
 
 from warren.model.audit import AuditLine, digest, time_text
 from warren.model.provenance import ObjectKey, ObjectKind
-from warren.model.records import replace
+from warren.model.records import changed_fields, replace
 from warren.model.rollouts import RolloutState
 from warren.model.secrets import VersionedConfig, VersionedSecret
 from warren.model.services import Service
@@ -172,11 +171,7 @@ def _rollout_action(old: Any, state: RolloutState) -> str:
 
 
 def _changed_fields(old: Any, new: Any) -> list[str]:
-    names = [
-        field.name.rstrip("_")
-        for field in fields(new.spec)
-        if getattr(old.spec, field.name) != getattr(new.spec, field.name)
-    ]
+    names = [name.rstrip("_") for name in changed_fields(old.spec, new.spec)]
     is_versioned = isinstance(new, VersionedSecret | VersionedConfig)
     if is_versioned and old.newest_number != new.newest_number:
         names.append("value")

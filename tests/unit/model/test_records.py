@@ -1,12 +1,14 @@
-"""Tests that a modified copy of a record equals the one that `dataclasses` would create."""
+"""Tests the functions that copy and compare records."""
 
 import dataclasses
 
 import pytest
 from warren.model import records
+from warren.model.jobs import JobPolicy
+from warren.model.services import ServiceMode
 from warren.model.tasks import DesiredState
 from warren.state.cluster import ClusterState
-from warren.testing.builders import a_node, a_service, a_state, a_task
+from warren.testing.builders import a_node, a_service, a_spec, a_state, a_task
 
 
 def test_changes_what_is_named_and_keeps_the_rest() -> None:
@@ -41,3 +43,30 @@ def test_the_copy_is_as_frozen_as_the_record() -> None:
 def test_an_unknown_field_is_named_in_the_error() -> None:
     with pytest.raises(AttributeError, match="colour"):
         records.replace(a_task(1), colour="red")  # type: ignore[call-arg]
+
+
+def test_changed_fields_are_compared_by_value_and_listed_in_their_order() -> None:
+    before = a_spec(labels={"team": "shop"})
+    after = dataclasses.replace(before, replicas=9, labels={"team": "shop"}, image="new")
+
+    assert records.changed_fields(before, after) == ("image", "replicas")
+    assert records.changed_fields(after, after) == ()
+
+
+def test_compares_a_record_with_one_field() -> None:
+    @dataclasses.dataclass(frozen=True, slots=True)
+    class Label:
+        text: str
+
+    assert records.changed_fields(Label("ab"), Label("ac")) == ("text",)
+
+
+def test_a_record_that_has_the_values_is_not_copied() -> None:
+    spec = a_spec(replicas=2)
+
+    assert records.replace_if_changed(spec, replicas=2, image=spec.image) is spec
+    assert records.replace_if_changed(spec, replicas=2, image="new").image == "new"
+
+
+def test_a_changed_record_is_initialized_again() -> None:
+    assert records.replace_if_changed(a_spec(), mode=ServiceMode.JOB).job == JobPolicy()

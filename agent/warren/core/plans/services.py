@@ -39,6 +39,7 @@ from warren.core.specs import (
 from warren.core.traffic import vips
 from warren.model import manifest, signals, units, update_overrides
 from warren.model.errors import FailedPrecondition, InvalidInput
+from warren.model.records import replace_if_changed
 from warren.model.rollouts import UpdateOrder, UpdatePolicy
 from warren.model.services import (
     HIDDEN,
@@ -81,7 +82,7 @@ def merge(before: ServiceSpec | None, spec: ServiceSpec, fields: Iterable[str]) 
         )
         raise InvalidInput(message, path=f"{spec.name}.replicas")
     merged = autoscale_specs.with_replicas(before, merged, given)
-    merged = replace(merged, stop_signal=_stop_signal(before, merged))
+    merged = replace_if_changed(merged, stop_signal=_stop_signal(before, merged))
     merged = service_mesh_specs.normalized(_without_empty_update(before, merged))
     if merged.registry_secret and "registry_auth" not in given:
         merged = replace(merged, registry_auth=None)

@@ -11,6 +11,7 @@ from typing import TypeVar
 from warren.core.specs import placeholders
 from warren.model import containers
 from warren.model.errors import FailedPrecondition, InvalidInput
+from warren.model.records import replace_if_changed
 from warren.model.secrets import (
     CONFIGS_ROOT,
     SECRETS_ROOT,
@@ -74,7 +75,7 @@ def _pin_container(
         }
         for noun in ("secrets", "configs")
     )
-    return replace(
+    return replace_if_changed(
         spec,
         secrets=tuple(
             _pin_reference(each, secrets, state, f"{path}.secrets[{index}]")

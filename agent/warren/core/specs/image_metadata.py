@@ -14,6 +14,7 @@ from warren.core.specs import sidecar_specs
 from warren.model import containers
 from warren.model.errors import FailedPrecondition
 from warren.model.images import ImageFindings
+from warren.model.records import replace_if_changed
 from warren.model.services import PullPolicy, ServiceSpec
 
 _ROOT = ("", "0", "root")
@@ -71,8 +72,8 @@ def resolve(
     if "architectures" in given and spec.architectures:
         return spec
     if before is not None and before.image == spec.image:
-        return replace(spec, architectures=before.architectures)
-    return replace(spec, architectures=findings.architectures if findings is not None else ())
+        return replace_if_changed(spec, architectures=before.architectures)
+    return replace_if_changed(spec, architectures=findings.architectures if findings else ())
 
 
 def resolve_all(

@@ -5,10 +5,10 @@ specific to services. Values are serialized as in a manifest, so users recognize
 """
 
 from collections.abc import Iterable, Iterator
-from dataclasses import MISSING, dataclass, fields, replace
+from dataclasses import MISSING, dataclass, replace
 from typing import Any, Generic, TypeVar
 
-from warren.model import manifest
+from warren.model import manifest, records
 from warren.model.errors import InvalidInput
 from warren.model.views import Change
 
@@ -36,13 +36,13 @@ class SpecEdit(Generic[S]):
 
 def merge(before: S | None, spec: S, given: Iterable[str], *, path: str) -> S:
     """Takes the `given` fields from `spec`, and the others from `before` or the defaults."""
-    known = {field.name: field for field in fields(spec)}  # type: ignore[arg-type]
+    known = records.fields_of(spec)
     names = set(given)
     for name in sorted(names - known.keys()):
         raise InvalidInput(
             f"unknown field; valid fields are {', '.join(known)}", path=f"{path}.{name}"
         )
-    values = {name: getattr(spec, name) for name in known if name in names}
+    values = {name: getattr(spec, name) for name in names}
     if before is not None:
         return replace(before, **values)  # type: ignore[type-var]
     for name, field in known.items():
@@ -53,10 +53,9 @@ def merge(before: S | None, spec: S, given: Iterable[str], *, path: str) -> S:
 
 def changed_fields(before: S | None, after: S) -> tuple[str, ...]:
     """Returns the names of the fields that differ, or of all fields if `before` is None."""
-    names = (field.name for field in fields(after))  # type: ignore[arg-type]
     if before is None:
-        return tuple(names)
-    return tuple(name for name in names if getattr(before, name) != getattr(after, name))
+        return tuple(records.fields_of(after))
+    return records.changed_fields(before, after)
 
 
 def changes(before: S | None, after: S) -> tuple[Change, ...]:
@@ -87,9 +86,9 @@ def _serialize(
     """Returns the fields as plain data, omitting defaults within the fields in `briefly`."""
     if spec is None:
         return {}
-    brief = manifest.to_dict(spec, secrets=secrets, omit_defaults=True, only=briefly)
-    full = manifest.to_dict(spec, secrets=secrets, only=set(only) - set(briefly))
-    written = {**full, **brief}
+    written = manifest.to_dict(spec, secrets=secrets, only=set(only) - set(briefly))
+    if briefly:
+        written |= manifest.to_dict(spec, secrets=secrets, omit_defaults=True, only=set(briefly))
     return {name: written[name] for name in map(manifest.key_of, only) if name in written}
 
 
