@@ -180,3 +180,18 @@ def test_the_example_of_volume_info_reads_the_result(call: Call, play: Play) -> 
     played = play(blocks=yaml.safe_load(warren_volume_info.EXAMPLES))
 
     assert "pg-data is on m2" in played.output
+
+
+def test_the_cluster_role_can_be_checked_one_host_at_a_time(playbook: Play, tmp_path: Path) -> None:
+    local = {"ansible_connection": "local", "ansible_python_interpreter": sys.executable}
+    hosts, own = tmp_path / "hosts.json", tmp_path / "own.yml"
+    hosts.write_text(json.dumps({"warren_managers": {"hosts": {"m1": local, "m2": local}}}))
+    ready = {"ansible.builtin.import_role": {"name": "warren.core.cluster", "tasks_from": "ready"}}
+    play = {"hosts": "warren_managers", "gather_facts": False, "serial": 1, "tasks": [ready]}
+    own.write_text(json.dumps([play]))
+    bare = variables(ansible_facts={"warren_host": {"member": {}}})
+
+    played = playbook(str(own), "-i", str(hosts), "--check", *bare)
+
+    assert played.code == 0, played.output
+    assert played.output.count("whether check mode has left a former border node on]") == 2

@@ -15,10 +15,12 @@
       register: __cluster_border_off
       when: __cluster_node_border == 'off' and __cluster_is_member
 
+    # With `serial`, the hosts of later batches have no result yet.
     - name: Note whether check mode has left a former border node on
       ansible.builtin.set_fact:
         __cluster_border_stays: >-
-          {{ ansible_play_hosts | map('extract', hostvars, '__cluster_border_off') | select('changed') | length > 0 }}
+          {{ ansible_play_hosts | map('extract', hostvars, '__cluster_border_off') | select('defined')
+             | select('changed') | length > 0 }}
       run_once: true
       when: ansible_check_mode
 
