@@ -417,6 +417,9 @@ bugfixes:
   - >-
     REST API - a token or cookie works even if the client also sends an expired certificate or one from another CA.
   - >-
+    Roles - ``cluster`` and the ``host`` entry point of ``bundle`` work without an earlier ``preflight``. Before,
+    ``cluster`` did not join a new host to an existing cluster, and reported that the host had been removed.
+  - >-
     Rollouts - ``canary-service.yml``, ``blue-green-service.yml``, ``deploy_update`` and the AWX canary workflow no
     longer overwrite a service's ``update`` policy and its migration job. If an earlier run did, apply the service's
     manifest again.

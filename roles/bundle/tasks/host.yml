@@ -1,4 +1,12 @@
 ---
+- name: Gather host facts for the bundle
+  warren.core.warren_preflight:
+    advertise_address: "{{ warren_advertise_address | default(ansible_host) }}"
+    runtime: "{{ warren_runtime | default('auto') }}"
+    allow_fips: "{{ warren_preflight_allow_fips | default(false) }}"
+    foreign_firewalls: ignore
+  when: __preflight_answer is not defined
+
 - name: Build the bundle of the portable runtime, unless an earlier play did
   ansible.builtin.import_tasks: automatic.yml
   when: __bundle_built is not defined

@@ -126,3 +126,14 @@ def test_lists_and_mappings_may_be_strings(role: str) -> None:
 
     assert found.error_messages == []
     assert several <= read
+
+
+@pytest.mark.parametrize("role", sorted({*NAMES} - {"mesh", "reset", "store"}))
+def test_a_role_that_reads_host_facts_gathers_them_without_the_preflight_role(role: str) -> None:
+    """`mesh` and `reset` always gather the facts, and `store` has a default for its only one."""
+    tasks = [task for path in (ROLES / role).glob("tasks/*.yml") for task in load(path)]
+    reads = any("warren_host" in path.read_text() for path in (ROLES / role).glob("*/*.yml"))
+
+    conditions = [task.get("when") for task in tasks if "warren.core.warren_preflight" in task]
+
+    assert ("__preflight_answer is not defined" in conditions) == reads
