@@ -54,6 +54,7 @@ build_ignore:
   - bundle
   - bundle.yml
   - canary-service.yml
+  - changelogs/.plugin-cache.yaml
   - changelogs/fragments
   - collections
   - CONTRIBUTING.md
