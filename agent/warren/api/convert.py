@@ -19,7 +19,6 @@ from dataclasses import fields, is_dataclass
 from datetime import UTC, datetime, timedelta
 from enum import Enum
 from functools import cache, partial
-from operator import attrgetter
 from typing import (
     TYPE_CHECKING,
     Annotated,
@@ -37,7 +36,7 @@ from google.protobuf.message import Message
 
 from warren.api import warren_pb2
 from warren.model.errors import InvalidInput
-from warren.model.records import replace
+from warren.model.records import replace, tuple_getter
 
 if TYPE_CHECKING:
     from warren.state import commands
@@ -162,7 +161,7 @@ def _build_class_codec(kind: Any) -> _ClassCodec:
     return _ClassCodec(
         writers=tuple((n, write, _is_optional(hints[n])) for n, (write, _) in codecs.items()),
         scalars=scalars,
-        read_scalars=_getter(scalars),
+        read_scalars=tuple_getter(scalars),
         others=tuple(
             (f.name, _with_default(codecs[f.name][1], f.default))
             for f in fields(kind)
@@ -176,12 +175,6 @@ def _with_default(read: Decoder, default: object) -> Decoder:
     if not isinstance(default, Enum):
         return read
     return lambda message, name: read(message, name) if getattr(message, name) else default
-
-
-def _getter(names: tuple[str, ...]) -> Callable[[Any], tuple[Any, ...]]:
-    if len(names) > 1:
-        return attrgetter(*names)
-    return lambda message: tuple(getattr(message, name) for name in names)
 
 
 def _is_optional(hint: Any) -> bool:

@@ -37,6 +37,13 @@ def replace_if_changed(record: R, /, **changes: Any) -> R:
     return dataclasses.replace(record, **changes)  # type: ignore[type-var]
 
 
+def tuple_getter(names: tuple[str, ...]) -> Callable[[Any], tuple[Any, ...]]:
+    """Works like `attrgetter`, but its getter returns a tuple for any number of names."""
+    if len(names) > 1:
+        return attrgetter(*names)
+    return lambda value: tuple(getattr(value, name) for name in names)
+
+
 @cache
 def _fields(kind: type) -> Mapping[str, dataclasses.Field[Any]]:
     return {field.name: field for field in dataclasses.fields(kind)}
@@ -44,10 +51,7 @@ def _fields(kind: type) -> Mapping[str, dataclasses.Field[Any]]:
 
 @cache
 def _values_getter(kind: type) -> Callable[[Any], tuple[Any, ...]]:
-    names = tuple(_fields(kind))
-    if len(names) > 1:
-        return attrgetter(*names)
-    return lambda record: tuple(getattr(record, name) for name in names)
+    return tuple_getter(tuple(_fields(kind)))
 
 
 if TYPE_CHECKING:
