@@ -56,7 +56,7 @@ from warren.state.cluster import ClusterState
 from warren.state.commands import Command
 from warren.state.commands.versioning import COMMAND_FIELDS_SINCE, COMMANDS_SINCE
 
-COMMANDS_VERSION = 6
+COMMANDS_VERSION = 7
 """The newest version that this manager supports. Raise it when a command or field is added."""
 SINCE: Mapping[type, int] = {
     **COMMANDS_SINCE,

@@ -5,7 +5,6 @@ from datetime import timedelta
 import pytest
 from warren.client import waits
 from warren.model.services import JobPolicy, ServiceMode, ServiceSpec
-from warren.state.versions import COMMANDS_VERSION
 from warren.store.store import Store
 
 from tests.in_memory.manager import InMemoryManager
@@ -23,7 +22,7 @@ def test_every_task_is_replaced_and_the_revision_stays(
     warren: Run, manager: InMemoryManager, monkeypatch: pytest.MonkeyPatch, is_older: bool
 ) -> None:
     if is_older:
-        monkeypatch.setattr(Store, "knows", lambda _, version: version < COMMANDS_VERSION)
+        monkeypatch.setattr(Store, "knows", lambda _, version: version < 6)
     manager.put(ServiceSpec(name="web", image="web:1", replicas=2))
     before = {task.id for task in manager.state.tasks.values() if task.wanted}
 

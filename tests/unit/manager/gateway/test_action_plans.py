@@ -5,7 +5,6 @@ from typing import Any
 
 import pytest
 from warren.api import warren_pb2
-from warren.state.versions import COMMANDS_VERSION
 
 from tests.dashboard.hosts import hosts
 from tests.dashboard.scenes import until, waiting
@@ -106,7 +105,7 @@ async def test_no_action_is_applied_to_another_version(site: Site) -> None:
 
 
 async def test_an_older_leader_gets_no_request_that_it_would_misread(site: Site) -> None:
-    site.manager.log.known_version = COMMANDS_VERSION - 1
+    site.manager.log.known_version = 5
 
     for path, status in (("web/restart?dry_run=true", 501), ("report/run?expected_version=1", 412)):
         answer = await site.ask("POST", f"/services/{path}", {})

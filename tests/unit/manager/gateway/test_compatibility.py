@@ -5,7 +5,6 @@ from typing import Any
 import pytest
 from warren.api import warren_pb2
 from warren.model.errors import FailedPrecondition
-from warren.state.versions import COMMANDS_VERSION
 
 from tests.contract.support.extension_objects import RANKED, SECTIONS
 from tests.unit.manager.gateway.gateway_kit import Site
@@ -29,7 +28,7 @@ async def test_newer_requests_do_not_reach_an_older_leader(
         return b""
 
     monkeypatch.setattr("warren.manager.rpc.router.Router.handle", apply_nothing)
-    site.manager.log.known_version = COMMANDS_VERSION - 1
+    site.manager.log.known_version = 5
 
     refused = [await site.ask("POST", path, body) for path, body in REQUESTS]
     plain = await site.ask("POST", "/declaration", {"configs": [{"name": "a", "content": "b"}]})
@@ -61,7 +60,7 @@ async def test_a_put_resets_only_the_fields_that_an_older_leader_has(
     monkeypatch.setattr("warren.manager.rpc.router.Router.handle", record)
 
     await site.ask("PUT", path, body)
-    site.manager.log.known_version = COMMANDS_VERSION - 1
+    site.manager.log.known_version = 5
     await site.ask("PUT", path, body)
 
     assert masks == [(True, True), (False, True)]
