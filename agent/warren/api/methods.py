@@ -101,6 +101,8 @@ METHODS: tuple[Method, ...] = (
     Method("Control", "ListVolumes", READERS | {BACKUP}),
     Method("Control", "DeleteVolume", DEPLOYERS, changes=True),
     Method("Control", "ReleaseVolume", DEPLOYERS, changes=True),
+    Method("Control", "HoldVolume", DEPLOYERS, changes=True),
+    Method("Control", "ResumeVolume", DEPLOYERS, changes=True),
     Method("Control", "MoveVolume", DEPLOYERS, changes=True),
     Method("Control", "CancelVolumeMove", DEPLOYERS, changes=True),
     Method("Control", "ApplyRoute", DEPLOYERS, changes=True),

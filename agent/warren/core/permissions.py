@@ -40,6 +40,8 @@ _NAMED_OBJECTS: Mapping[type, tuple[ObjectKind, str]] = {
     c.RemoveSecret: (ObjectKind.SECRET, "name"),
     c.RemoveConfig: (ObjectKind.CONFIG, "name"),
     c.RemoveVolume: (ObjectKind.VOLUME, "name"),
+    c.HoldVolume: (ObjectKind.VOLUME, "name"),
+    c.ResumeVolume: (ObjectKind.VOLUME, "name"),
     c.CancelVolumeMove: (ObjectKind.VOLUME, "name"),
     c.RemoveCustomResource: (ObjectKind.CUSTOM_RESOURCE, "key"),
     c.RemoveCustomResourceDefinition: (ObjectKind.CUSTOM_RESOURCE_DEFINITION, "name"),

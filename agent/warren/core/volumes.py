@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
+from datetime import timedelta
 from itertools import chain
 
 from warren.core import volume_drivers
@@ -12,7 +13,7 @@ from warren.model.errors import FailedPrecondition, InvalidInput, NotFound
 from warren.model.nodes import NodeState
 from warren.model.services import MountSpec, TaskTemplate
 from warren.model.views import VolumeView
-from warren.model.volumes import LOCAL, NFS, Volume, VolumeSpec, VolumeUsage
+from warren.model.volumes import HOLD_LABEL, LOCAL, NFS, Volume, VolumeCopy, VolumeSpec, VolumeUsage
 from warren.state import mounts
 from warren.state.apply import volumes as apply_volumes
 from warren.state.cluster import ClusterState
@@ -25,6 +26,7 @@ _OPTIONS: Mapping[str, tuple[tuple[str, ...], tuple[str, ...]]] = {
 options of programs.
 """
 _IMMUTABLE_FIELDS = ("driver", "options", "uid", "gid", "mode")
+_HOLD_TIMEOUT_MAX = timedelta(days=365)
 
 
 def merge(before: VolumeSpec | None, given: VolumeSpec, fields: Iterable[str]) -> VolumeSpec:
@@ -32,6 +34,20 @@ def merge(before: VolumeSpec | None, given: VolumeSpec, fields: Iterable[str]) -
     path = given.name or "volume"
     merged = merging.merge(before, given, {"name", *fields}, path=path)
     return manifest.parse_volume(manifest.to_dict(merged))[0]
+
+
+def keep_hold_labels(state: ClusterState, spec: VolumeSpec) -> VolumeSpec:
+    """Returns the spec with the stored hold label of each service that is still scaled to zero.
+
+    A tool that replaces all labels would otherwise delete the only record of the replica count.
+    """
+    stored = state.volumes.get(spec.name)
+    kept = {
+        f"{HOLD_LABEL}{name}": str(count)
+        for name, count in (stored.scaled_down.items() if stored is not None else ())
+        if count and name in state.services and not state.services[name].spec.replicas
+    }
+    return replace(spec, labels={**kept, **spec.labels})
 
 
 def check(state: ClusterState, spec: VolumeSpec) -> None:
@@ -108,14 +124,33 @@ def _check_changes(stored: Volume, spec: VolumeSpec) -> None:
         raise FailedPrecondition(f"volume {spec.name} is being removed")
 
 
-def check_release(state: ClusterState, name: str, node: str) -> Volume:
+def require(state: ClusterState, name: str) -> Volume:
+    """Returns the volume, or raises NotFound."""
+    volume = state.volumes.get(name)
+    if volume is None:
+        raise NotFound(f"there is no volume {name}")
+    return volume
+
+
+def check_hold(state: ClusterState, name: str, timeout: timedelta) -> Volume:
+    """Returns the volume if it can be held for this long, and raises an error otherwise."""
+    volume = require(state, name)
+    if not timedelta() <= timeout <= _HOLD_TIMEOUT_MAX:
+        raise InvalidInput("must be between 0 and one year", path="timeout")
+    if volume.removing:
+        raise FailedPrecondition(f"volume {name} is being removed")
+    _check_not_moving(volume)
+    return volume
+
+
+def check_release(state: ClusterState, name: str, node: str, copy: str = "") -> Volume:
     """Returns the volume if it can be released.
 
     Raises NotFound, InvalidInput or FailedPrecondition otherwise.
     """
-    volume = state.volumes.get(name)
-    if volume is None:
-        raise NotFound(f"there is no volume {name}")
+    volume = require(state, name)
+    if copy and not node:
+        raise InvalidInput("is required to use a copy", path="node")
     if node and not volume.is_local:
         message = (
             f"is only valid for driver {LOCAL}: {volume.spec.driver} volumes are not bound to a "
@@ -124,11 +159,22 @@ def check_release(state: ClusterState, name: str, node: str) -> Volume:
         raise InvalidInput(message, path="node")
     if node and state.node_named(node) is None:
         raise InvalidInput(f"there is no node {node}", path="node")
+    if copy and (node, copy) != (volume.node_name, volume.id):
+        _check_copy(volume, VolumeCopy(node=node, id=copy))
     _check_not_moving(volume)
     having = sorted(task.name for task in mounts.live_tasks(state, name) if task.node_id)
     if having:
         raise FailedPrecondition(apply_volumes.mounted_message(name, tuple(having)))
     return volume
+
+
+def _check_copy(volume: Volume, copy: VolumeCopy) -> None:
+    if copy in volume.copies:
+        return
+    known = ", ".join(f"{each.id} on {each.node}" for each in volume.copies)
+    hint = f"its copies are {known}" if known else "copies are listed while its data is missing"
+    message = f"volume {volume.spec.name} has no copy {copy.id} on {copy.node}: {hint}"
+    raise InvalidInput(message, path="copy")
 
 
 def check_unused(state: ClusterState, name: str) -> None:
@@ -147,9 +193,7 @@ def _check_not_moving(volume: Volume) -> None:
 
 def view(state: ClusterState, name: str, usage: VolumeUsage | None = None) -> VolumeView:
     """Returns the view of a volume, or raises NotFound."""
-    volume = state.volumes.get(name)
-    if volume is None:
-        raise NotFound(f"there is no volume {name}")
+    volume = require(state, name)
     (found,) = _views(state, [volume], {volume.id: usage} if usage is not None else {})
     return found
 
@@ -173,6 +217,7 @@ def _views(
             tasks=uses.tasks.get(volume.spec.name, ()),
             usage=usages.get(volume.id),
             trouble=_volume_problem(state, volume, nodes) or _driver_problem(volume, usages),
+            node_left=mounts.has_left(state, volume),
         )
         for volume in asked
     )
@@ -205,10 +250,12 @@ def _volume_problem(
     name = volume.spec.name
     if volume.removing:
         return _removal_problem(state, volume)
+    if reason := mounts.unavailable_reason(state, volume):
+        return reason
     template = TaskTemplate(image="-", mounts=(MountSpec(source=name, target="/volume"),))
     needs = (filters.Ready(), *volume_filters.node_filters(state, template))
     # The volume's own node is tried first, because it is usually the only one that passes.
     own = [nodes[volume.node_id]] if volume.node_id in nodes else []
     if any(filters.passes_all(needs, each) for each in chain(own, nodes.values())):
-        return ""
+        return mounts.held_message(volume) if volume.scaled_down else ""
     return filters.explain(needs, list(nodes.values()))

@@ -15,7 +15,7 @@ from warren.model.secrets import ConfigSpec, FileImportView, KeyLock, SecretSpec
 from warren.model.services import Bytes, Revision, Run, Service, ServiceMode, ServiceSpec
 from warren.model.stores import StoreView
 from warren.model.tasks import Task
-from warren.model.volumes import Volume, VolumeSpec, VolumeUsage
+from warren.model.volumes import DataState, Volume, VolumeCopy, VolumeSpec, VolumeUsage
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -637,6 +637,19 @@ class VolumeView:
     """
     trouble: str = ""
     """The reason why no task can use the volume now, and how to fix it."""
+    node_left: bool = False
+    """True if the volume is on a node that is no longer in the cluster."""
+
+    @property
+    def data_missing(self) -> bool:
+        """True if the volume has held data, and its node lacks the data or has left."""
+        volume = self.volume
+        return volume.data is DataState.MISSING or (self.node_left and volume.has_held_data)
+
+    @property
+    def copies(self) -> tuple[VolumeCopy, ...]:
+        """The directories on any node that may have the missing data."""
+        return self.volume.copies
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -17,7 +17,7 @@ class MovePhase(Enum):
     """The progress of a move."""
 
     COPYING = "copying"
-    """The target copies the data while the volume's tasks run."""
+    """The target copies the data and pulls the images while the volume's tasks run."""
     WAITING = "waiting"
     """The tasks may not stop yet, for example because of `min_healthy`."""
     STOPPING = "stopping"
@@ -78,6 +78,8 @@ class VolumeMove:
     def summary(self) -> str:
         """The progress or the outcome, as it follows the volume's name in a message."""
         match self.phase:
+            case MovePhase.COPYING if self.message:
+                step = self.message
             case MovePhase.COPYING if self.total_bytes:
                 step = f"copied {self.percent} % of {format_bytes_short(self.total_bytes)}"
             case MovePhase.COPYING:
@@ -126,6 +128,7 @@ class VolumeMovePlan:
     """The names of the tasks that stop and are replaced on the target."""
     size: int = 0
     """The disk usage of the volumes in bytes, or 0 if the source has not measured it in time."""
+    warnings: tuple[str, ...] = ()
 
 
 class TransferAction(Enum):

@@ -25,7 +25,11 @@ say that they are local.
 NFS = "nfs"
 SHARED_MEMORY = "/dev/shm"
 HOLD_LABEL = "warren.replicas-of/"
-"""The prefix of the labels that a volume has while a backup or restore has stopped its services."""
+"""The prefix of the labels that hold a volume while some manager is too old for `VolumeHold`.
+
+Each names a service that was scaled to zero, and has its number of replicas.
+"""
+_COPIES_NAMED = 3
 _ID_MAX = 2**31 - 1
 _MODE = r"[01]?[0-7]{3}"
 _FILE_NAME = Pattern(r"(?!\.\.?$)[^/]{0,255}", "a file name without a directory")
@@ -97,6 +101,49 @@ class VolumeSpec:
     labels: Mapping[str, str] = field(default_factory=dict)
 
 
+class DataState(Enum):
+    """Whether a local volume has held data. One that has is never created again."""
+
+    UNKNOWN = "unknown"
+    """Nothing is recorded, because the volume has no node or an older release has stored it."""
+    NEW = "new"
+    PRESUMED = "presumed"
+    """The volume has been used, but its node has not found its files."""
+    PRESENT = "present"
+    MISSING = "missing"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True, order=True)
+class VolumeCopy:
+    """A directory on a node that has a volume's name, and so may have its data."""
+
+    node: str
+    id: str
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class VolumeHold:
+    """Keeps all tasks away from a volume, for a backup or restore."""
+
+    since: datetime
+    until: datetime | None = None
+    """The time at which the leader ends the hold. It is extended while a node copies the volume."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class VolumeReport:
+    """What a worker reports about the volumes on its disks. It is never stored."""
+
+    found: tuple[str, ...] = ()
+    """The `directory` of each volume whose files are there, whether or not the cluster knows it."""
+    mounted: tuple[str, ...] = ()
+    """The `directory` of each used volume that a driver program keeps out of the agent's sight."""
+    missing: tuple[str, ...] = ()
+    """The `directory` of each of the node's volumes that has held data and is gone."""
+    transferring: tuple[str, ...] = ()
+    """The names of the volumes that are being backed up or restored."""
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Volume:
     """A volume as it is stored. Users write `spec`, and `apply` writes everything else."""
@@ -130,6 +177,25 @@ class Volume:
 
     They are stored so that replacing or removing the program cannot change where tasks may run.
     """
+    data: DataState = DataState.UNKNOWN
+    """Written by the leader, from the reports of the volume's node."""
+    copies: tuple[VolumeCopy, ...] = ()
+    """The copies that nodes report while the data is missing. Written by the leader."""
+    hold: VolumeHold | None = None
+
+    @property
+    def has_held_data(self) -> bool:
+        """True if the state records that the volume has been used."""
+        return self.data not in (DataState.UNKNOWN, DataState.NEW)
+
+    @property
+    def scaled_down(self) -> Mapping[str, int]:
+        """The replica count of each service that the volume's hold labels name."""
+        return {
+            key.removeprefix(HOLD_LABEL): int(count)
+            for key, count in sorted(self.spec.labels.items())
+            if key.startswith(HOLD_LABEL) and count.isdecimal()
+        }
 
     @property
     def is_local(self) -> bool:
@@ -166,3 +232,24 @@ class VolumeUsage:
     """The size limit that is in effect, in bytes, or 0 if there is none."""
     problem: str = ""
     """A problem that the driver reports, such as a failure to grow the volume."""
+
+
+def missing_message(volume: Volume, *, node_left: bool = False) -> str:
+    """Returns why nothing can use a volume whose data is missing, and the ways out."""
+    name, node = volume.spec.name, volume.node_name
+    if node_left:
+        what, ways = f"volume {name} is on {node}, which has left the cluster", []
+    else:
+        what = f"the data of volume {name} is missing on {node} ({volume.directory})"
+        ways = ["mount its disk"]
+    ways += (
+        f"use the copy {name}.{each.id} on {each.node} "
+        f"(warren volume release {name} --node {each.node} --copy {each.id})"
+        for each in volume.copies[:_COPIES_NAMED]
+    )
+    if volume.is_directory:
+        target = " -e volume_node=NODE -e volume_move=yes" if node_left else ""
+        playbook = f"restore-volume.yml -e volume_name={name} -e volume_archive=FILE{target}"
+        ways.append(f"restore a backup (ansible-playbook {playbook})")
+    ways.append(f"start empty (warren volume release {name})")
+    return f"{what}: {', or '.join(ways)}"

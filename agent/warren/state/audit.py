@@ -25,6 +25,8 @@ _ACTIONS: Mapping[type, tuple[str, str, str]] = {
     c.RemoveSecret: ("removed", "secret", "name"),
     c.RemoveConfig: ("removed", "config", "name"),
     c.RemoveVolume: ("removed", "volume", "name"),
+    c.HoldVolume: ("held", "volume", "name"),
+    c.ResumeVolume: ("resumed", "volume", "name"),
     c.BeginVolumeMove: ("requested a move of", "volume", "name"),
     c.CancelVolumeMove: ("canceled the move of", "volume", "name"),
     c.PutImage: ("pushed", "image", "reference"),

@@ -7,6 +7,7 @@
 - If the writer was LOST, the next writer goes to the same node, whose worker makes sure
   that the first has stopped. Otherwise a user must release the volume.
 - No task is placed with a volume from the time that a move stops its tasks until the move ends.
+- No task is placed with a volume that is held, or whose data is missing.
 
 The functions are pure, and are used by `apply`, by placement filters, and for status reports.
 """
@@ -19,7 +20,7 @@ from warren.model import containers, slot_templates
 from warren.model.services import Service, TaskTemplate
 from warren.model.tasks import Task, TaskState
 from warren.model.volume_moves import VolumeMove
-from warren.model.volumes import MountKind, MountSpec, Volume
+from warren.model.volumes import DataState, MountKind, MountSpec, Volume, missing_message
 from warren.state import references
 from warren.state.cluster import ClusterState
 
@@ -170,6 +171,34 @@ def blocking_move(state: ClusterState, template: TaskTemplate) -> tuple[str, Vol
     return None
 
 
+def has_left(state: ClusterState, volume: Volume) -> bool:
+    """Returns whether the volume is on a node that is no longer in the cluster."""
+    return volume.is_local and bool(volume.node_id) and volume.node_id not in state.nodes
+
+
+def unavailable_reason(state: ClusterState, volume: Volume) -> str:
+    """Returns why no task may start with the volume on any node, or an empty string."""
+    node_left = has_left(state, volume)
+    if volume.data is DataState.MISSING or (node_left and volume.has_held_data):
+        return missing_message(volume, node_left=node_left)
+    return held_message(volume) if volume.hold is not None else ""
+
+
+def held_message(volume: Volume) -> str:
+    """Returns the message for a volume that a backup or restore holds."""
+    name = volume.spec.name
+    return (
+        f"volume {name} is held for a backup or restore: wait for it, or if it was interrupted, "
+        f"run warren volume resume {name}"
+    )
+
+
+def first_unavailable(state: ClusterState, template: TaskTemplate) -> str:
+    """Returns the `unavailable_reason` of the first of the template's volumes that has one."""
+    found = (state.volumes.get(mount.source) for mount in volume_mounts(template))
+    return next(filter(None, (unavailable_reason(state, each) for each in found if each)), "")
+
+
 def placement_error(state: ClusterState, task: Task, node_id: str) -> str:
     """Returns the reason why the task's volumes rule out this node, or an empty string."""
     if not containers.all_mounts(task.template):
@@ -179,6 +208,8 @@ def placement_error(state: ClusterState, task: Task, node_id: str) -> str:
         return f"there is no volume {gone}"
     if (blocking := blocking_move(state, task.template)) is not None:
         return f"volume {blocking[0]} is being moved"
+    if reason := first_unavailable(state, task.template):
+        return reason
     for binding in bindings(state, task.template):
         if binding.node_id != node_id:
             return f"volume {binding.volume} is on {binding.node_name}"

@@ -352,7 +352,7 @@ def explain(filters: Sequence[Filter], nodes: Sequence[NodeInfo]) -> str:
     if not nodes:
         return "there are no nodes"
     for each in filters:
-        if isinstance(each, ranking_filters.AwaitsRanking):
+        if isinstance(each, ranking_filters.AwaitsRanking | volume_filters.Unavailable):
             return each.reason
     tied = next((each for each in filters if isinstance(each, volume_filters.OnVolumeNode)), None)
     if tied is not None:

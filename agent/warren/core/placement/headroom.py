@@ -21,6 +21,7 @@ from warren.model import slot_templates
 from warren.model.services import Port, Service, TaskTemplate, template_of
 from warren.model.tasks import Task, TaskState, TaskStatus
 from warren.model.units import format_bytes_short
+from warren.state import mounts
 from warren.state.cluster import ClusterState
 
 
@@ -57,8 +58,8 @@ class Headroom:
         return usage is not None and filters.passes_all(self._filters, usage)
 
     def blocked(self, slot: Slot) -> str:
-        """Explains why conditions or a ranking leave no node for the slot's new task, if so."""
-        if self.service.spec.stateful:
+        """Explains why conditions, a ranking or a volume leave no node for the slot's new task."""
+        if self.service.spec.stateful or mounts.first_unavailable(self.state, self._template):
             return self.obstacle(slot)
         if not self._conditions:
             return ""

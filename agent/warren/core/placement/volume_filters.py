@@ -106,6 +106,20 @@ class NotMoving:
         return format_rejections(count, total, whole, (part, part))
 
 
+@dataclass(frozen=True, slots=True)
+class Unavailable:
+    """Rejects every node while a volume is held, or its data is missing."""
+
+    reason: str
+
+    def passes(self, usage: VolumeTarget) -> bool:  # noqa: ARG002 - the Protocol's parameter
+        return False
+
+    def explain(self, count: int, total: int) -> str:
+        part = f"must wait, because {self.reason}"
+        return format_rejections(count, total, self.reason, (part, part))
+
+
 def is_below(path: str, allowed: Iterable[str]) -> bool:
     """Returns whether the path is one of the allowed paths or is inside one."""
     return any(f"{path}/".startswith(f"{each.rstrip('/')}/") for each in allowed)
@@ -135,17 +149,19 @@ def node_filters(
 
 def writer_filters(
     state: ClusterState, template: TaskTemplate
-) -> tuple[HasNoWriter | NotMoving, ...]:
+) -> tuple[HasNoWriter | NotMoving | Unavailable, ...]:
     """Returns the filters that limit each unshared volume to one writer, or to none in a move."""
     if not containers.all_mounts(template):
         return ()
     if (blocking := mounts.blocking_move(state, template)) is not None:
         return (NotMoving(blocking[0], blocking[1].target),)
-    return tuple(
+    writers = tuple(
         HasNoWriter(name)
         for name in sorted(mounts.writable_volumes(template))
         if (volume := state.volumes.get(name)) is not None and not volume.spec.shared
     )
+    reason = mounts.first_unavailable(state, template)
+    return (Unavailable(reason), *writers) if reason else writers
 
 
 def explain_volume_node(tied: OnVolumeNode, others: str | None) -> str:

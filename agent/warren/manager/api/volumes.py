@@ -1,4 +1,4 @@
-"""Applies, gets, lists, deletes and releases volumes, and queries nodes for their sizes."""
+"""Applies, gets, lists, deletes, releases and holds volumes, and queries nodes for their sizes."""
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
@@ -20,10 +20,10 @@ from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
 from warren.manager.workers.sessions import Sessions
 from warren.model.errors import WarrenError
-from warren.model.volumes import Volume, VolumeSpec, VolumeUsage
+from warren.model.volumes import Volume, VolumeHold, VolumeSpec, VolumeUsage
 from warren.state.apply import apply
 from warren.state.cluster import ClusterState
-from warren.state.commands import PutVolume, ReleaseVolume, RemoveVolume
+from warren.state.commands import HoldVolume, PutVolume, ReleaseVolume, RemoveVolume, ResumeVolume
 
 USAGE_TIMEOUT = timedelta(seconds=3)
 """The time that a node has to measure. It then reports what it has, and continues measuring for the
@@ -56,7 +56,7 @@ class VolumesApi:
             stored = state.volumes.get(given.name)
             version = options.require_stored(stored, f"volume {given.name}")
             before = stored.spec if stored is not None else None
-            after = volumes.merge(before, given, request.fields)
+            after = volumes.keep_hold_labels(state, volumes.merge(before, given, request.fields))
             volumes.check(state, after)
             command = PutVolume(
                 spec=after,
@@ -149,18 +149,18 @@ class VolumesApi:
         def decide(
             state: ClusterState, options: WriteOptions
         ) -> WriteIntent[warren_pb2.ReleaseVolumeResponse]:
-            stored = volumes.check_release(state, request.name, request.node)
+            stored = volumes.check_release(state, request.name, request.node, request.copy)
             options.require_version(stored.version, f"volume {request.name}")
             command = ReleaseVolume(
                 name=request.name,
                 id=new_id,
                 node=request.node,
+                copy=request.copy,
                 expected_version=options.expected_version or stored.version,
                 now=now,
             )
             after = apply(state, command)[0].volumes.get(request.name)
-            needed = stored.removing or stored.node_name != request.node or bool(stored.spec.node)
-            needed = needed and (after is None or after.node_id != stored.node_id)
+            needed = after is None or (after.node_id, after.id) != (stored.node_id, stored.id)
             response = warren_pb2.ReleaseVolumeResponse(
                 before=convert.to_message(stored),
                 after=convert.to_message(after if after is not None and needed else stored),
@@ -172,6 +172,44 @@ class VolumesApi:
                 summary=f"volume {request.name} released",
             )
 
+        return await execute_write(self._context, options, decide)
+
+    async def hold_volume(
+        self, request: warren_pb2.HoldVolumeRequest, caller: ApiCaller
+    ) -> warren_pb2.HoldVolumeResponse:
+        now, timeout = self._context.now(), request.timeout.ToTimedelta()
+
+        def decide(
+            state: ClusterState, _: WriteOptions
+        ) -> WriteIntent[warren_pb2.HoldVolumeResponse]:
+            stored = volumes.check_hold(state, request.name, timeout)
+            since = stored.hold.since if stored.hold is not None else now
+            hold = VolumeHold(since=since, until=now + timeout if timeout else None)
+            return WriteIntent(
+                command=HoldVolume(name=request.name, hold=hold) if hold != stored.hold else None,
+                version=stored.version,
+                respond=lambda changed, _: warren_pb2.HoldVolumeResponse(changed=changed),
+                summary=f"volume {request.name} held",
+            )
+
+        options = WriteOptions(caller=caller, dry_run=request.dry_run)
+        return await execute_write(self._context, options, decide)
+
+    async def resume_volume(
+        self, request: warren_pb2.ResumeVolumeRequest, caller: ApiCaller
+    ) -> warren_pb2.ResumeVolumeResponse:
+        def decide(
+            state: ClusterState, _: WriteOptions
+        ) -> WriteIntent[warren_pb2.ResumeVolumeResponse]:
+            stored = volumes.require(state, request.name)
+            return WriteIntent(
+                command=ResumeVolume(name=request.name) if stored.hold is not None else None,
+                version=stored.version,
+                respond=lambda changed, _: warren_pb2.ResumeVolumeResponse(changed=changed),
+                summary=f"volume {request.name} resumed",
+            )
+
+        options = WriteOptions(caller=caller, dry_run=request.dry_run)
         return await execute_write(self._context, options, decide)
 
 

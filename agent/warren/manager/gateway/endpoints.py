@@ -154,6 +154,8 @@ ENDPOINTS: tuple[RestEndpoint, ...] = (
     _availability("pause", "pause"),
     _availability("activate", "active"),
     _post("/volumes/{name}/release", "ReleaseVolume"),
+    _post("/volumes/{name}/hold", "HoldVolume"),
+    _post("/volumes/{name}/resume", "ResumeVolume"),
     _post("/volumes/{name}/move", "MoveVolume"),
     _post("/volumes/{name}/move/cancel", "CancelVolumeMove"),
     _post("/declaration", "ApplyDeclaration"),

@@ -23,6 +23,7 @@ from warren.state.apply import (
     certificates,
     cluster,
     custom_resources,
+    image_volumes,
     images,
     imports,
     jobs,
@@ -144,6 +145,8 @@ def _apply(state: ClusterState, command: c.Command) -> ClusterState:  # noqa: C9
             return replace(state, tasks=draft.mapping())
         case c.QueueRestart():
             return tasks.queue_restart(state, command)
+        case c.AttachImageVolumes():
+            return image_volumes.attach(state, command)
         case c.SetServiceVip():
             return services.set_vip(state, command)
         case c.AddJoinToken():
@@ -240,6 +243,12 @@ def _apply(state: ClusterState, command: c.Command) -> ClusterState:  # noqa: C9
             return volumes.delete(state, command)
         case c.ReleaseVolume():
             return volumes.release(state, command)
+        case c.SetVolumeData():
+            return volumes.set_data(state, command)
+        case c.HoldVolume():
+            return volumes.hold(state, command)
+        case c.ResumeVolume():
+            return volumes.resume(state, command)
         case c.BeginVolumeMove():
             return volume_moves.begin(state, command)
         case c.SetVolumeMove():

@@ -10,7 +10,7 @@ from warren.model.nodes import Node
 from warren.model.records import replace
 from warren.model.services import TaskTemplate
 from warren.model.tasks import Task
-from warren.model.volumes import Volume
+from warren.model.volumes import DataState, Volume
 from warren.state import commands as c
 from warren.state import maps, mounts
 from warren.state.cluster import ClusterState
@@ -94,10 +94,15 @@ def release(state: ClusterState, command: c.ReleaseVolume) -> ClusterState:
         return replace(state, volumes=maps.without(state.volumes, command.name))
     node = _node(state, command.node) if command.node else None
     starts_over = volume.is_local and node is None and volume.node_id
+    data = DataState.PRESUMED if volume.data is DataState.MISSING else volume.data
+    if starts_over and data is not DataState.UNKNOWN:
+        data = DataState.NEW
     after = replace(
         volume,
         spec=replace(volume.spec, node=command.node),
-        id=command.id if starts_over else volume.id,
+        id=command.id if starts_over else command.copy or volume.id,
+        data=data,
+        copies=(),
         node_id=node.id if node is not None else "",
         node_name=command.node,
         move=None,
@@ -107,6 +112,34 @@ def release(state: ClusterState, command: c.ReleaseVolume) -> ClusterState:
         updated_at=command.now,
     )
     return _with_volume(state, after)
+
+
+def set_data(state: ClusterState, command: c.SetVolumeData) -> ClusterState:
+    """Records whether a volume has held data. Only a release makes a volume new again."""
+    volume = existing(state.volumes, command.name, "volume")
+    after = replace(volume, data=command.data, copies=command.copies)
+    is_same = (volume.id, volume.node_id) == (command.id, command.node_id)
+    if not is_same or (volume.has_held_data and not after.has_held_data):
+        raise Rejection("Conflict", f"volume {command.name} was modified")
+    return _with_volume(state, after)
+
+
+def hold(state: ClusterState, command: c.HoldVolume) -> ClusterState:
+    """Holds a volume. Its version stays, because no setting of the user changes."""
+    volume = existing(state.volumes, command.name, "volume")
+    _require_not_removing(volume)
+    _require_not_moving(volume)
+    if command.renews and (volume.hold is None or volume.hold.since != command.hold.since):
+        raise Rejection("Conflict", f"the hold of volume {command.name} has ended")
+    return _with_volume(state, replace(volume, hold=command.hold))
+
+
+def resume(state: ClusterState, command: c.ResumeVolume) -> ClusterState:
+    """Ends the hold of a volume."""
+    volume = existing(state.volumes, command.name, "volume")
+    if command.expired not in (None, volume.hold):
+        raise Rejection("Conflict", f"the hold of volume {command.name} was renewed")
+    return _with_volume(state, replace(volume, hold=None))
 
 
 def require_mounts(state: ClusterState, template: TaskTemplate) -> None:

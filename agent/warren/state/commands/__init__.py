@@ -42,6 +42,7 @@ from warren.state.commands.custom_resources import (
 from warren.state.commands.custom_resources import (
     SetCustomResourceStatus as SetCustomResourceStatus,
 )
+from warren.state.commands.image_volumes import AttachImageVolumes as AttachImageVolumes
 from warren.state.commands.images import PutImage as PutImage
 from warren.state.commands.images import RemoveImage as RemoveImage
 from warren.state.commands.images import SetImageCopies as SetImageCopies
@@ -114,9 +115,12 @@ from warren.state.commands.volume_moves import CancelVolumeMove as CancelVolumeM
 from warren.state.commands.volume_moves import ForgetVolumeLeftover as ForgetVolumeLeftover
 from warren.state.commands.volume_moves import SetVolumeMove as SetVolumeMove
 from warren.state.commands.volumes import ForgetVolume as ForgetVolume
+from warren.state.commands.volumes import HoldVolume as HoldVolume
 from warren.state.commands.volumes import PutVolume as PutVolume
 from warren.state.commands.volumes import ReleaseVolume as ReleaseVolume
 from warren.state.commands.volumes import RemoveVolume as RemoveVolume
+from warren.state.commands.volumes import ResumeVolume as ResumeVolume
+from warren.state.commands.volumes import SetVolumeData as SetVolumeData
 from warren.state.commands.webhooks import SetWebhookProblem as SetWebhookProblem
 from warren.state.outcomes import Applied as Applied
 from warren.state.outcomes import Outcome as Outcome
@@ -218,6 +222,9 @@ Command = (
     | RemoveVolume
     | ForgetVolume
     | ReleaseVolume
+    | SetVolumeData
+    | HoldVolume
+    | ResumeVolume
     | BeginVolumeMove
     | SetVolumeMove
     | CancelVolumeMove
@@ -275,5 +282,6 @@ Command = (
     | ExpireRanking
     | RemoveRanking
     | QueueRestart
+    | AttachImageVolumes
     | Transaction
 )

@@ -3,12 +3,9 @@
 from collections.abc import Callable
 from typing import TypeVar
 
-C = TypeVar("C", bound=type)
+from warren.state.versions import FIELDS_SINCE, SINCE
 
-COMMANDS_SINCE: dict[type, int] = {}
-"""The version that introduced each decorated command. Read it through `versions.SINCE`."""
-COMMAND_FIELDS_SINCE: dict[tuple[type, str], int] = {}
-"""The version of each field added after its command. Read it through `versions.FIELDS_SINCE`."""
+C = TypeVar("C", bound=type)
 
 
 def since(version: int, /, **fields: int) -> Callable[[C], C]:
@@ -21,8 +18,8 @@ def since(version: int, /, **fields: int) -> Callable[[C], C]:
     def register(command: C) -> C:
         assert "__dataclass_fields__" in vars(command), "@since must be above @dataclass"
         if version > 1:
-            COMMANDS_SINCE[command] = version
-        COMMAND_FIELDS_SINCE.update({(command, name): added for name, added in fields.items()})
+            SINCE[command] = version
+        FIELDS_SINCE.update({(command, name): added for name, added in fields.items()})
         return command
 
     return register

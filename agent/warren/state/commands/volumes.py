@@ -4,7 +4,7 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from warren.model.volume_drivers import DriverTraits
-from warren.model.volumes import VolumeSpec
+from warren.model.volumes import DataState, VolumeCopy, VolumeHold, VolumeSpec
 from warren.state.commands.versioning import since
 
 
@@ -45,7 +45,7 @@ class ForgetVolume:
     id: str
 
 
-@since(4)
+@since(4, copy=7)
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ReleaseVolume:
     """Unbinds a volume from its node, or binds it to `node`. Proposed by the API.
@@ -59,3 +59,41 @@ class ReleaseVolume:
     node: str = ""
     expected_version: int = 0
     now: datetime
+    copy: str = ""
+    """The ID of a copy on `node`, which the volume takes."""
+
+
+@since(7)
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SetVolumeData:
+    """Records whether a volume has held data. Proposed by the leader.
+
+    It is rejected if the volume no longer has this `id` and `node_id`.
+    """
+
+    name: str
+    id: str
+    node_id: str
+    data: DataState
+    copies: tuple[VolumeCopy, ...] = ()
+
+
+@since(7)
+@dataclass(frozen=True, slots=True, kw_only=True)
+class HoldVolume:
+    """Keeps all tasks away from a volume. Proposed by the API, and renewed by the leader."""
+
+    name: str
+    hold: VolumeHold
+    renews: bool = False
+    """True if the command is rejected unless the volume still has the hold of the same `since`."""
+
+
+@since(7)
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ResumeVolume:
+    """Ends the hold of a volume. Proposed by the API, and by the leader when the hold expires."""
+
+    name: str
+    expired: VolumeHold | None = None
+    """The hold that the volume must still have, or None for any."""

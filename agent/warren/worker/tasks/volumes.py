@@ -98,6 +98,10 @@ class VolumeManager:
                 action = f"the resize to version {volume.version}"
                 self._calls.submit(volume.directory, action, partial(self._resize, volume))
 
+    def known(self, name: str) -> Volume | None:
+        """Returns the volume, if this node's tasks may use it."""
+        return self._known.get(name)
+
     def task_ids(self) -> frozenset[str]:
         """Returns the IDs of the tasks that hold mounts."""
         return self._holds.task_ids()
@@ -150,6 +154,10 @@ class VolumeManager:
             unmount = partial(self._unmount_earlier, task.id, container, attempt)
             await self._calls.run(task.id, "the unmount of earlier tmpfs mounts", unmount, report)
         return tuple(found)
+
+    async def source_of(self, task: Task, mount: MountSpec) -> Path:
+        """Mounts a task's volume or host path, and returns its path on this node."""
+        return await self._source(task, mount, "", lambda _: None)
 
     async def reset_shared(self, task: Task, report: Callable[[str], None]) -> None:
         """Discards the tmpfs mounts that the containers of the task's previous sandbox shared."""
