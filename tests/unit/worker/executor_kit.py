@@ -22,6 +22,7 @@ from warren.worker.tasks.admission import Admission
 from warren.worker.tasks.executor import Executor, ExecutorContext
 from warren.worker.tasks.identities import IdentityStore
 from warren.worker.tasks.local_store import ProgressFile
+from warren.worker.tasks.pushed_images import PushedImages
 from warren.worker.tasks.reporter import StatusReporter
 from warren.worker.tasks.runner import DnsSettings
 from warren.worker.tasks.task_files import TaskFileStore
@@ -47,6 +48,7 @@ class Agent:
         volumes: Iterable[Volume] = (),
         names: DnsSettings | None = None,
         image_store: ImageStore | None = None,
+        pushed_images: PushedImages | None = None,
         allows: Allowances | None = None,
         reporter: StatusReporter | None = None,
         new_proxies: Callable[[IdentityStore], ProxyController] | None = None,
@@ -77,6 +79,7 @@ class Agent:
                 identities=self.identities,
                 volumes=self.volumes,
                 image_store=image_store,
+                pushed_images=pushed_images,
                 proxies=new_proxies(self.identities) if new_proxies else None,
                 admission=Admission("w1", allows or Allowances()),
             )

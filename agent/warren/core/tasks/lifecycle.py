@@ -198,6 +198,11 @@ class ImageReady:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class ImageOffered:
+    """Reports that a pushed image that was unavailable has a new holder. This ends the backoff."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class StartFailed:
     """Reports that the image is unavailable or the start failed. This counts as a failed
     attempt.
@@ -243,7 +248,15 @@ class AttemptChecked:
     outcome: health.HealthResult
 
 
-Event = ImageReady | StartFailed | AttemptEnded | ActionInterrupted | StartDeferred | AttemptChecked
+Event = (
+    ImageReady
+    | ImageOffered
+    | StartFailed
+    | AttemptEnded
+    | ActionInterrupted
+    | StartDeferred
+    | AttemptChecked
+)
 
 
 # ------------------------------------------------------------------ transitions
@@ -313,6 +326,11 @@ def after(
             status = replace(progress.status, image_digest=event.digest)
             progress = replace(progress, status=status)
             return _enter_state(progress, TaskState.STARTING, now, progress.refusal)
+        case ImageOffered():
+            if progress.status.state is not TaskState.RESTARTING:
+                return progress
+            status, history = replace(progress.status, failures=0), restart.RestartHistory()
+            return replace(progress, status=status, history=history, retry_at=None, refusal="")
         case StartFailed():
             result = restart.AttemptResult(at=now)
             progress = replace(progress, refusal=event.reason)

@@ -15,6 +15,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 
 from warren.drivers.ports import HostImage, ImageStore, Runtime
+from warren.model import containers
 from warren.model.errors import CredentialsRefused, ImageUnavailable, WarrenError
 from warren.model.image_names import full_name
 from warren.model.pushed_images import ImageSource
@@ -91,6 +92,15 @@ class ImagePuller:
         while any(full_name(image) in names for names in self._removing.values()):
             await self._notifier.wait()
         await self._shared_pull((image, policy, auth))
+
+    def holders(self, template: TaskTemplate) -> frozenset[tuple[str, str]]:
+        """Returns each pushed image of a task with the address of each node that holds it."""
+        if self._pushed is None:
+            return frozenset()
+        pushed = (view.image for view in containers.containers_of(template) if view.pushed)
+        return frozenset(
+            (image, holder) for image in pushed for holder in self._pushed.source_of(image).holders
+        )
 
     def pulls(self) -> frozenset[str]:
         """Returns the full names of the images that are being waited for."""

@@ -4,6 +4,7 @@ import asyncio
 import random
 from collections.abc import AsyncGenerator
 from dataclasses import replace
+from pathlib import Path
 
 import pytest
 from warren.core.specs.placeholders import NodeFacts
@@ -13,6 +14,7 @@ from warren.model.errors import DriverError, ImageUnavailable, InvalidInput, Una
 from warren.model.image_trees import ImageTree
 from warren.model.pushed_images import HoldAction, HoldOrder, ImageSource
 from warren.model.services import PullPolicy, TaskTemplate
+from warren.model.tasks import TaskState
 from warren.testing.fake_content import FakeContent, FakePeers
 from warren.testing.fake_task_files import FakeTaskFiles
 from warren.worker.tasks.images import ImagePuller
@@ -20,8 +22,9 @@ from warren.worker.tasks.pushed_images import PushedImages
 from warren.worker.tasks.task_files import TaskFileStore
 
 from tests.contract.support.image_blobs import Blobs
+from tests.unit.worker.executor_kit import SERVICES, an_agent, settle
 from tests.unit.worker.virtual_time import in_virtual_time
-from tests.unit.worker.worker_kit import MESH, an_assignment, running
+from tests.unit.worker.worker_kit import MESH, a_task, an_assignment, running
 
 BLOBS = Blobs()
 OWN = BLOBS.manifest({"base": b"1"}, {"app": b"1"}, architecture=host_architecture())
@@ -211,6 +214,26 @@ async def test_an_image_without_holders_is_not_pulled() -> None:
         await w1.start(OWN, pull="always")
 
     assert w1.content.runtime.pulls == []
+
+
+@pytest.mark.parametrize("holder", ["w1", "w2"])
+@in_virtual_time
+async def test_a_push_ends_the_backoff_of_a_task_that_lacks_the_image(
+    tmp_path: Path, holder: str
+) -> None:
+    nodes = {node.name: node for node in three_nodes()}
+    w1, task = nodes["w1"], replace(a_task(), template=TaskTemplate(image=name_of(OWN), pushed=True))
+    async with an_agent(tmp_path, w1.content.runtime, [task], pushed_images=w1.pushed) as agent:
+        await asyncio.sleep(70)
+        before = agent.status(task)
+
+        await nodes[holder].hold(OWN)
+        w1.assign(source(OWN, holder))
+        agent.executor.assign([task], SERVICES)
+        await settle()
+
+        assert (before.state, before.failures > 3) == (TaskState.RESTARTING, True)
+        assert (agent.status(task).state, agent.status(task).failures) == (TaskState.RUNNING, 0)
 
 
 async def test_a_busy_holder_does_not_fail_the_attempt(monkeypatch: pytest.MonkeyPatch) -> None:
