@@ -21,16 +21,31 @@ description:
     inventory, C(become) in a play, and C(--become) have no effect.
   - Select it with the C(ansible_connection) variable, which an inventory does not override,
     together with C(delegate_to=localhost).
+  - The tasks of this collection's playbooks run in the working directory instead of the playbook's
+    directory, so that their variables can be relative paths.
 options: {}
 extends_documentation_fragment:
   - connection_pipelining
 """
 
+import os
+from pathlib import Path
 from typing import Any
 
 from ansible.plugins.connection.local import Connection as LocalConnection
 
+_PLAYBOOKS = (Path(__file__).parents[2] / "playbooks").resolve()
+
 
 class Connection(LocalConnection):
+    def exec_command(self, *arguments: Any, **options: Any) -> tuple[int, bytes, bytes]:
+        """Runs a command. For the collection's playbooks, it runs in the working directory.
+
+        Ansible would run it in the playbook's directory, where a user's relative path means nothing.
+        """
+        if self.cwd and Path(os.fsdecode(self.cwd)).resolve() == _PLAYBOOKS:
+            self.cwd = None
+        return super().exec_command(*arguments, **options)
+
     def set_become_plugin(self, plugin: Any) -> None:
         """Ignores the become plugin, because this connection never escalates privileges."""
