@@ -67,6 +67,8 @@ def load_manifest(directory: Path) -> dict[str, Any]:
         raise BundleError(f"bundle: {path} is missing: build the bundle with bundle.yml") from None
     except ValueError as error:
         raise BundleError(f"bundle: {path} is corrupted: {error}") from None
+    if not isinstance(manifest, dict):
+        raise BundleError(f"bundle: {path} is corrupted: it is not a JSON object")
     if manifest.get("format") != FORMAT:
         raise BundleError(
             f"bundle: {path} has format {manifest.get('format')}, but this version of Warren "

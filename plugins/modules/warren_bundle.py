@@ -21,7 +21,8 @@ author:
   - The Warren authors (@warren)
 options:
   path:
-    description: Directory of the bundle.
+    description:
+      - Directory of the bundle. A build replaces it, and fails if it contains any other file.
     type: path
     required: true
   state:
@@ -170,6 +171,9 @@ from ansible_collections.warren.core.plugins.module_utils.bundle_sections import
 ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64", "arm64": "arm64"}
 RELEASES = {ETCD: {}, **{name: {"python": row[0]} for name, row in bundle_wheels.RELEASES.items()}}
 
+_DIRECTORIES = ("debs", "wheels", "images", "runtime", "amd64", "arm64")
+"""The top-level directories of a bundle."""
+
 
 def main() -> None:
     module = AnsibleModule(
@@ -252,6 +256,8 @@ def _build(params: dict[str, Any], directory: Path, *, check_mode: bool) -> dict
     stale = [each for each in sections if reusable.get(each.name) != each.key]
     names = [each.name for each in stale]
     obsolete = set(before.get("sections", {})) - {each.name for each in sections}
+    if stale or obsolete:
+        _require_only_bundle(directory, before)
     if check_mode or not (stale or obsolete):
         return {"changed": bool(stale or obsolete), "built": names, **_summary(before)}
     header = {
@@ -273,6 +279,8 @@ def _refresh_runtime(
     builders = _builders(params, bundle_files.architectures(before))
     stale = [section for each in builders for section in each.runtimes(before["releases"])]
     names = [each.name for each in stale]
+    if stale:
+        _require_only_bundle(directory, before)
     if check_mode or not stale:
         return {"changed": bool(stale), "built": names, **_summary(before)}
     verify(directory, [])
@@ -302,6 +310,20 @@ def _rebuild(
     bundle_files.save_manifest(part, manifest)
     _swap(part, directory)
     return manifest
+
+
+def _require_only_bundle(directory: Path, manifest: dict[str, Any]) -> None:
+    """Raises BundleError if replacing the directory would delete a file that no build wrote."""
+    is_damaged = not manifest and (directory / bundle_files.MANIFEST).exists()
+    listed = {bundle_files.MANIFEST, *manifest.get("files", ())}
+    for path in directory.rglob("*"):
+        name = path.relative_to(directory)
+        is_own = name.as_posix() in listed or (is_damaged and name.parts[0] in _DIRECTORIES)
+        if not is_own and (path.is_symlink() or not path.is_dir()):
+            raise BundleError(
+                f"bundle: {path} is not part of a bundle, and a build replaces all of {directory}: "
+                "move the file, or choose another directory"
+            )
 
 
 def _load_if_usable(directory: Path) -> dict[str, Any]:

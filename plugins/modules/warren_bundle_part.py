@@ -123,13 +123,16 @@ def local_state(directory: Path) -> dict[str, Any]:
 
 
 def receive(directory: Path, part: dict[str, Any], archive: Path) -> None:
-    """Unpacks and verifies the transferred files, and deletes files that are no longer needed."""
+    """Unpacks and verifies the transferred files, and deletes obsolete ones of earlier parts."""
     if MACHINES.get(part["architecture"]) != platform.machine():
         raise BundleError(
             f"bundle: built for {part['architecture']}, but this host is {platform.machine()}"
         )
     directory.mkdir(parents=True, exist_ok=True)
-    (directory / bundle_files.MANIFEST).unlink(missing_ok=True)
+    # Until the part is complete, the manifest vouches for no file, but lists all that are Warren's.
+    own = {*local_state(directory)["files"], *part["files"]}
+    unverified = {name: {"sha256": ""} for name in own}
+    bundle_files.save_manifest(directory, {**part, "digest": "", "files": unverified})
     with tarfile.open(archive) as tar:
         for member in tar:
             if member.name not in part["files"]:
@@ -143,9 +146,8 @@ def receive(directory: Path, part: dict[str, Any], archive: Path) -> None:
     found = bundle_files.problems(directory, part["files"])
     if found:
         raise BundleError("\n".join(found))
-    for path in directory.rglob("*"):
-        if path.is_file() and path.relative_to(directory).as_posix() not in part["files"]:
-            path.unlink()
+    for name in own - part["files"].keys():
+        (directory / name).unlink()
     bundle_files.save_manifest(directory, part)
 
 

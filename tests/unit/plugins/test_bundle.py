@@ -1,8 +1,10 @@
 """Tests that corrupt bundle files are reported, and that a host gets the files of its release."""
 
 import json
+import platform
 import tarfile
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -15,7 +17,8 @@ from ansible_collections.warren.core.plugins.module_utils import (
     bundle_wheels,
 )
 from ansible_collections.warren.core.plugins.module_utils.bundle_files import BundleError
-from ansible_collections.warren.core.plugins.modules import warren_bundle
+from ansible_collections.warren.core.plugins.module_utils.bundle_sections import Section
+from ansible_collections.warren.core.plugins.modules import warren_bundle, warren_bundle_part
 
 WHEEL = "wheels/trixie/a-1-py3-none-any.whl"
 DEB = "debs/bookworm/b_1_all.deb"
@@ -29,6 +32,7 @@ def bundle(tmp_path: Path) -> Path:
         (tmp_path / name).parent.mkdir(parents=True)
         (tmp_path / name).write_bytes(name.encode())
         files[name] = {"sha256": bundle_files.sha256(tmp_path / name), "size": len(name)}
+        files[name]["section"] = name
     manifest = {
         "format": 1,
         "architecture": "amd64",
@@ -170,3 +174,67 @@ def test_build_tools_are_downloaded_only_if_they_are_missing(
 
     isolation = {"--no-build-isolation", "--use-pep517"}
     assert [isolation & set(argv) for argv in ran] == [{option}]
+
+
+@pytest.mark.parametrize("manifest", [None, "", '{"name": "a web application"}', "[]"])
+def test_a_directory_with_other_files_is_not_replaced(tmp_path: Path, manifest: str | None) -> None:
+    directory = tmp_path / "srv"
+    directory.mkdir()
+    (directory / "thesis.txt").write_text("the only copy")
+    if manifest is not None:
+        (directory / "manifest.json").write_text(manifest)
+
+    with pytest.raises(BundleError, match=r"thesis\.txt is not part of a bundle"):
+        build_empty_bundle(directory, tmp_path / "cache")
+
+    assert (directory / "thesis.txt").exists()
+
+
+def test_a_bundle_is_replaced_only_if_its_manifest_lists_every_file(
+    bundle: Path, tmp_path_factory: pytest.TempPathFactory
+) -> None:
+    cache, added = tmp_path_factory.mktemp("cache"), bundle / "debs/own.deb"
+    added.write_text("the only copy")
+
+    with pytest.raises(BundleError, match=r"own\.deb is not part of a bundle"):
+        build_empty_bundle(bundle, cache)
+    added.unlink()
+    build_empty_bundle(bundle, cache)
+    (bundle / "manifest.json").write_text("corrupt")
+    build_empty_bundle(bundle, cache)
+
+    assert bundle_files.load_manifest(bundle)["files"] == {}
+
+
+def build_empty_bundle(directory: Path, cache: Path) -> None:
+    section = Section("empty", "key", lambda _: {}, "")
+    params = {"path": str(directory), "cache": str(cache), "images": [], "state": "built"}
+    params |= {"refresh": True, "releases": ["etcd"], "architecture": "amd64", "architectures": None}
+    builder = SimpleNamespace(sections=lambda _: [section])
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(warren_bundle, "_builders", lambda *_: [builder])
+        warren_bundle.build(params, check_mode=False)
+
+
+def test_a_host_deletes_only_the_files_that_it_was_sent(
+    bundle: Path, tmp_path_factory: pytest.TempPathFactory
+) -> None:
+    host, archive = tmp_path_factory.mktemp("host"), bundle / "part.tar"
+    (host / "theirs").write_text("the only copy")
+    own = next(k for k, v in warren_bundle_part.MACHINES.items() if v == platform.machine())
+
+    def send(release: str, *names: str) -> None:
+        part = bundle_files.part(bundle_files.load_manifest(bundle), release)
+        with archive.open("wb") as file:
+            sender.pack(bundle, list(names), file)
+        warren_bundle_part.receive(host, {**part, "architecture": own}, archive)
+
+    (bundle / DEB).write_text("damaged on the way")
+    with pytest.raises(BundleError):
+        send("bookworm", DEB)
+    interrupted = warren_bundle_part.local_state(host)
+    send("trixie", WHEEL)
+
+    assert (interrupted["digest"], any(interrupted["files"].values())) == ("", False)
+    left = sorted(str(each.relative_to(host)) for each in host.rglob("*") if each.is_file())
+    assert left == ["manifest.json", "theirs", WHEEL]
