@@ -9,6 +9,9 @@
 # Variables (set them as extra variables or in an AWX survey):
 #   service                      service manifest, with the options of warren.core.warren_service. The strategy
 #                                applies to this rollout only; the rest of `update` is kept
+#   compose                      Compose files to deploy instead of `service`, as with deploy-service.yml
+#   service_name                 the service in `compose` that gets the strategy (default: the only one that changes)
+#   without_docker_socket        as for deploy-service.yml (default: false)
 #   blue_green_smoke             smoke test that the new tasks must pass, such as {http: {path: /ready}}
 #   blue_green_grace_period      how long the old tasks keep running (default: 1m)
 #   blue_green_checks            Ansible task file that tests the new tasks before they get traffic, relative to
@@ -42,7 +45,7 @@
   vars:
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
     blue_green_answers: >-
-      {{ lookup('warren.core.answers', service={}, blue_green_smoke={}, blue_green_grace_period='',
+      {{ lookup('warren.core.answers', blue_green_smoke={}, blue_green_grace_period='',
                 blue_green_checks='', blue_green_promote=true, blue_green_wait_timeout=600,
                 blue_green_promote_deadline='1h') }}
     blue_green_tried: "{{ blue_green_answers.blue_green_checks | length > 0 }}"
@@ -55,10 +58,16 @@
                    if blue_green_answers.blue_green_smoke else {})
          | combine({'grace_period': blue_green_answers.blue_green_grace_period}
                    if blue_green_answers.blue_green_grace_period else {}) }}
-    blue_green_manifest: >-
-      {{ blue_green_answers.service | combine({'update_override': blue_green_update}, recursive=true) }}
+    selected_from: >-
+      {{ lookup('warren.core.answers', service={}, compose=[], service_name='', without_docker_socket=false) }}
+    blue_green_override: "{{ selected_from.service.update_override | default({}) | combine(blue_green_update, recursive=true) }}"
+    blue_green_service: "{{ hostvars['localhost'].selected_service | default('') }}"
     blue_green_found: >-
-      {{ (hostvars['localhost'].blue_green_result | default({})).services | default([{}]) | first }}
+      {{ (hostvars['localhost'].blue_green_result | default({})).services | default([])
+         | selectattr('service.name', 'equalto', blue_green_service) | first | default({}) }}
+    blue_green_summary: >-
+      {{ blue_green_result.summary | reject('match', blue_green_service ~ ': ') | list + [blue_green_promoted.summary]
+         if blue_green_promoted.summary is defined else blue_green_result.summary }}
     blue_green_rollout_id: "{{ blue_green_found.rollout_id | default('') }}"
     blue_green_addresses: >-
       {{ blue_green_found.tasks | selectattr('revision', 'equalto', blue_green_found.rollout.to_revision)
@@ -74,6 +83,10 @@
     group/warren.core.warren:
       context: "{{ lookup('warren.core.context_name') | default(omit, true) }}"
   tasks:
+    - name: Select the service to roll out
+      ansible.builtin.include_tasks: tasks/select_service.yml
+      when: inventory_hostname == 'localhost'
+
     - name: Deploy and test the new tasks, and abort on failure
       when: inventory_hostname == 'localhost'
       block:
@@ -86,7 +99,11 @@
 
         - name: Start the new tasks
           warren.core.warren_apply:
-            services: ["{{ blue_green_manifest }}"]
+            services: "{{ [selected_from.service] if selected_from.service else [] }}"
+            compose: "{{ selected_from.compose }}"
+            without_docker_socket: "{{ selected_from.without_docker_socket }}"
+            prune: "{{ selected_from.compose | length > 0 }}"
+            update_overrides: "{{ {blue_green_service: blue_green_override} }}"
             wait_timeout: "{{ blue_green_answers.blue_green_wait_timeout }}"
           vars: {ansible_connection: warren.core.control_node}
           register: blue_green_result
@@ -99,11 +116,12 @@
 
         - name: Switch traffic to the new tasks
           warren.core.warren_rollout:
-            service: "{{ blue_green_answers.service.name }}"
+            service: "{{ blue_green_service }}"
             rollout_id: "{{ blue_green_rollout_id }}"
             state: promoted
             wait_timeout: "{{ blue_green_answers.blue_green_wait_timeout }}"
           vars: {ansible_connection: warren.core.control_node}
+          register: blue_green_promoted
           when:
             - blue_green_goes_on
             - blue_green_waits
@@ -111,10 +129,12 @@
         - name: Record that the failure is being handled
           ansible.builtin.set_fact:
             blue_green_rescued: true
+          # Ansible's recap does not count the changes of a task that failed.
+          changed_when: ansible_failed_result.changed | default(false)
 
         - name: Abort the rollout
           warren.core.warren_rollout:
-            service: "{{ blue_green_answers.service.name }}"
+            service: "{{ blue_green_service }}"
             rollout_id: "{{ blue_green_rollout_id }}"
             state: aborted
             reason: "{{ blue_green_why }}"
@@ -128,7 +148,7 @@
 
     - name: Abort the rollout if a check could not reach its host
       warren.core.warren_rollout:
-        service: "{{ blue_green_answers.service.name }}"
+        service: "{{ blue_green_service }}"
         rollout_id: "{{ blue_green_rollout_id }}"
         state: aborted
         reason: a host used by the checks was unreachable
@@ -148,5 +168,5 @@
 
     - name: Show the deployment summary
       ansible.builtin.debug:
-        msg: "{{ blue_green_result.summary }}"
+        msg: "{{ blue_green_summary }}"
       when: inventory_hostname == 'localhost'

@@ -8,6 +8,9 @@
 # Variables (set them as extra variables or in an AWX survey):
 #   service                  service manifest, with the options of warren.core.warren_service. The strategy and
 #                            the steps apply to this rollout only; the rest of `update` is kept
+#   compose                  Compose files to deploy instead of `service`, as with deploy-service.yml
+#   service_name             the service in `compose` that gets the strategy (default: the only one that changes)
+#   without_docker_socket    as for deploy-service.yml (default: false)
 #   canary_weights           percentage of traffic at each step (default: [10, 50])
 #   canary_soak              seconds to wait at each step before the analysis (default: 0)
 #   canary_url               URL that must return status 200 at each step
@@ -42,7 +45,7 @@
   vars:
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
     canary_answers: >-
-      {{ lookup('warren.core.answers', service={}, canary_weights=[10, 50], canary_soak=0, canary_url='',
+      {{ lookup('warren.core.answers', canary_weights=[10, 50], canary_soak=0, canary_url='',
                 canary_requests=20, canary_analysis='', canary_wait_timeout=600,
                 canary_promote_deadline='1h') }}
     canary_update:
@@ -51,10 +54,16 @@
       steps: >-
         {{ dict(canary_answers.canary_weights | product([true]))
            | dict2items(key_name='weight', value_name='manual') }}
-    canary_manifest: >-
-      {{ canary_answers.service | combine({'update_override': canary_update}, recursive=true) }}
+    selected_from: >-
+      {{ lookup('warren.core.answers', service={}, compose=[], service_name='', without_docker_socket=false) }}
+    canary_override: "{{ selected_from.service.update_override | default({}) | combine(canary_update, recursive=true) }}"
+    canary_service: "{{ hostvars['localhost'].selected_service | default('') }}"
     canary_found: >-
-      {{ (hostvars['localhost'].canary_result | default({})).services | default([{}]) | first }}
+      {{ (hostvars['localhost'].canary_result | default({})).services | default([])
+         | selectattr('service.name', 'equalto', canary_service) | first | default({}) }}
+    canary_summary: >-
+      {{ canary_result.summary | reject('match', canary_service ~ ': ') | list + [canary_promoted.summary]
+         if canary_promoted.summary is defined else canary_result.summary }}
     canary_rollout_id: "{{ canary_found.rollout_id | default('') }}"
     canary_failed: "{{ ansible_failed_result.results | default([ansible_failed_result]) }}"
     canary_why: >-
@@ -67,6 +76,10 @@
     group/warren.core.warren:
       context: "{{ lookup('warren.core.context_name') | default(omit, true) }}"
   tasks:
+    - name: Select the service to roll out
+      ansible.builtin.include_tasks: tasks/select_service.yml
+      when: inventory_hostname == 'localhost'
+
     - name: Deploy and analyze the new revision, and abort on failure
       when: inventory_hostname == 'localhost'
       block:
@@ -79,7 +92,11 @@
 
         - name: Start the canary tasks with the first traffic weight
           warren.core.warren_apply:
-            services: ["{{ canary_manifest }}"]
+            services: "{{ [selected_from.service] if selected_from.service else [] }}"
+            compose: "{{ selected_from.compose }}"
+            without_docker_socket: "{{ selected_from.without_docker_socket }}"
+            prune: "{{ selected_from.compose | length > 0 }}"
+            update_overrides: "{{ {canary_service: canary_override} }}"
             wait_timeout: "{{ canary_answers.canary_wait_timeout }}"
           vars: {ansible_connection: warren.core.control_node}
           register: canary_result
@@ -93,10 +110,12 @@
         - name: Record that the failure is being handled
           ansible.builtin.set_fact:
             canary_rescued: true
+          # Ansible's recap does not count the changes of a task that failed.
+          changed_when: ansible_failed_result.changed | default(false)
 
         - name: Abort the rollout and restore the previous revision
           warren.core.warren_rollout:
-            service: "{{ canary_answers.service.name }}"
+            service: "{{ canary_service }}"
             rollout_id: "{{ canary_rollout_id }}"
             state: aborted
             reason: "{{ canary_why }}"
@@ -110,7 +129,7 @@
 
     - name: Abort the rollout if the analysis could not reach its host
       warren.core.warren_rollout:
-        service: "{{ canary_answers.service.name }}"
+        service: "{{ canary_service }}"
         rollout_id: "{{ canary_rollout_id }}"
         state: aborted
         reason: a host used by the checks was unreachable
@@ -130,5 +149,5 @@
 
     - name: Show the deployment summary
       ansible.builtin.debug:
-        msg: "{{ canary_result.summary }}"
+        msg: "{{ canary_summary }}"
       when: inventory_hostname == 'localhost'

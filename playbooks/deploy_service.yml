@@ -62,6 +62,13 @@
       {{ deploy_result.logs | default([]) | subelements('lines') | map(attribute='0.name')
          | zip(deploy_result.logs | default([]) | map(attribute='lines') | flatten) | map('join', ' | ') | list }}
   tasks:
+    - name: Require manifests that deploy_update applies to
+      ansible.builtin.fail:
+        msg: >-
+          deploy_update applies only to service and services; for Compose files, use canary-service.yml or
+          blue-green-service.yml, or set update in x-warren
+      when: deploy_answers.deploy_update | length > 0 and deploy_given | length == 0
+
     - name: Apply the manifests
       warren.core.warren_apply:
         src: "{{ deploy_answers.deploy_src }}"

@@ -41,4 +41,4 @@
       ansible.builtin.debug:
         msg: >-
           {{ service_name }}: revision {{ promote_result.rollout.to_revision }}
-          is {{ promote_result.rollout.state }}
+          {{ 'would be' if ansible_check_mode else 'is' }} {{ promote_result.rollout.state }}

@@ -37,4 +37,5 @@
       ansible.builtin.debug:
         msg: >-
           {{ service_name }}: from revision {{ rollback_result.rollout.from_revision }}
-          to {{ rollback_result.rollout.to_revision }}, {{ rollback_result.rollout.state }}
+          to {{ rollback_result.rollout.to_revision }},
+          {{ ('would be ' if ansible_check_mode else '') ~ rollback_result.rollout.state }}

@@ -47,5 +47,5 @@
     - name: Show the secret version and the updated services
       ansible.builtin.debug:
         msg: >-
-          {{ secret_name }}: version {{ secret_result.number }}{{ ', rolled out: ' ~
-          secret_result.rollouts.keys() | sort | join(', ') if secret_result.rollouts else '' }}
+          {{ ([secret_name ~ (': would have' if ansible_check_mode else ':') ~ ' version ' ~ secret_result.number]
+              + secret_result.rollout_states | dictsort | map('join', ': rollout ') | list) | join(', ') }}

@@ -38,5 +38,6 @@
     - name: Show the result and the last log lines
       ansible.builtin.debug:
         msg: >-
-          {{ ['run ' ~ run_result.run_number ~ ' of ' ~ job_name ~ ': ' ~ run_result.run.state]
+          {{ ['run ' ~ run_result.run_number ~ ' of ' ~ job_name ~ ': '
+              ~ ('would start' if ansible_check_mode and run_result is changed else run_result.run.state)]
              + run_result.logs }}

@@ -22,9 +22,10 @@
 
 - name: Promote the rollout to the next step
   warren.core.warren_rollout:
-    service: "{{ canary_answers.service.name }}"
+    service: "{{ canary_service }}"
     rollout_id: "{{ canary_rollout_id }}"
     state: promoted
     step: "{{ canary_step }}"
     wait_timeout: "{{ canary_answers.canary_wait_timeout }}"
   vars: {ansible_connection: warren.core.control_node}
+  register: canary_promoted

@@ -92,22 +92,17 @@ def apply(
 ) -> DeclarationApplied:
     """Applies the declaration. Compose services are deployed in dependency order."""
     check = module.check_mode
-    if check or not projects:
+    if not projects:
         return client.apply_declaration(declaration, ownership, dry_run=check, foresee=check)
     from warren.compose import deploy
 
-    planned = client.apply_declaration(declaration, ownership, dry_run=True)
+    planned = client.apply_declaration(declaration, ownership, dry_run=True, foresee=check)
+    plan = deploy.with_starts(client, projects[0], planned)  # Fails before anything has changed.
+    if check:
+        return plan
     timeout = timedelta(seconds=module.params["wait_timeout"])
     try:
         return deploy.apply(client, projects[0], declaration, ownership, planned, timeout=timeout)
     except rollouts.RolloutWaitFailed as error:
-        fail(module, error, changed=True, logs=services.logs(error))
+        fail(module, error, logs=services.logs(error))
         raise
-
-
-def wait_removed(module: WarrenModule, client: Client, applied: DeclarationApplied) -> None:
-    """Waits until all tasks of the pruned services have stopped."""
-    from warren.client import stacks
-
-    timeout = timedelta(seconds=module.params["wait_timeout"])
-    stacks.wait_gone(client, applied.pruned, timeout=timeout)

@@ -5,6 +5,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 
@@ -20,7 +21,7 @@ from ansible_collections.warren.core.plugins.module_utils.warren import WarrenMo
 try:
     from warren.client import declaration_files, imported_files, reports, rollouts
     from warren.client import declarations as ends
-    from warren.model import declarations, manifest_text
+    from warren.model import declarations, manifest_text, update_overrides
     from warren.model.errors import InvalidInput
     from warren.model.provenance import ObjectKind
 except ImportError as error:
@@ -90,7 +91,19 @@ def read(module: WarrenModule, projects: Sequence[Any] = ()) -> tuple[Declaratio
     if not any(found.values()) and not params["allow_empty"]:
         raise InvalidInput("is empty: specify at least one manifest", path="services")
     declaration = declarations.parse(found, declaration_files.read)
+    declaration = _with_overrides(declaration, params["update_overrides"])
     return declaration, declarations.Ownership(**ownership)
+
+
+def _with_overrides(declaration: Declaration, overrides: Mapping[str, Any]) -> Declaration:
+    if unknown := overrides.keys() - {each.spec.name for each in declaration.services}:
+        raise InvalidInput(f"{min(unknown)} is not a declared service", path="update_overrides")
+    encoded = {name: update_overrides.encode(each, name) for name, each in overrides.items()}
+    overridden = (
+        replace(each, update_override=encoded.get(each.spec.name, each.update_override))
+        for each in declaration.services
+    )
+    return replace(declaration, services=tuple(overridden))
 
 
 def application_declaration(
@@ -162,7 +175,7 @@ def results_of(
             *(_service_line(module, result) for result in found),
             *(_route_line(module, result) for result in route_results),
             *(_import_line(module, result) for result in imported),
-            *(f"{each}: {change_word(module, changed=each.answer.changed)}" for each in others),
+            *(_object_line(module, each) for each in others),
             *(line for each in applied.admission_policies for line in each.plan),
             *(_pruned_line(module, each) for each in pruned),
             *undeclared,
@@ -174,6 +187,11 @@ def results_of(
             *(_adoption(what, before, owner) for what, before in adopted.items()),
         ],
     }
+
+
+def _object_line(module: WarrenModule, each: Outcome) -> str:
+    followers = f", with a rollout of {', '.join(each.rollouts)}" if each.rollouts else ""
+    return f"{each}: {change_word(module, changed=each.answer.changed)}{followers}"
 
 
 def _pruned_line(module: WarrenModule, each: PrunedObject) -> str:
@@ -202,28 +220,10 @@ def _service_line(module: WarrenModule, result: dict[str, Any]) -> str:
     fields = ", ".join(dict.fromkeys(change["path"] for change in result["changes"]))
     if module.check_mode:
         exists = "version" in service
+        fields = fields or "new value of a secret or config"
         verb = f"would change ({fields})" if exists else "would be created"
         return f"{service['name']}: {verb if result['changed'] else 'would not change'}"
-    status = service["status"]
-    outcome = change_word(module, changed=result["changed"])
-    at = f", at {', '.join(result['endpoints'])}" if result["endpoints"] else ""
-    rollout = result["rollout"]
-    in_progress = bool(rollout) and not rollout["ended"]
-    running = rollout["served"] if in_progress else status["running"]
-    policy = service.get("job") or {}
-    schedule = policy.get("schedule", "") if service["mode"] == "job" else None
-    tasks = reports.task_summary(running, status["desired"], status["complete"], schedule=schedule)
-    return (
-        f"{service['name']}: {outcome}, "
-        f"{tasks}{_rollout_suffix(rollout) if in_progress else ''}{at}"
-    )
-
-
-def _rollout_suffix(rollout: dict[str, Any]) -> str:
-    """Formats an active rollout, such as `, rollout waiting (10 % to revision 5)`."""
-    share = f" ({rollout['weight']} % to revision {rollout['to_revision']})"
-    state = rollout["state"].replace("_", " ")
-    return f", rollout {state}{share if rollout['weight'] is not None else ''}"
+    return services.summary_line(result)
 
 
 def change_word(module: WarrenModule, *, changed: bool) -> str:
@@ -245,7 +245,8 @@ def _wait_followers(
 
 def _object(each: Outcome) -> dict[str, Any]:
     changes = reports.changes(each.answer.changes)
-    return {"object": str(each), "changed": each.answer.changed, "changes": changes}
+    followers = {"rollouts": each.rollouts} if each.rollouts else {}
+    return {"object": str(each), "changed": each.answer.changed, "changes": changes, **followers}
 
 
 def _diff(each: Outcome) -> dict[str, str]:

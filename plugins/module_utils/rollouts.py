@@ -8,7 +8,12 @@ from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports
-from ansible_collections.warren.core.plugins.module_utils.services import logs, to_yaml
+from ansible_collections.warren.core.plugins.module_utils.services import (
+    current,
+    logs,
+    summary_line,
+    to_yaml,
+)
 from ansible_collections.warren.core.plugins.module_utils.warren import WarrenModule, fail
 
 try:
@@ -45,6 +50,9 @@ def execute(module: WarrenModule) -> dict[str, Any]:
                 fail(
                     module, error, **result, **_rollout_result(error.view or view), logs=logs(error)
                 )
+        if not module.check_mode:
+            now = current(client, client.get_service(view.service))
+            result["summary"] = summary_line({**now, "changed": acted.changed})
         return {**result, **_rollout_result(view)}
 
 

@@ -7,10 +7,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports
-from ansible_collections.warren.core.plugins.module_utils.services import changed_lines
+from ansible_collections.warren.core.plugins.module_utils.services import changed_lines, wait_routes
 
 try:
-    from warren.client import reports, route_waits
+    from warren.client import reports
     from warren.model.errors import NotFound
     from warren.model.manifest import parse_route, to_dict
 except ImportError as error:
@@ -51,7 +51,7 @@ def results_of(
 ) -> list[dict[str, Any]]:
     """Returns a result for each route. With `wait`, first waits until ingress nodes apply it."""
     if module.params["wait"] and not module.check_mode:
-        route_waits.wait_applied(client, route_waits.changed(applied))
+        wait_routes(module, client, applied)
     return [_result(module, client, each) for each in applied]
 
 

@@ -146,6 +146,8 @@ def _arrived(module: WarrenModule, applied: A, get: Callable[[str], SecretView |
 def _result(
     noun: str, applied: SecretApplied | ConfigApplied, diff: dict[str, str]
 ) -> dict[str, Any]:
+    if applied.rollouts:
+        diff = {**diff, "prepared": f"starts a rollout of {', '.join(sorted(applied.rollouts))}\n"}
     return {
         "changed": applied.changed,
         "number": applied.number,
@@ -168,14 +170,16 @@ def _wait_and_report(
     """
     noun = result.pop("noun")
     name = applied.after.name
+    states = dict.fromkeys(applied.rollouts, "planned" if module.check_mode else "running")
     if module.params["wait"] and not module.check_mode:
         timeout = timedelta(seconds=module.params["wait_timeout"])
         try:
-            rollouts.wait_followers(client, applied.rollouts, timeout=timeout)
+            last = rollouts.wait_followers(client, applied.rollouts, timeout=timeout)
         except rollouts.RolloutWaitFailed as error:
             error = rollouts.explained(client, error)
             fail(module, error, **result, **{noun: get_current(client, name)}, logs=logs(error))
-    return {**result, noun: get_current(client, name)}
+        states = {service: view.rollout.state.value for service, view in last.items()}
+    return {**result, noun: get_current(client, name), "rollout_states": states}
 
 
 def _headers(noun: str, name: str) -> dict[str, str]:

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
     from warren.client import Client
     from warren.client.builds import BuildResult
-    from warren.model.route_views import RouteView
+    from warren.model.route_views import RouteApplied, RouteView
     from warren.model.services import ServiceSpec
     from warren.model.views import Change, NodeView, ServiceApplied, ServiceView
 
@@ -68,7 +68,7 @@ def results_of(
     results: list[dict[str, Any]] = []
     deadline = time.monotonic() + module.params["wait_timeout"]
     if module.params["wait"]:
-        route_waits.wait_applied(client, route_waits.changed(applied))
+        wait_routes(module, client, applied)
     for each in applied:
         try:
             view = _view(module, client, each, deadline)
@@ -82,6 +82,15 @@ def results_of(
             _fail_waiting(module, error, results, logs=logs(error))
         results.append(_result(module, client, each, view))
     return results
+
+
+def wait_routes(
+    module: WarrenModule, client: Client, applied: Sequence[ServiceApplied | RouteApplied]
+) -> None:
+    """Waits until the edge nodes have applied the changed routes, and warns if they have not."""
+    for view in route_waits.wait_applied(client, route_waits.changed(applied)):
+        if view.pending:
+            module.warn(f"route {view.spec.name or view.id}: {view.problems[-1]}")
 
 
 def difference(applied: ServiceApplied) -> dict[str, str]:
@@ -148,6 +157,31 @@ def _current(
         "endpoints": reports.endpoints(view, nodes),
         "routes": [reports.route(each) for each in own],
     }
+
+
+def summary_line(result: dict[str, Any]) -> str:
+    """Summarizes the result of `current`, to which `changed` has been added."""
+    service = result["service"]
+    status = service["status"]
+    outcome = "changed" if result["changed"] else "unchanged"
+    at = f", at {', '.join(result['endpoints'])}" if result["endpoints"] else ""
+    rollout = result["rollout"]
+    in_progress = bool(rollout) and not rollout["ended"]
+    running = rollout["served"] if in_progress else status["running"]
+    policy = service.get("job") or {}
+    schedule = policy.get("schedule", "") if service["mode"] == "job" else None
+    tasks = reports.task_summary(running, status["desired"], status["complete"], schedule=schedule)
+    return (
+        f"{service['name']}: {outcome}, "
+        f"{tasks}{_rollout_suffix(rollout) if in_progress else ''}{at}"
+    )
+
+
+def _rollout_suffix(rollout: dict[str, Any]) -> str:
+    """Formats an active rollout, such as `, rollout waiting (10 % to revision 5)`."""
+    share = f" ({rollout['weight']} % to revision {rollout['to_revision']})"
+    state = rollout["state"].replace("_", " ")
+    return f", rollout {state}{share if rollout['weight'] is not None else ''}"
 
 
 def _is_inline_route(view: RouteView, spec: ServiceSpec) -> bool:

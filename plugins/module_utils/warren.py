@@ -59,6 +59,7 @@ class WarrenModule(AnsibleModule):
 
     def __init__(self, argument_spec: dict[str, Any], **settings: Any) -> None:
         WarrenModule.started_at = time.monotonic()
+        self._clients: list[Client] = []
         together = [*settings.pop("required_together", ()), ("client_cert", "client_key")]
         super().__init__(
             {**CONNECTION_ARGUMENTS, **argument_spec},
@@ -69,7 +70,12 @@ class WarrenModule(AnsibleModule):
         require_warren(self)
 
     def fail_json(self, msg: str, **result: Any) -> None:
-        """Fails with a sanitized message, because Ansible prints untrusted text in it verbatim."""
+        """Fails with a sanitized message, because Ansible prints untrusted text in it verbatim.
+
+        The result is `changed` if the module changed the cluster before it failed.
+        """
+        if any(getattr(each, "has_changed", False) for each in self._clients):
+            result["changed"] = True
         super().fail_json(sanitize(msg), **result)
 
     def warn(self, warning: str, **more: Any) -> None:
@@ -89,7 +95,7 @@ class WarrenModule(AnsibleModule):
         """Returns a client that is configured from the options, the environment, or this host."""
         origin = self.params["origin"]
         more = {"origin": origin} if origin else {}  # Older agents do not accept `origin`.
-        return connect(
+        client = connect(
             endpoints=self.params["endpoints"] or (),
             ca_cert=self.params["ca_cert"] or "",
             client_cert=self.params["client_cert"] or "",
@@ -98,6 +104,8 @@ class WarrenModule(AnsibleModule):
             timeout=self.params["timeout"],
             **more,
         )
+        self._clients.append(client)
+        return client
 
     def duration(self, option: str) -> timedelta:
         """Parses a duration option, such as `90d`. Raises InvalidInput with the option's name."""

@@ -178,6 +178,14 @@ options:
     type: bool
     default: false
     version_added: 0.3.0
+  update_overrides:
+    description:
+      - Keys to merge into C(update) for this rollout only, by the name of a declared service.
+      - It replaces the service's C(update_override), and also applies to the services in O(compose)
+        and O(src).
+    type: dict
+    default: {}
+    version_added: 0.4.0
 extends_documentation_fragment:
   - warren.core.build
   - warren.core.connection
@@ -266,6 +274,7 @@ imports:
 objects:
   description:
     The results for all other declared objects, each with C(object), C(changed) and C(changes).
+    A secret or config with a new value also has C(rollouts), the services that it rolls out.
   returned: success
   type: list
   elements: dict
@@ -375,6 +384,7 @@ def main() -> None:
             "take_over": {"type": "bool", "default": False},
             "prune_keys": {"type": "bool", "default": False},
             "forget_keys": {"type": "bool", "default": False},
+            "update_overrides": {"type": "dict", "default": {}},
             **builds.BUILD_ARGUMENTS,
             **WAIT_ARGUMENTS,
         },

@@ -156,7 +156,10 @@ def reconcile(module: WarrenModule) -> dict[str, Any]:
                 changed = view.lock is not None
                 if changed and not module.check_mode:
                     autolock.turn_off(client)
-        after = reports.autolock(client.get_autolock())
+        view = client.get_autolock()
+    if view.lock is not None and (names := ", ".join(autolock.unresponsive(view))):
+        module.warn(f"managers that did not respond and may still be locked: {names}")
+    after = reports.autolock(view)
     return {"changed": changed, "autolock": after, "unlocked": list(unlocked)}
 
 

@@ -217,8 +217,6 @@ def reconcile(module: WarrenModule) -> dict[str, Any]:
         declaration, images = builds.prepare(module, client, declaration, ownership)
         applied = compose.apply(module, client, projects, declaration, ownership)
         applied = builds.readable(applied, images)
-        if not projects and params["wait"] and not module.check_mode:
-            compose.wait_removed(module, client, applied)
         results = declarations.results_of(module, client, applied, owner)
     return {**builds.with_results(results, images), "notes": compose.notes_of(projects)}
 

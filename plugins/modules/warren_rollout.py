@@ -261,6 +261,12 @@ plan:
   returned: on success, and if waiting fails
   type: list
   elements: str
+summary:
+  description: One line on the service's tasks and its active rollout, after the action.
+  returned: success, except in check mode
+  type: str
+  sample: "web: changed, 3 of 3 tasks running"
+  version_added: 0.4.0
 logs:
   description:
     - The last log lines of the tasks that caused the rollout to fail. They are also included in

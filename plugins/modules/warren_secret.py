@@ -168,6 +168,13 @@ rollouts:
   description: IDs of the rollouts that the new version started, by service name.
   returned: success
   type: dict
+rollout_states:
+  description:
+    - The state of each rollout in RV(rollouts), such as V(complete), or V(waiting) if it needs a
+      promotion. It is V(running) without O(wait), and V(planned) in check mode.
+  returned: success, if O(state=present)
+  type: dict
+  version_added: 0.4.0
 logs:
   description: The last log lines of the tasks that caused a rollout to fail.
   returned: when a rollout fails

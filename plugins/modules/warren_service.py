@@ -638,7 +638,7 @@ from ansible_collections.warren.core.plugins.module_utils.warren import (
 )
 
 try:
-    from warren.client import waits
+    from warren.client import restarts, waits
     from warren.model.errors import InvalidInput, NotFound
     from warren.model.manifest import parse_service, service_to_dict
 except ImportError as error:
@@ -696,9 +696,9 @@ def restarted(module: WarrenModule) -> dict[str, Any]:
     if option := next((key for key in _manifest(module.params) if key != "name"), ""):
         raise InvalidInput("cannot be used with state: restarted", path=option)
     with module.client() as client:
-        result = planned = client.restart_service(name, expected_version=version, dry_run=True)
+        result = planned = restarts.request(client, name, expected_version=version, dry_run=True)
         if not module.check_mode:
-            result = client.restart_service(name, expected_version=version)
+            result = restarts.request(client, name, expected_version=version)
         if result.changed and module.params["wait"] and not module.check_mode:
             _wait(module, client, waits.wait_service)
         return {
@@ -748,7 +748,7 @@ def _wait(module: WarrenModule, client: Any, wait: Any) -> None:
         wait(client, module.params["name"], timeout=timeout)
     except waits.ServiceWaitFailed as error:
         last = current(client, error.view) if error.view else {}
-        fail(module, error, changed=True, **last)
+        fail(module, error, **last)
 
 
 def _manifest(params: dict[str, Any]) -> dict[str, Any]:

@@ -14,7 +14,7 @@ from warren.model.errors import InvalidInput, WarrenError
 from warren.model.imports import ImportApplied
 from warren.model.route_views import RouteApplied
 from warren.model.services import ServiceSpec
-from warren.model.views import Change, ServiceApplied, ServiceView
+from warren.model.views import Change, ConfigApplied, SecretApplied, ServiceApplied, ServiceView
 
 if TYPE_CHECKING:
     from warren.client import Client
@@ -194,6 +194,8 @@ def object_lines(what: str, response: Any) -> list[str]:
         return plan_lines(response)
     has_plan = isinstance(response, ImportApplied | AdmissionPolicyApplied)
     plan = [f"  {line}" for line in response.plan] if has_plan else []
+    if isinstance(response, SecretApplied | ConfigApplied) and response.rollouts:
+        plan = [f"  starts a rollout of {', '.join(sorted(response.rollouts))}"]
     if not response.changed:
         return [f"{what}: no changes", *plan]
     title = f"{what}: {'will be created' if response.before is None else 'will be changed'}"

@@ -18,7 +18,7 @@ from warren.model.secrets import FileImportState
 if TYPE_CHECKING:
     from warren.client import Client
     from warren.client.imported_files import A
-    from warren.model.views import ConfigView, SecretView
+    from warren.model.views import ConfigView, RolloutView, SecretView
 
 HEADERS = ("NAME", "VERSION", "VERSIONS", "UPDATED", "SERVICES")
 
@@ -149,7 +149,7 @@ def report(options: Options, applied: "A", get: "Callable[[str], SecretView | Co
         applied = imported_files.wait_first_version(applied, get, options.wait_timeout)
     for warning in applied.warnings:
         common.print_stderr(warning)
-    print(summary(applied.after.name, applied, options))
+    print(summary(applied.after.name, applied, options, {}))
     return 0
 
 
@@ -185,24 +185,28 @@ def _rows(views: "Iterable[SecretView | ConfigView]") -> list[tuple[str, ...]]:
     ]
 
 
-def wait_for_rollouts(options: Options, client: "Client", rollouts: Mapping[str, str]) -> None:
-    """Waits for the services that get the new version, unless `--detach` is set."""
+def wait_for_rollouts(
+    options: Options, client: "Client", rollouts: Mapping[str, str]
+) -> "Mapping[str, RolloutView]":
+    """Waits for the services that get the new version, except with `--detach` or `--dry-run`."""
     from warren.client import rollouts as waits
 
-    if options.detach or not rollouts:
-        return
+    if options.detach or options.dry_run or not rollouts:
+        return {}
     timeout: timedelta = options.wait_timeout
     with ProgressLine() as progress:
         try:
-            waits.wait_followers(
+            return waits.wait_followers(
                 client, rollouts, timeout=timeout, on_progress=progress.report_rollout
             )
         except waits.RolloutWaitFailed as error:
             raise waits.explained(client, error) from None
 
 
-def summary(name: str, applied: Any, options: Options) -> str:
-    """Formats the result of an apply call or dry run as one line."""
+def summary(name: str, applied: Any, options: Options, last: "Mapping[str, RolloutView]") -> str:
+    """Formats the result of an apply call or dry run, and of `wait_for_rollouts`, as one line."""
+    from warren.client import rollouts
+
     version = f"version {applied.number}" if applied.number else "no version yet"
     if applied.after.from_:
         version += f", imported from {applied.after.from_}"
@@ -211,8 +215,5 @@ def summary(name: str, applied: Any, options: Options) -> str:
     result = "created" if applied.before is None else "changed"
     text = f"{name}: {result}, {version}"
     if applied.rollouts:
-        services = ", ".join(sorted(applied.rollouts))
-        text += (
-            f", {'rolling' if options.dry_run or options.detach else 'rolled'} out to {services}"
-        )
+        text += f", {rollouts.followers_text(applied.rollouts, last)}"
     return f"{text} (dry run)" if options.dry_run else text

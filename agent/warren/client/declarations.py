@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 
-from warren.client import reports, volumes
+from warren.client import reports, stacks, volumes
 from warren.client.answers import DeclarationApplied
 from warren.model.declarations import PrunedObject, name_of
 from warren.model.errors import Conflict, FailedPrecondition, WarrenError
@@ -34,6 +34,12 @@ class Outcome:
     """The apply result for this kind of object, with `changed`, `before`, `after` and `changes`."""
     provenance: Provenance | None
     """The provenance of the object before the apply."""
+
+    @property
+    def rollouts(self) -> list[str]:
+        """The services that are rolled out because this secret or config has a new value."""
+        is_file = self.kind in (ObjectKind.SECRET, ObjectKind.CONFIG)
+        return sorted(self.answer.rollouts) if is_file else []
 
     def __str__(self) -> str:
         return "cluster" if self.kind is ObjectKind.CLUSTER else f"{self.kind.value} {self.name}"
@@ -99,7 +105,7 @@ def drift(applied: DeclarationApplied) -> list[dict[str, Any]]:
             **provenance(each.provenance),
         }
         for each in outcomes(applied)
-        if each.answer.changed
+        if each.answer.changed and not _only_follows(each)
     ]
     found += [
         {
@@ -120,6 +126,12 @@ def drift(applied: DeclarationApplied) -> list[dict[str, Any]]:
         }
         for each in applied.pruned
     ]
+
+
+def _only_follows(outcome: Outcome) -> bool:
+    """Returns whether a service matches its manifest, and changes only with a secret or config."""
+    answer = outcome.answer
+    return outcome.kind is ObjectKind.SERVICE and answer.before is not None and not answer.changes
 
 
 def provenance(found: Provenance | None) -> dict[str, str]:
@@ -176,9 +188,10 @@ def remove_late(
     """Removes the objects whose pruning was deferred, as soon as they are no longer in use.
 
     An object that is still in use at the timeout, or was modified in the meantime, is kept, with
-    the reason in `stays`. This also waits until nodes have deleted the removed volumes, and raises
-    WaitFailed if they do not.
+    the reason in `stays`. This also waits until the removed services have stopped and nodes have
+    deleted the removed volumes, and raises WaitFailed otherwise.
     """
+    stacks.wait_gone(client, pruned, timeout=timeout)
     deadline = time.monotonic() + timeout.total_seconds()
     removals: dict[ObjectKind, Callable[..., bool]] = {
         ObjectKind.SECRET: client.delete_secret,

@@ -5,9 +5,11 @@ from collections.abc import Callable
 from datetime import timedelta
 
 from warren.client import waits, watching
+from warren.client.answers import ServiceRestarted
 from warren.client.client import Client
 from warren.client.waits import ServiceWaitFailed
-from warren.model.errors import InvalidInput, Unsupported
+from warren.model.errors import FailedPrecondition, InvalidInput, Unsupported
+from warren.model.tasks import DesiredState, Task, TaskState
 from warren.model.views import ServiceView
 
 Progress = Callable[[ServiceView], None]
@@ -23,10 +25,47 @@ def restart(
     """
     deadline = time.monotonic() + timeout.total_seconds()
     try:
-        client.restart_service(name)
+        request(client, name)
     except Unsupported:
         _replace_tasks(client, name, deadline, on_progress)
     return waits.wait_service(client, name, timeout=_time_left(deadline), on_progress=on_progress)
+
+
+def request(
+    client: Client, name: str, *, expected_version: int = 0, dry_run: bool = False
+) -> ServiceRestarted:
+    """Requests a restart. Raises FailedPrecondition if an older leader ignores an exited task."""
+    exited = {task.id: task for task in exited_tasks(client.get_service(name))}
+    result = client.restart_service(name, expected_version=expected_version, dry_run=dry_run)
+    if exited and not dry_run:
+        exited = {t.id: t for t in exited_tasks(client.get_service(name)) if t.id in exited}
+    if exited and not (dry_run and result.changed):
+        raise _not_started(next(iter(exited.values())))
+    return result
+
+
+def exited_tasks(view: ServiceView) -> list[Task]:
+    """Returns the tasks that have left their slot empty, because they are not restarted."""
+    spec = view.service.spec
+    if spec.is_job:
+        return []
+    taken = {task.slot for task in view.tasks if task.wanted}
+    return [
+        task
+        for task in view.tasks
+        if task.desired is DesiredState.RUNNING
+        and task.status.state in (TaskState.COMPLETE, TaskState.FAILED)
+        and task.revision == view.service.revision
+        and task.slot not in taken
+        and (spec.is_global or task.slot <= spec.replicas)
+    ]
+
+
+def _not_started(task: Task) -> FailedPrecondition:
+    return FailedPrecondition(
+        f"{task.name} has exited, and managers of an older release cannot start it; upgrade them, "
+        f"or scale {task.service} to 0 and back"
+    )
 
 
 def _replace_tasks(
@@ -36,6 +75,8 @@ def _replace_tasks(
     view = client.get_service(name)
     if view.service.spec.is_job:
         raise InvalidInput(f"{name} is a job: start a run with warren job run {name}")
+    if exited := exited_tasks(view):
+        raise _not_started(exited[0])
     for task in view.tasks:
         if task.wanted:
             client.stop_task(task.id)

@@ -6,7 +6,7 @@ continues even if the client exits.
 """
 
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import dataclass
 from datetime import timedelta
 
@@ -122,6 +122,13 @@ def wait_followers(
         )
         for service, rollout in sorted(rollouts.items())
     }
+
+
+def followers_text(started: Collection[str], last: Mapping[str, RolloutView]) -> str:
+    """Returns `rolled out to a, rolling out to b`, given the result of `wait_followers`, if any."""
+    done = {name for name in started if name in last and last[name].rollout.decided}
+    groups = (("rolled", done), ("rolling", set(started) - done))
+    return ", ".join(f"{verb} out to {', '.join(sorted(names))}" for verb, names in groups if names)
 
 
 def watch(

@@ -59,7 +59,7 @@ def wait_rotated(
         else:
             left = [name for name in waiting if name in nodes and nodes[name].mesh.rotating]
             for name in waiting:
-                if name not in left:
+                if name in nodes and name not in left:
                     on_progress(name)
             if not left:
                 return
@@ -121,8 +121,10 @@ def wait_issued(
         except (Unavailable, DeadlineExceeded) as error:
             reason = error.message
         else:
-            left = [found[name] for name in waiting if name in found]
-            left = [view for view in left if view.state is not CertificateState.ISSUED]
+            if gone := next((name for name in waiting if name not in found), ""):
+                raise WaitFailed(f"certificate {gone} was removed before it was issued")
+            awaited = (found[name] for name in waiting)
+            left = [view for view in awaited if view.state is not CertificateState.ISSUED]
             reason = "; ".join(
                 f"{view.hosts[0]}: {view.reason or 'order pending'}" for view in left
             )

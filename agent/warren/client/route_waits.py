@@ -4,6 +4,7 @@ import time
 from collections.abc import Collection, Iterable
 from typing import TYPE_CHECKING
 
+from warren.model.records import replace
 from warren.model.route_views import RouteApplied, RouteView
 from warren.model.views import ServiceApplied
 
@@ -11,6 +12,7 @@ if TYPE_CHECKING:
     from warren.client import Client
 
 WAIT_SECONDS = 15.0
+NOT_APPLIED = "an edge node has not applied the change yet"
 _POLL_SECONDS = 0.2
 
 
@@ -26,11 +28,14 @@ def changed(applied: Iterable[ServiceApplied | RouteApplied]) -> frozenset[str]:
 
 
 def wait_applied(client: "Client", ids: Collection[str]) -> tuple[RouteView, ...]:
-    """Returns these routes once none is pending, or as they are after `WAIT_SECONDS`."""
+    """Returns these routes once none is pending, or after `WAIT_SECONDS` with that problem."""
     deadline = time.monotonic() + WAIT_SECONDS
     while ids:
         views = tuple(view for view in client.list_routes() if view.id in ids)
         if not any(view.pending for view in views) or time.monotonic() > deadline:
-            return views
+            return tuple(
+                replace(view, problems=(*view.problems, NOT_APPLIED)) if view.pending else view
+                for view in views
+            )
         time.sleep(_POLL_SECONDS)
     return ()

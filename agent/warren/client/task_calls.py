@@ -53,11 +53,17 @@ class TaskCalls(RpcCalls):
         return self._rpc("StopTask", answers.StoppedTask, task=task, dry_run=dry_run)
 
     def restart_service(
-        self, name: str, *, expected_version: int = 0, dry_run: bool = False
+        self,
+        name: str,
+        *,
+        expected_version: int = 0,
+        dry_run: bool = False,
+        exited_only: bool = False,
     ) -> answers.ServiceRestarted:
         """Makes the leader replace a service's tasks one at a time. `restarts.restart` also waits.
 
-        Raises Unsupported until all managers are upgraded.
+        With `exited_only`, running tasks are kept. Raises Unsupported until all managers are
+        upgraded.
         """
         return self._rpc(
             "RestartService",
@@ -65,4 +71,5 @@ class TaskCalls(RpcCalls):
             service=name,
             expected_version=expected_version,
             dry_run=dry_run,
+            exited_only=exited_only,
         )

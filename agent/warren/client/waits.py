@@ -7,7 +7,7 @@ survives the loss of a manager.
 """
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Container
 from datetime import UTC, datetime, timedelta
 
 from warren.client.client import Client
@@ -99,23 +99,40 @@ def wait_service_gone(
     raise ServiceWaitFailed(f"{name}: not removed after {format_duration(timeout)}: {reason}", last)
 
 
-def has_failed(view: ServiceView) -> bool:
+def earlier_failures(first: ServiceView, *, changed: bool) -> frozenset[tuple[str, int]]:
+    """Returns the failure count of each task that is older than the command, for `has_failed`.
+
+    The command may have removed the cause of those failures, for example by pushing an image.
+    `first` is the first view after the command, and `changed` is True if it changed the service.
+    """
+    older = (t for t in first.tasks if not changed or t.created_at < first.service.updated_at)
+    return frozenset((task.id, task.status.failures) for task in older)
+
+
+def has_failed(view: ServiceView, earlier: Container[tuple[str, int]] = ()) -> bool:
     """Returns True if a task of the current revision keeps failing, or has failed permanently."""
     spec = view.service.spec
     if spec.is_job:
         return False  # A failed run does not mean that the job itself has failed.
+    if view.status.failing and view.status.complete >= view.status.desired:
+        return True  # All tasks of a server have exited.
     current = [
         task
         for task in view.tasks
         if task.revision == view.service.revision and (spec.is_global or task.slot <= spec.replicas)
     ]
     replaced = {task.slot for task in current if task.wanted}
-    return any(_keeps_failing(task) or _failed_permanently(task, replaced) for task in current)
+    return any(
+        _failed_permanently(task, replaced)
+        or (_keeps_failing(task) and (task.id, task.status.failures) not in earlier)
+        for task in current
+    )
 
 
 def _keeps_failing(task: Task) -> bool:
     failing = task.status.failures >= TOO_MANY_FAILURES
-    return task.wanted and failing and not task.ready
+    is_replaced = task.restart_queued or task.leaving
+    return task.wanted and failing and not task.ready and not is_replaced
 
 
 def _failed_permanently(task: Task, replaced: set[int]) -> bool:
@@ -135,6 +152,7 @@ class _Wait:
         self._stable_for = stable_for.total_seconds()
         self._version = version
         self._changed = changed
+        self._earlier: frozenset[tuple[str, int]] | None = None
         self.converged_at: float | None = None
         self._converged_since: datetime | None = None
         self.view: ServiceView | None = None
@@ -148,9 +166,11 @@ class _Wait:
             raise ServiceWaitFailed(f"{view.service.spec.name}: is being removed", view)
         if view.service.version < self._version:
             return False
+        if self._earlier is None:
+            self._earlier = earlier_failures(view, changed=self._changed)
         if not view.status.converged:
             self.converged_at = None
-            if has_failed(view):
+            if has_failed(view, self._earlier):
                 name = view.service.spec.name
                 raise ServiceWaitFailed(f"{name}: {view.status.reason}", view)
             return False

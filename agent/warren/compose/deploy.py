@@ -6,15 +6,19 @@ its dependencies have met their conditions.
 
 The first wave includes all other objects. It also prunes what the project no longer declares,
 because a removed service may hold a port that another one needs.
+
+As in Docker, services that have exited are started again, except one-off tasks that have done what
+other services wait for.
 """
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from datetime import timedelta
+from functools import partial
 from itertools import pairwise
 from typing import Any
 
-from warren.client import Client, declaration_files, rollouts, runs, waits, watching
+from warren.client import Client, declaration_files, restarts, rollouts, runs, waits, watching
 from warren.client.answers import DeclarationApplied
 from warren.compose import handovers, populate
 from warren.compose.converting import ConvertedProject, builds, convert, folders, snapshots, waves
@@ -28,12 +32,13 @@ from warren.model.dependencies import DependencyCondition
 from warren.model.errors import FailedPrecondition, InvalidInput, NotFound, WaitFailed
 from warren.model.records import replace
 from warren.model.services import MountSpec, ServiceSpec
-from warren.model.tasks import TaskState
+from warren.model.tasks import DesiredState, TaskState
 from warren.model.units import format_duration
-from warren.model.views import ServiceApplied, ServiceView, VolumeApplied
+from warren.model.views import Change, ServiceApplied, ServiceView, VolumeApplied
 
 _ROUTE_OPTIONS_SINCE = 6
 """The command version from which managers know all route keys that the converter writes."""
+_STARTED = Change(path="state", before="exited", after="running")
 
 
 def convert_for(
@@ -125,32 +130,100 @@ def apply(
     """
     names = [each.spec.name for each in declaration.services]
     order = waves.waves(names, converted.dependencies)
+    awaited = waves.required_conditions(converted.dependencies)
+
+    def wait_for(services: Iterable[ServiceApplied], wave: Collection[str]) -> None:
+        for each in services:
+            if each.after.name in wave and each.after.name in awaited:
+                condition = awaited[each.after.name]
+                _wait_for_condition(client, each, condition, timeout, on_service, on_rollout)
+
     if not planned.changed:
-        return client.apply_declaration(declaration, ownership)
+        result = client.apply_declaration(declaration, ownership)
+        for wave in order:
+            result = start_exited(client, converted, result, wave)
+            wait_for((each for each in result.services if each.changed), wave)
+        return result
     without_prune = replace(ownership, prune=False, prune_volumes=False, allow_empty=False)
     created = _populate_volumes(client, converted, declaration, without_prune, planned, on_fill)
     for name in converted.superseded:
         with suppress(FailedPrecondition):  # A rollout has not finished with it.
             client.delete_volume(name)
     if len(order) < 2:
-        return _with_volumes(client.apply_declaration(declaration, ownership), created)
-    awaited = waves.required_conditions(converted.dependencies)
+        result = client.apply_declaration(declaration, ownership)
+        return _with_volumes(start_exited(client, converted, result, names), created)
     deployed = set(order[0])
     released = handovers.releases(planned.services, deployed)
     first = _first_wave(declaration, planned, deployed, released)
-    applied = [client.apply_declaration(first, ownership)]
+    result = client.apply_declaration(first, ownership)
+    applied = [start_exited(client, converted, result, order[0])]
     for before, wave in pairwise(order):
-        for each in applied[-1].services:
-            if each.after.name in before and each.after.name in awaited:
-                condition = awaited[each.after.name]
-                _wait_for_condition(client, each, condition, timeout, on_service, on_rollout)
+        wait_for(applied[-1].services, before)
         deployed.update(wave)
         releasing = handovers.releases(planned.services, deployed)
         released |= releasing
         later = (*(e for e in declaration.services if e.spec.name in wave), *releasing.values())
-        applied.append(client.apply_declaration(Declaration(services=later), without_prune))
+        result = client.apply_declaration(Declaration(services=later), without_prune)
+        result = _with_rollouts(result, applied[0])
+        applied.append(start_exited(client, converted, result, wave))
     plans = [each for each in planned.services if each.after.name in released]
     return _with_volumes(_merge_results(applied, names, plans), created)
+
+
+def with_starts(
+    client: Client, converted: ConvertedProject, planned: DeclarationApplied
+) -> DeclarationApplied:
+    """Adds the exited services that `apply` would start to the result of a dry run."""
+    names = [each["name"] for each in converted.sections["services"]]
+    return start_exited(client, converted, planned, names, dry_run=True)
+
+
+def start_exited(
+    client: Client,
+    converted: ConvertedProject,
+    applied: DeclarationApplied,
+    names: Collection[str],
+    *,
+    dry_run: bool = False,
+) -> DeclarationApplied:
+    """Starts the exited tasks of the named services, and adds that to the result."""
+    awaited = waves.required_conditions(converted.dependencies)
+    own = {each["name"] for each in converted.sections["services"]}.intersection(names)
+
+    def start(each: ServiceApplied) -> ServiceApplied:
+        spec = each.after
+        if spec.name not in own or each.before is None or each.rollout:
+            return each
+        view = client.get_service(spec.name)
+        is_one_off = awaited.get(spec.name) is DependencyCondition.SERVICE_COMPLETED_SUCCESSFULLY
+        exited = (t for t in restarts.exited_tasks(view) if not (is_one_off and t.done))
+        if not any(spec.is_global or task.slot <= spec.replicas for task in exited):
+            return each
+        # Managers of an older release do not know `exited_only`, so it is set only if it matters.
+        request = partial(restarts.request, client)
+        if any(task.wanted for task in view.tasks):
+            request = partial(client.restart_service, exited_only=True)
+        started = request(spec.name, dry_run=True)
+        if not dry_run:
+            request(spec.name)
+        if not started.changed:
+            return each
+        changes, plan = (*each.changes, _STARTED), (*each.plan, *started.plan)
+        return replace(each, changed=True, changes=changes, plan=plan)
+
+    services = tuple(map(start, applied.services))
+    changed = applied.changed or any(each.changed for each in services)
+    return replace(applied, changed=changed, services=services)
+
+
+def _with_rollouts(later: DeclarationApplied, first: DeclarationApplied) -> DeclarationApplied:
+    """Keeps the rollouts that new secrets and configs have started in the first wave.
+
+    By a service's own wave, such a rollout may have been rolled back, which must not go unnoticed.
+    """
+    begun = {each.after.name: each for each in first.services if each.changed and each.rollout}
+    services = (e if e.changed else begun.get(e.after.name, e) for e in later.services)
+    return replace(later, services=tuple(services))
 
 
 def _populate_volumes(
@@ -264,6 +337,7 @@ def _wait_for_condition(
         failure,
         timeout=timeout,
     )
+    earlier = None
     for view in views:
         if on_service:
             on_service(view)
@@ -271,7 +345,9 @@ def _wait_for_condition(
             continue
         if is_met(view):
             return
-        if waits.has_failed(view):
+        if earlier is None:
+            earlier = waits.earlier_failures(view, changed=applied.changed)
+        if waits.has_failed(view, earlier):
             raise waits.ServiceWaitFailed(f"{name}: {view.status.reason}", view)
 
 
@@ -284,9 +360,8 @@ def _run_job(client: Client, name: str, timeout: timedelta) -> None:
 
 
 def _has_started(view: ServiceView) -> bool:
-    running = any(
-        task.done or (task.wanted and task.status.state is TaskState.RUNNING) for task in view.tasks
-    )
+    desired = (task for task in view.tasks if task.desired is DesiredState.RUNNING)
+    running = any(task.done or task.status.state is TaskState.RUNNING for task in desired)
     return running or not view.status.desired
 
 

@@ -351,14 +351,21 @@ class _SlotReconciler:
                     undecided |= any(task.ready for task in candidates[1:])
                 else:
                     surplus += candidates[1:]
+        completed = not fresh and slot.ended(revision, TaskState.COMPLETE)
+        is_down = completed and self._needs_running_successor()
         return _SlotTasks(
             fresh=fresh[0] if fresh else None,
             old=old[0] if old else None,
-            failed=not fresh and slot.ended(revision, TaskState.FAILED),
-            completed=not fresh and slot.ended(revision, TaskState.COMPLETE),
+            failed=is_down or (not fresh and slot.ended(revision, TaskState.FAILED)),
+            completed=completed and not is_down,
             undecided=undecided,
             surplus=surplus,
         )
+
+    def _needs_running_successor(self) -> bool:
+        """Returns whether an old task keeps serving if its replacement exits with 0."""
+        rollout = self.service.live_rollout
+        return not (rollout and rollout.backwards) and slots.is_server(self.state, self.service)
 
     def _retention_key(self, task: Task) -> tuple[bool, bool, bool, int, datetime, str]:
         """Returns a sort key that puts the task to keep first: ready, running, not leaving,

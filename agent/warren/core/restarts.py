@@ -12,8 +12,9 @@ from warren.core.decisions import Decision, earliest
 from warren.core.placement import slots
 from warren.core.placement.slots import Slot
 from warren.model.services import Service
-from warren.model.tasks import TaskState
-from warren.state.commands import ReplaceTask
+from warren.model.tasks import DesiredState, TaskState
+from warren.state.cluster import ClusterState
+from warren.state.commands import Command, ReplaceTask, SetTaskDesired
 
 
 def decide(
@@ -31,6 +32,25 @@ def decide(
         return Decision(wake_at=earliest(at for at in stable if at is not None and at > now))
     task = min(queued, key=lambda each: (each.ready, each.slot))
     return Decision(commands=(ReplaceTask(task_id=task.id),))
+
+
+def retry_exited(state: ClusterState, service: Service) -> tuple[Command, ...]:
+    """Returns the commands that give a new task to each slot whose task has exited for good.
+
+    Such a task keeps its slot empty for as long as it is desired to run. `ReplaceTask` records the
+    user's request, for the audit trail and for permission checks.
+    """
+    within, _ = slots.group_by_slot(state, service, state.tasks_of(service.spec.name))
+    return tuple(
+        command
+        for slot in within
+        for task in slot.final
+        if task.revision == service.revision
+        for command in (
+            ReplaceTask(task_id=task.id),
+            SetTaskDesired(task_id=task.id, desired=DesiredState.STOPPED),
+        )
+    )
 
 
 def _is_idle(service: Service, slot: Slot, now: datetime, unreported: Collection[str]) -> bool:

@@ -7,7 +7,7 @@ single line that a waiting user sees, so it names the first blocker.
 import base64
 import binascii
 import hashlib
-from collections.abc import Collection, Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 
@@ -109,27 +109,35 @@ def service_status(
     held = [t for t in tasks if t.slot not in within and eligibility.is_held(state, service, t)]
     if held_ids := {task.id for task in held}:
         tasks = tuple(task for task in tasks if task.id not in held_ids)
-    running = [task for task in tasks if task.ready]
+    silent = eligibility.silent_nodes(state)
+    running = [task for task in tasks if task.ready and task.node_id not in silent]
     up_to_date = [t for t in running if t.wanted and t.revision == service.revision]
     # In the usual case, every task is up to date, and so none has ended or is failing.
     others = () if len(up_to_date) == len(tasks) else tasks
     live = len(tasks) - sum([task.status.state.terminal for task in others])
     complete = slots.completed_tasks(service, others, within) if others else ()
-    settled = not service.removing and not vips.explain_none(state, service)
+    is_down = 0 < desired == len(complete) and not running and slots.is_server(state, service)
+    settled = not is_down and not service.removing and not vips.explain_none(state, service)
     settled = settled and service.live_rollout is None
     settled = settled and not any(task.restart_queued for task in up_to_date)
     converged = len(up_to_date) == live == desired - len(complete) and settled and not behind
+    failing = complete if is_down else _failing(service, others, within) if others else ()
+    if is_down:
+        reason = _exit_message(state, complete[0])
+    else:
+        reason = "" if converged else _reason(state, service, _sort_tasks(tasks), within, behind)
     return ServiceStatus(
         desired=desired,
         running=len(running),
         up_to_date=len(up_to_date),
-        failing=len(_failing(service, others, within)) if others else 0,
+        failing=len(failing),
         converged=converged,
         converged_since=_converged_since(service, (*up_to_date, *complete)) if converged else None,
-        reason="" if converged else _reason(state, service, _sort_tasks(tasks), within, behind),
+        reason=reason,
         complete=len(complete),
         warnings=(
             *_warnings(state, service),
+            *_exited_replicas(state, service, () if is_down else complete),
             *_unserved_ports(state, service),
             *_unknown_callers(state, service),
             *service_mesh.status_warnings(state, service.spec),
@@ -139,6 +147,20 @@ def service_status(
             *_global_warnings(state, service, desired, held),
         ),
     )
+
+
+def _exit_message(state: ClusterState, task: Task) -> str:
+    return (
+        f"{task.name} on {names.node_name(state, task)} has exited with code 0, and "
+        f"restart.condition leaves it stopped; start it with warren restart {task.service}"
+    )
+
+
+def _exited_replicas(
+    state: ClusterState, service: Service, complete: Sequence[Task]
+) -> Iterator[str]:
+    if complete and slots.is_server(state, service):
+        yield _exit_message(state, complete[0])
 
 
 def _warnings(state: ClusterState, service: Service) -> tuple[str, ...]:
@@ -287,9 +309,10 @@ def _reason(
     failing = _failing(service, tasks, within)
     if failing:
         return failures.explain(state, failing[0])
-    progress = _progress(
-        service, live, len(within), len(slots.completed_tasks(service, tasks, within))
-    )
+    silent = eligibility.silent_nodes(state)
+    heard = (task for task in live if task.node_id not in silent)
+    complete = slots.completed_tasks(service, tasks, within)
+    progress = _progress(service, heard, len(within), len(complete))
     obstacle = vips.explain_none(state, service) or _first_blocker(state, service, tasks, within)
     if not obstacle and service.live_rollout is not None:
         obstacle = f"rollout {service.live_rollout.id} has not finished yet"
@@ -328,6 +351,10 @@ def _first_blocker(
         if task.status.state is TaskState.PENDING:
             why = f": {task.status.message}" if task.status.message else ""
             return f"{task.name} is pending{why}"
+    silent = eligibility.silent_nodes(state)
+    for task in current:
+        if task.node_id in silent:
+            return f"{task.name} is on {names.node_name(state, task)}, which sends no heartbeats"
     for task in current:
         if task.status.state is not TaskState.RUNNING:
             why = f": {task.status.message}" if task.status.message else ""

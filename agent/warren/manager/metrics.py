@@ -12,7 +12,7 @@ from warren.api.exposition import Metric, Sample, counter, gauge, metric_family
 from warren.core.certificates import renewal
 from warren.core.cluster import capacity
 from warren.core.images import views as image_views
-from warren.core.placement import eligibility
+from warren.core.placement import eligibility, slots
 from warren.manager import autoscale_metrics, ranking_metrics
 from warren.model.autoscaling import AutoscaleStatus
 from warren.model.conditions import ConditionState
@@ -355,9 +355,11 @@ def service_metrics(state: ClusterState) -> tuple[Metric, ...]:
 
 
 def _desired(state: ClusterState, service: Service) -> int:
-    """Counts the slots of a service, except those whose task has completed permanently."""
+    """Counts the slots of a service, except those whose task has completed its work."""
     tasks = state.tasks_of(service.spec.name)
     done = {task.slot for task in tasks if task.done and task.revision == service.revision}
+    if done and slots.is_server(state, service):
+        done = set()
     return sum(slot not in done for slot in eligibility.slot_numbers(state, service, tasks))
 
 

@@ -87,18 +87,19 @@ def wait_and_report(options: Options, client: "Client", applied: "DeclarationApp
     )
     for warning in (warning for each in others for warning in each.warnings):
         common.print_stderr(warning)
-    pruned = applied.pruned
+    pruned, started, last = applied.pruned, declarations.followers(applied), {}
     if not options.detach:
-        started = declarations.followers(applied)
         try:
-            rollouts.wait_followers(client, started, timeout=options.wait_timeout)
+            last = rollouts.wait_followers(client, started, timeout=options.wait_timeout)
         except rollouts.RolloutWaitFailed as error:
             raise rollouts.explained(client, error) from None
         pruned = declarations.remove_late(client, pruned, options.wait_timeout)
     if options.output == "table":
         for each in declarations.outcomes(applied):
             if each.answer not in applied.services:
-                print(f"{each}: {deploy.result_status(each.answer)}")
+                followers = [name for name in each.rollouts if name in started]
+                more = f", {rollouts.followers_text(followers, last)}" if followers else ""
+                print(f"{each}: {deploy.result_status(each.answer)}{more}")
         for line in (line for each in applied.admission_policies for line in each.plan):
             print(line)
         _print_ownership_changes(applied, pruned, options)
@@ -167,6 +168,8 @@ def _plan_data(each: "Outcome") -> dict[str, Any]:
         last |= deploy.notes_data(each.answer)
     if each.kind.value in ("secret", "config") and each.answer.warnings:
         last |= {"warnings": list(each.answer.warnings)}
+    if each.rollouts:
+        last |= {"rollouts": each.rollouts}
     return {each.kind.value: each.name, **deploy.change_data(each.answer), **last}
 
 

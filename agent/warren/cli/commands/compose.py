@@ -252,9 +252,10 @@ def up(options: Options) -> int:
             options.wait_timeout = converted.wait_timeout
         declaration, _ = build_options.build(options, client, declaration, ownership)
         planned = client.apply_declaration(declaration, ownership, dry_run=True)
+        plan = compose_deploying.with_starts(client, converted, planned)
         if options.dry_run:
-            return apply.show_plan(options, planned)
-        _print_plan(planned)
+            return apply.show_plan(options, plan)
+        _print_plan(plan)
         with ProgressLine() as progress:
             applied = compose_deploying.apply(
                 client,

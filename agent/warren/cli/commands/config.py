@@ -107,9 +107,8 @@ def update(options: Options) -> int:
         applied = client.apply_config(
             spec, fields, value, expected_version=before.version, dry_run=options.dry_run
         )
-        if not options.dry_run:
-            versioned_values.wait_for_rollouts(options, client, applied.rollouts)
-    print(versioned_values.summary(name, applied, options))
+        last = versioned_values.wait_for_rollouts(options, client, applied.rollouts)
+    print(versioned_values.summary(name, applied, options, last))
     return 0
 
 

@@ -92,9 +92,8 @@ def rotate(options: Options) -> int:
         applied = client.apply_secret(
             spec, fields, value, expected_version=before.version, dry_run=options.dry_run
         )
-        if not options.dry_run:
-            versioned_values.wait_for_rollouts(options, client, applied.rollouts)
-    print(versioned_values.summary(name, applied, options))
+        last = versioned_values.wait_for_rollouts(options, client, applied.rollouts)
+    print(versioned_values.summary(name, applied, options, last))
     return 0
 
 

@@ -277,8 +277,8 @@ def restart(options: Options) -> int:
         for name in options.service:
             client.get_service(name)  # Fail on an unknown name before restarting anything.
         for name in options.service:
-            if options.dry_run:
-                planned = client.restart_service(name, dry_run=True)
+            if options.dry_run or _has_no_tasks(client.get_service(name)):
+                planned = restarts.request(client, name, dry_run=True)
                 result = "would be restarted" if planned.changed else "unchanged, it has no tasks"
                 common.print_plan(f"{name}: {result}", planned.plan)
                 continue
@@ -290,6 +290,10 @@ def restart(options: Options) -> int:
             counts = reports.task_summary(status.running, status.desired, status.complete)
             print(f"{name}: restarted, {counts}", flush=True)
     return 0
+
+
+def _has_no_tasks(view: ServiceView) -> bool:
+    return not view.status.desired and not any(task.wanted for task in view.tasks)
 
 
 def rm(options: Options) -> int:

@@ -113,7 +113,6 @@ def rm(options: Options) -> int:
             client, options.stack, volumes=options.volumes, dry_run=options.dry_run
         )
         if not options.dry_run and not options.detach:
-            stacks.wait_gone(client, removed, timeout=options.wait_timeout)
             removed = declarations.remove_late(client, removed, options.wait_timeout)
     if options.output != "table":
         data = [

@@ -24,7 +24,11 @@ def stop(options: Options) -> int:
         for name in options.task:
             stopped = client.stop_task(name, dry_run=options.dry_run)
             if not stopped.changed:
-                print(f"{stopped.task_id} is already stopping")
+                view = client.get_service(stopped.task_id.rsplit("-", 2)[0])
+                ended = {t.id: t.status.state for t in view.tasks if t.status.state.terminal}
+                state = ended.get(stopped.task_id)
+                text = f"has already ended: {state.value}" if state else "is already stopping"
+                print(f"{stopped.task_id} {text}")
             elif options.dry_run:
                 common.print_plan(f"{stopped.task_id}: would be stopped", stopped.plan)
             else:

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 
 from warren.core.placement import eligibility
+from warren.model.dependencies import DependencyCondition
 from warren.model.services import Service
 from warren.model.tasks import DesiredState, Task, TaskState
 from warren.state.cluster import ClusterState
@@ -167,6 +168,19 @@ def _revision_start_times(service: Service) -> dict[int, datetime]:
     revision is rolling out and slots may need this one again.
     """
     return {each.to_revision: each.started_at for each in service.rollouts}
+
+
+def is_server(state: ClusterState, service: Service) -> bool:
+    """Returns whether the service is down, and not finished, once its tasks have exited with 0.
+
+    That holds if it has ports, which every route needs, unless a service waits for its completion.
+    """
+    return service.spec.receives and not any(
+        each.service == service.spec.name
+        and each.condition is DependencyCondition.SERVICE_COMPLETED_SUCCESSFULLY
+        for other in state.services.values()
+        for each in other.spec.depends_on
+    )
 
 
 def has_ended_permanently(task: Task) -> bool:

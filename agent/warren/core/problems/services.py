@@ -40,7 +40,7 @@ def _unconverged(
     since = min((task.status.since for task in unready), default=None)
     is_blocked = any(t.status.state is TaskState.PENDING and t.status.message for t in unready)
     is_stuck = status.failing > 0 or is_blocked or (since is not None and now - since > GRACE)
-    if is_stuck and not status.running and status.complete < status.desired:
+    if is_stuck and not status.running and (status.complete < status.desired or status.failing):
         yield subject.critical(status.reason, since)
     elif is_stuck:
         yield subject.warning(status.reason, since)

@@ -6,6 +6,7 @@ The messages include the last log line, because they are the only record after a
 from collections.abc import Callable, Collection, Container, Iterable
 
 from warren.core import amounts, names
+from warren.core.placement.slots import has_ended_permanently, is_server
 from warren.core.rollouts.contexts import RolloutContext
 from warren.model.rollouts import Analysis, Rollout, RolloutPhase
 from warren.model.tasks import Health, Task, TaskState
@@ -72,10 +73,20 @@ def failed_tasks(
     return sorted(counted, key=lambda task: (task.slot, task.id))
 
 
+def or_exited(context: RolloutContext, predicate: Callable[[Task], bool]) -> Callable[[Task], bool]:
+    """Extends a predicate for failed tasks to those of a server that exited with 0."""
+    if not any(slot.final for slot in context.slots) or not is_server(
+        context.state, context.service
+    ):
+        return predicate
+    return lambda task: predicate(task) or (task.done and has_ended_permanently(task))
+
+
 def failure_reason(context: RolloutContext) -> str:
     """Returns why the new revision has failed, or "" if it has not so far."""
     rollout = context.rollout
-    bad = failed_tasks(rollout, context.tasks, context.by_number)
+    predicate = or_exited(context, is_failing)
+    bad = failed_tasks(rollout, context.tasks, context.by_number, predicate=predicate)
     slots = {task.slot for task in bad}
     if slots and len(slots) > rollout.policy.max_failure_ratio * context.replicas:
         return f"task {explain(context.state, bad[-1])}{_others_suffix(len(slots), context)}"

@@ -66,6 +66,7 @@ def _failed_tasks(context: RolloutContext) -> list[Task]:
     if rollout.state in (RolloutState.COMPLETE, RolloutState.SUPERSEDED):
         return []
     predicate = failures.has_failed if rollout.backwards and rollout.failed else failures.is_failing
+    predicate = failures.or_exited(context, predicate)
     return failures.failed_tasks(rollout, context.tasks, context.by_number, predicate=predicate)
 
 

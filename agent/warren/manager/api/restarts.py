@@ -1,6 +1,7 @@
 """Handles RestartService, which queues a service's tasks. `core/restarts.py` replaces them."""
 
 from warren.api import warren_pb2
+from warren.core import restarts
 from warren.core.plans import actions
 from warren.manager.api.action_plans import execute_planned
 from warren.manager.api.writes import WriteIntent, WriteOptions
@@ -10,7 +11,7 @@ from warren.model.errors import FailedPrecondition, InvalidInput, Unsupported
 from warren.state import versions
 from warren.state.apply.tasks import is_restartable
 from warren.state.cluster import ClusterState
-from warren.state.commands import QueueRestart
+from warren.state.commands import Batch, QueueRestart
 
 
 class RestartsApi:
@@ -35,10 +36,12 @@ class RestartsApi:
                 raise InvalidInput(f"{name} is a job: start a run with warren job run {name}")
             if service.removing:
                 raise FailedPrecondition(f"service {name} is being removed")
-            command = QueueRestart(service=name, expected_version=options.expected_version)
-            needed = any(map(is_restartable, state.tasks_of(name)))
+            commands = restarts.retry_exited(state, service)
+            if not request.exited_only and any(map(is_restartable, state.tasks_of(name))):
+                queue = QueueRestart(service=name, expected_version=options.expected_version)
+                commands = (queue, *commands)
             return WriteIntent(
-                command=command if needed else None,
+                command=Batch(commands=commands) if commands else None,
                 version=state.index,
                 respond=lambda changed, _: warren_pb2.ServiceRestarted(changed=changed),
                 summary=f"service {name} restarted",

@@ -13,6 +13,7 @@ from warren.core import routes as route_views
 from warren.core.plans import dependencies, service_mesh, services
 from warren.core.plans import imports as import_plans
 from warren.core.plans import rankings as ranking_plans
+from warren.core.plans import rollouts as rollout_plans
 from warren.core.rollouts import starts
 from warren.core.specs import (
     assumptions,
@@ -243,6 +244,8 @@ class ServicesApi:
         """
         edit, state = applied.edit, applied.state
         plan, rollout_plan = await applied.plan.get() if edit.needed else ((), None)
+        if applied.changed and not edit.needed and after is not None:
+            plan, rollout_plan = await self._plan_of_follower(state, edit.after)
         may_wait = edit.after.depends_on or references.awaited(state, edit.after)
         if edit.needed and (may_wait or edit.after.is_job):
             after = after or apply(state.fork(), applied.change)[0]
@@ -278,6 +281,18 @@ class ServicesApi:
         plan = partial(services.plan, planning.fork_state(state, change.spec), change, now, new_id)
         size = planning.plan_size(state, change.spec, is_rollout=isinstance(change, StartRollout))
         return await self._context.plan_executor.run(plan, size)
+
+    async def _plan_of_follower(self, state: ClusterState, spec: ServiceSpec) -> _PlanResult:
+        """Plans the rollout that a secret or config of the same declaration has started."""
+        if state.services[spec.name].live_rollout is None:
+            return (), None
+        fork, size = (
+            planning.fork_state(state, spec),
+            planning.plan_size(state, spec, is_rollout=True),
+        )
+        make = partial(rollout_plans.plan_rollout, fork, spec.name, self._context.now())
+        plan = await self._context.plan_executor.run(make, size)
+        return rollout_plans.lines(plan), plan
 
     async def get_service(
         self, request: warren_pb2.GetServiceRequest, caller: ApiCaller

@@ -7,6 +7,7 @@ import {OwnerWarning, Plan, originFor} from "./action-plan.js";
 const TYPING_DELAY = 300;
 const CONFLICT = 409;
 const UNKNOWN_OUTCOMES = [0, 503, 504];  // After these, the change may have been applied.
+const NO_LONGER_NEEDED = "Nothing changed: the action no longer applies.";
 
 export function ActionDialog({action, onResult, onClose}) {
   const dialog = useRef(), cancel = useRef(), isSending = useRef(false);
@@ -25,8 +26,8 @@ export function ActionDialog({action, onResult, onClose}) {
     setAttempt({plan, pending: true});
     cancel.current.focus();
     try {
-      await send(action, plan, {key: plan.key, origin: originFor(plan)});
-      onResult({text: action.done});
+      const result = await send(action, plan, {key: plan.key, origin: originFor(plan)});
+      onResult({text: result?.changed === false ? NO_LONGER_NEEDED : action.done});
       dialog.current?.close();
     } catch (error) {
       if (!dialog.current) onResult({text: `${action.title} failed: ${error.message}.`, bad: true});
