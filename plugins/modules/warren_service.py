@@ -638,7 +638,7 @@ from ansible_collections.warren.core.plugins.module_utils.warren import (
 )
 
 try:
-    from warren.client import restarts, waits
+    from warren.client import dry_run, restarts, waits
     from warren.model.errors import InvalidInput, NotFound
     from warren.model.manifest import parse_service, service_to_dict
 except ImportError as error:
@@ -699,6 +699,8 @@ def restarted(module: WarrenModule) -> dict[str, Any]:
         result = planned = restarts.request(client, name, expected_version=version, dry_run=True)
         if not module.check_mode:
             result = restarts.request(client, name, expected_version=version)
+        for warning in dry_run.plan_warnings(name, planned.plan):
+            module.warn(warning)
         if result.changed and module.params["wait"] and not module.check_mode:
             _wait(module, client, waits.wait_service)
         return {
@@ -724,6 +726,8 @@ def absent(module: WarrenModule) -> dict[str, Any]:
             expected_version=module.params["expected_version"],
             dry_run=module.check_mode,
         )
+        for warning in dry_run.plan_warnings(name, deleted.plan):
+            module.warn(warning)
         if module.params["wait"] and not module.check_mode:
             _wait(module, client, waits.wait_service_gone)
         before = to_yaml(service_to_dict(view.service.spec)) if deleted.changed else ""

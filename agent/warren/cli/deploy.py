@@ -72,7 +72,8 @@ def wait_and_report(options: Options, client: "Client", applied: Sequence[Servic
     """Waits for the applied services, unless `--detach` is set, and prints the results."""
     from warren.client import reports, rollouts
 
-    _print_admission_warnings(applied)
+    for each in applied:
+        _print_warnings(each.warnings)  # First, so that they appear with any format or outcome.
     views = []
     with ProgressLine() as progress:
         for each in applied:
@@ -104,7 +105,6 @@ def wait_and_report(options: Options, client: "Client", applied: Sequence[Servic
         if live is not None:
             common.print_stderr(rollout_text.line(live))
         print_status_warnings(view)
-        _print_warnings([line for line in each.warnings if not line.startswith(ADMISSION_PREFIX)])
     return 0
 
 

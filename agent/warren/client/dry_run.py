@@ -5,6 +5,8 @@ from collections.abc import Callable, Iterable, Sequence
 from warren.model.services import ServiceSpec
 from warren.model.views import ServiceApplied
 
+_WARNING = "warning  "
+
 
 def dry_runs(
     apply: Callable[..., ServiceApplied],
@@ -34,6 +36,11 @@ def planned_services(applied: Iterable[ServiceApplied]) -> tuple[ServiceSpec, ..
         for each in applied
         if each.before is None or _movable(each.before) != _movable(each.after)
     )
+
+
+def plan_warnings(name: str, plan: Iterable[str]) -> list[str]:
+    """Returns the warnings in the plan of an action, which a real run reports too."""
+    return [f"{name}: {line.removeprefix(_WARNING)}" for line in plan if line.startswith(_WARNING)]
 
 
 def _movable(spec: ServiceSpec) -> tuple[object, ...]:

@@ -7,6 +7,7 @@ from datetime import timedelta
 from warren.client import waits, watching
 from warren.client.answers import ServiceRestarted
 from warren.client.client import Client
+from warren.client.dry_run import plan_warnings
 from warren.client.waits import ServiceWaitFailed
 from warren.model.errors import FailedPrecondition, InvalidInput, Unsupported
 from warren.model.tasks import DesiredState, Task, TaskState
@@ -16,7 +17,12 @@ Progress = Callable[[ServiceView], None]
 
 
 def restart(
-    client: Client, name: str, *, timeout: timedelta, on_progress: Progress | None = None
+    client: Client,
+    name: str,
+    *,
+    timeout: timedelta,
+    on_progress: Progress | None = None,
+    on_warning: Callable[[str], None] = lambda _: None,
 ) -> ServiceView:
     """Replaces the service's current tasks and waits until it has converged.
 
@@ -25,7 +31,8 @@ def restart(
     """
     deadline = time.monotonic() + timeout.total_seconds()
     try:
-        request(client, name)
+        for warning in plan_warnings(name, request(client, name).plan):
+            on_warning(warning)
     except Unsupported:
         _replace_tasks(client, name, deadline, on_progress)
     return waits.wait_service(client, name, timeout=_time_left(deadline), on_progress=on_progress)

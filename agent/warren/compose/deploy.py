@@ -39,6 +39,7 @@ from warren.model.views import Change, ServiceApplied, ServiceView, VolumeApplie
 _ROUTE_OPTIONS_SINCE = 6
 """The command version from which managers know all route keys that the converter writes."""
 _STARTED = Change(path="state", before="exited", after="running")
+_IMAGE_VOLUMES_SINCE = 7
 
 
 def convert_for(
@@ -51,7 +52,12 @@ def convert_for(
     ingress = _ingress(client, project) if proxies.needs_ingress(project) else None
     deployed = _deployed(client, (owner, stack(project))) if any(folders.binds(project)) else None
     return convert(
-        project, deployed=deployed, ingress=ingress, without_docker_socket=without_docker_socket
+        project,
+        deployed=deployed,
+        ingress=ingress,
+        without_docker_socket=without_docker_socket,
+        # Once the last manager is upgraded, the leader sets the key itself.
+        keeps_image_volumes=client.get_cluster().commands_version >= _IMAGE_VOLUMES_SINCE,
     )
 
 

@@ -35,7 +35,7 @@ from collections.abc import Callable, Collection, Container, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 
-from warren.core import index, restarts, slot_order, slot_volumes
+from warren.core import image_volumes, index, restarts, slot_order, slot_volumes
 from warren.core.decisions import Decision, earliest, merge_decisions
 from warren.core.index import TasksByService
 from warren.core.placement import eligibility, pinning, slots
@@ -214,7 +214,7 @@ class _SlotReconciler:
                 self.stop(old)
         elif fresh is not None or found.failed:
             self._wait(fresh, old)
-        elif self.service.spec.stateful:
+        elif self.service.spec.stateful or (old is not None and image_volumes.awaits_saving(old)):
             self._replace_in_turn(slot, old, desired.revision)
         elif desired.stop_first and self._stops_first(slot, old, desired.revision):
             # A ready task is not stopped while no node could start its replacement.
@@ -406,7 +406,9 @@ class _SlotReconciler:
             state, number = self.state, slot.number
             if slot_volumes.being_removed(state, template, number):
                 return
-            self.commands += slot_volumes.creations(state, template, number, self.now, self.new_id)
+            self.commands += slot_volumes.creations(
+                state, template, number, self.now, self.new_id, self.service.spec.name
+            )
             template = slot_templates.for_slot(template, number)
         name = self.service.spec.name
         task_id = f"{name}-{slot.number}-{self.new_id()}"

@@ -284,7 +284,11 @@ def restart(options: Options) -> int:
                 continue
             with ProgressLine() as progress:
                 view = restarts.restart(
-                    client, name, timeout=options.wait_timeout, on_progress=progress.report
+                    client,
+                    name,
+                    timeout=options.wait_timeout,
+                    on_progress=progress.report,
+                    on_warning=common.print_stderr,
                 )
             status = view.status
             counts = reports.task_summary(status.running, status.desired, status.complete)
@@ -298,13 +302,14 @@ def _has_no_tasks(view: ServiceView) -> bool:
 
 def rm(options: Options) -> int:
     """Removes services and waits until their tasks have stopped."""
-    from warren.client import waits
+    from warren.client import dry_run, waits
 
     with common.client(options) as client:
         for name in options.service:
             client.get_service(name)
         for name in options.service:
-            client.delete_service(name)
+            for warning in dry_run.plan_warnings(name, client.delete_service(name).plan):
+                common.print_stderr(warning)
         for name in options.service if not options.detach else ():
             waits.wait_service_gone(client, name, timeout=options.wait_timeout)
     for name in options.service:

@@ -20,6 +20,8 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
 
 def stop(options: Options) -> int:
     """Requests that tasks stop, and prints the ID of each."""
+    from warren.client import dry_run
+
     with common.client(options) as client:
         for name in options.task:
             stopped = client.stop_task(name, dry_run=options.dry_run)
@@ -33,4 +35,6 @@ def stop(options: Options) -> int:
                 common.print_plan(f"{stopped.task_id}: would be stopped", stopped.plan)
             else:
                 print(stopped.task_id)
+                for warning in dry_run.plan_warnings(name, stopped.plan):
+                    common.print_stderr(warning)
     return 0

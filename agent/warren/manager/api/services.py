@@ -20,6 +20,7 @@ from warren.core.specs import (
     autoscale_specs,
     file_references,
     image_metadata,
+    image_volume_specs,
     pushed_specs,
     registry_credentials,
     secret_variable_specs,
@@ -124,12 +125,13 @@ class ServicesApi:
             version = options.require_stored(stored, f"service {given.name}")
             before = stored.spec if stored is not None else None
             merged = services.merge(before, given, request.fields)
-            merged, policy = services.split_override(before, merged, override)
             foresee = options.dry_run and request.foresee
             merged = pushed_specs.pin(state, merged, request.fields)
             pushed_specs.check(state, merged, dry_run=options.dry_run, foresee=foresee)
             found = {**inspected, **pushed_specs.inspections(state, merged, before)}
             merged = image_metadata.resolve_all(merged, before, request.fields, found)
+            merged = image_volume_specs.resolve(state, merged, found)
+            merged, policy = services.split_override(before, merged, override)
             if options.dry_run and planned_services:
                 state = assumptions.assume_services(state, planned_services, self._context.now())
             seen, missing = (
@@ -157,6 +159,7 @@ class ServicesApi:
                 *missing,
                 *pushed_specs.warnings(state, after, before),
                 *image_metadata.all_warnings(after, found),
+                *image_volume_specs.notes(before, after),
                 *stateful_specs.warnings(after),
                 *import_plans.change_warnings(state, before, after, dry_run=options.dry_run),
                 # After a real change, the service's status has them.
