@@ -8,7 +8,7 @@ from functools import partial
 from typing import Any
 
 from warren.api import convert, warren_pb2
-from warren.core import rankings, redaction, views
+from warren.core import left_volumes, rankings, redaction, views
 from warren.core import routes as route_views
 from warren.core.plans import dependencies, service_mesh, services
 from warren.core.plans import imports as import_plans
@@ -161,6 +161,7 @@ class ServicesApi:
                 *image_metadata.all_warnings(after, found),
                 *image_volume_specs.notes(before, after),
                 *stateful_specs.warnings(after),
+                *left_volumes.warnings(seen, before, after),
                 *import_plans.change_warnings(state, before, after, dry_run=options.dry_run),
                 # After a real change, the service's status has them.
                 *(rankings.named_warnings(state, after) if options.dry_run else ()),
