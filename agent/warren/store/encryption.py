@@ -13,6 +13,7 @@ import hashlib
 import hmac
 import os
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from datetime import datetime
 
 from cryptography.exceptions import InvalidTag
@@ -77,7 +78,9 @@ class SecretCipher:
         if newest is None:
             return self.seal(name, 1, value, now)
         if hmac.compare_digest(newest.digest, self.digest(name, value)):
-            return None
+            with suppress(FailedPrecondition):  # The same value repairs a corrupt version.
+                self.open(name, newest)
+                return None
         return self.seal(name, newest.number + 1, value, now)
 
     def open(self, name: str, version: SecretVersion) -> bytes:

@@ -125,3 +125,13 @@ def test_keys_depend_only_on_the_random_source() -> None:
 
     assert sorted(drawn) == [8, 12, 32, 32]
     assert keys.keys[0].key == bytes([drawn.index(32) + 1]) * 32
+
+
+def test_the_same_value_replaces_only_a_corrupt_version() -> None:
+    corrupt = replace(SEALED, data=flipped(SEALED.data))
+
+    repaired = SEALER.successor(corrupt, "db", VALUE, NOON)
+
+    assert SEALER.successor(SEALED, "db", VALUE, NOON) is None
+    assert repaired is not None
+    assert (repaired.number, SEALER.open("db", repaired)) == (2, VALUE)
