@@ -9,6 +9,7 @@
 # Variables (set them as extra variables or in an AWX survey):
 #   warren_reset_confirm    must be yes, to confirm the removal
 #   warren_reset_volumes    if yes, also delete local volumes; by default, a node that has any is not removed
+#   warren_reset_images     if yes, also delete the host's copies of pushed images
 #   remove_keep_volumes     if yes, remove such a node anyway and leave its volumes on the host's disk
 #   maintain_lease_timeout  seconds to wait for another play to release the maintenance lease (default: 1800)
 #   maintain_drain_timeout  seconds to wait for a node to drain (default: 600)

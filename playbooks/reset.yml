@@ -1,6 +1,6 @@
 ---
-# Removes Warren, its state and all tasks from hosts. Requires -e warren_reset_confirm=yes. Local volumes stay
-# on disk unless you also pass -e warren_reset_volumes=yes. Nodes are not drained first. The etcd of the group
+# Removes Warren, its state and all tasks from hosts. Requires -e warren_reset_confirm=yes. Local volumes and
+# pushed images stay on disk unless you ask for their removal. Nodes are not drained first. The etcd of the group
 # warren_etcd is removed only if the run includes all its hosts, and no manager still uses it. See docs/nodes.md.
 #
 #   ansible-playbook -i inventory/mine reset.yml --limit w4 -e warren_reset_confirm=yes
@@ -8,6 +8,7 @@
 # Variables:
 #   warren_reset_confirm  must be yes, to confirm the reset (default: no)
 #   warren_reset_volumes  if yes, also delete local volumes (default: no)
+#   warren_reset_images   if yes, also delete pushed images (default: no)
 #   etcd_force            if yes, remove that etcd even if it has no quorum or has other users (default: no)
 - name: Remove Warren from hosts
   hosts: warren_managers:warren_workers

@@ -41,7 +41,7 @@ class Connection(LocalConnection):
     def exec_command(self, *arguments: Any, **options: Any) -> tuple[int, bytes, bytes]:
         """Runs a command. For the collection's playbooks, it runs in the working directory.
 
-        Ansible would run it in the playbook's directory, where a user's relative path means nothing.
+        Ansible would run it in the playbook's directory, where a user's paths mean nothing.
         """
         if self.cwd and Path(os.fsdecode(self.cwd)).resolve() == _PLAYBOOKS:
             self.cwd = None

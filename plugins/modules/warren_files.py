@@ -36,9 +36,16 @@ options:
   absent:
     description:
       - Files, links or directory trees to remove. A mount point is emptied instead of removed.
+      - If a file system is mounted below one of them, the module fails and removes nothing.
     type: list
     elements: path
     default: []
+  keep:
+    description: Directories that are not removed, even if they are below a path in O(absent).
+    type: list
+    elements: path
+    default: []
+    version_added: 0.4.0
   follow:
     description:
       - Whether to treat a symbolic link to a directory in O(absent) like a mount point, which
@@ -109,6 +116,7 @@ paths:
   elements: str
 """
 
+import itertools
 import os
 import shlex
 import shutil
@@ -132,6 +140,7 @@ def main() -> None:
             "checks": {"type": "dict", "default": {}},
             "links": {"type": "dict", "default": {}},
             "absent": {"type": "list", "elements": "path", "default": []},
+            "keep": {"type": "list", "elements": "path", "default": []},
             "follow": {"type": "bool", "default": False},
             "backup": {"type": "bool", "default": False},
             "restored": {"type": "list", "elements": "path", "default": []},
@@ -153,12 +162,15 @@ def main() -> None:
                 msg=f"{path} was not changed because validation failed: {error}", path=path
             )
     new_directories = missing_parents([*module.params["files"], *module.params["links"]])
-    changes = [
-        *write_files(module.params, act=act),
-        *create_links(module.params["links"], act=act),
-        *remove_paths(module.params, act=act),
-        *restore_files(module.params["restored"], act=act),
-    ]
+    try:
+        changes = [
+            *write_files(module.params, act=act),
+            *create_links(module.params["links"], act=act),
+            *remove_paths(module.params, act=act),
+            *restore_files(module.params["restored"], act=act),
+        ]
+    except OSError as error:
+        module.fail_json(msg=str(error))
     paths = [change[0] for change in changes]
     if act and (warning := selinux.relabel(filter(os.path.lexists, [*new_directories, *paths]))):
         module.warn(warning)
@@ -220,13 +232,11 @@ def create_links(links: dict[str, str], *, act: bool) -> Iterator[Change]:
 
 
 def remove_paths(params: dict[str, Any], *, act: bool) -> Iterator[Change]:
-    for name in filter(os.path.lexists, params["absent"]):
-        path = Path(name)
-        is_link = params["follow"] and path.is_symlink() and path.is_dir()
-        for each in sorted(path.iterdir()) if is_link or name in mount_points() else [path]:
-            yield str(each), "present\n", "absent\n"
+    for path in removable_paths(params):
+        if os.path.lexists(path):  # It may have been inside an earlier one.
+            yield str(path), "present\n", "absent\n"
             if act:
-                remove(each)
+                remove(path)
     swept = params["swept"]
     for path in marked_files(Path(swept["directory"]), swept["mark"]) if swept else ():
         if str(path) in params["files"]:
@@ -235,6 +245,40 @@ def remove_paths(params: dict[str, Any], *, act: bool) -> Iterator[Change]:
         if act:
             path.unlink()
             remove_empty(path.parent, within=Path(swept["directory"]))
+
+
+def removable_paths(params: dict[str, Any]) -> list[Path]:
+    """Returns the trees to remove. Raises OSError if one contains another file system."""
+    mounts = [Path(name) for name in mount_points()] if params["absent"] else []
+    wanted = [Path(name) for name in params.get("keep", ())]
+    kept = [*map(location, wanted), *(each.resolve() for each in wanted)]
+    paths = []
+    for path in map(Path, filter(os.path.lexists, params["absent"])):
+        is_link = params["follow"] and path.is_symlink() and path.is_dir()
+        is_emptied = is_link or location(path) in mounts
+        if is_emptied and path.resolve() in kept:
+            raise OSError(f"cannot empty {path}, because {path.resolve()} must be kept")
+        for each in sorted(path.iterdir()) if is_emptied else [path]:
+            paths.extend(without(each, kept))
+    for path, mount in itertools.product(map(location, paths), mounts):
+        if mount.is_relative_to(path):
+            raise OSError(f"{mount} is a mount point, whose files would be deleted: unmount it")
+    return paths
+
+
+def without(path: Path, kept: list[Path]) -> Iterator[Path]:
+    """Yields the largest parts of a tree that contain nothing that is kept."""
+    real = location(path)
+    if not any(each.is_relative_to(real) for each in kept):
+        yield path
+    elif real not in kept:
+        for child in sorted(path.iterdir()):
+            yield from without(child, kept)
+
+
+def location(path: Path) -> Path:
+    """Resolves the links in a path, except for its last component."""
+    return path.parent.resolve() / path.name
 
 
 def mount_points() -> list[str]:

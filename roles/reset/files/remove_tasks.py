@@ -1,11 +1,12 @@
 """Stops and removes every container of the cluster on this host, with its network and mounts.
 
-It also removes the images that were pushed to the cluster. The reset role runs this with the
-agent's Python, while containerd is still running.
+With `--images`, it also removes the images that were pushed to the cluster. The reset role runs
+this with the agent's Python, while containerd is still running.
 """
 
 import asyncio
 import subprocess
+import sys
 from contextlib import suppress
 from datetime import timedelta
 from pathlib import Path
@@ -41,7 +42,7 @@ async def main() -> None:
             await runtime.remove(instance)
     finally:
         await runtime.close()
-    if content_store is not None:
+    if "--images" in sys.argv and content_store is not None:
         content = content_store.ContainerdContent(config.runtime_endpoint)
         try:
             await content.clear()

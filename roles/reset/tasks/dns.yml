@@ -17,10 +17,8 @@
       set -- -e '^nameserver {{ __reset_dns_address }}$' -e 'Warren: names of services$'
       systemctl stop warren-resolver.service 2> /dev/null
       if grep -q "$@" /etc/resolv.conf; then
-        others=$(mktemp)
-        grep -v "$@" /etc/resolv.conf > "$others"
-        cat "$others" > /etc/resolv.conf
-        rm "$others"
+        others=$(grep -v "$@" /etc/resolv.conf; echo .)
+        printf %s "${others%.}" > /etc/resolv.conf
         echo changed
       fi
   register: __reset_resolver

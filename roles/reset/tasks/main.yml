@@ -20,6 +20,12 @@
   register: __reset_answer
   failed_when: false
 
+- name: Read where the host stores its volumes
+  ansible.builtin.slurp:
+    src: /etc/warren/warren.toml
+  register: __reset_config
+  failed_when: false
+
 - name: Stop the Warren daemons
   ansible.builtin.systemd_service:
     name: "{{ item }}"
@@ -67,7 +73,7 @@
 
 - name: Stop and remove all tasks
   ansible.builtin.script:
-    cmd: remove_tasks.py
+    cmd: remove_tasks.py {{ '--images' if __reset_removes_images else '' }}
     executable: /opt/warren/venv/bin/python
     removes: /var/lib/warren/node.json
   when: not ansible_check_mode
@@ -129,7 +135,7 @@
 - name: Restore the containerd and kernel settings
   ansible.builtin.import_tasks: settings.yml
 
-- name: Remove the portable runtime's containerd, images and users
+- name: Remove the portable runtime's containerd and users
   ansible.builtin.import_tasks: portable.yml
   when: __reset_runtime.name == 'portable'
 
@@ -144,6 +150,7 @@
 - name: Remove Warren's files
   warren.core.warren_files:
     absent: "{{ __reset_paths }}"
+    keep: "{{ __reset_volume_dirs + [__reset_portable_root] }}"
     follow: true
   notify: Reload systemd after removing the units
 
@@ -153,11 +160,20 @@
       /etc/warren/firewalld.json: "{{ __reset_firewalld.content | b64decode }}"
   when: __reset_firewalld.content is defined
 
+- name: Remove the images
+  ansible.builtin.import_tasks: images.yml
+
 - name: Remove the local volumes
   warren.core.warren_files:
     absent: [/var/lib/warren-volumes]
     follow: true
-  when: warren_reset_volumes | string | lower in ['yes', 'true']
+  when: __reset_removes_volumes
+
+# Nothing shows that such a directory has only volumes.
+- name: Report the volumes that stay in a directory of the user's choice
+  ansible.builtin.debug:
+    msg: "the volumes in {{ __reset_volume_dirs[1:] | join(', ') }} were not deleted; delete them yourself"
+  when: __reset_removes_volumes and __reset_volume_dirs | length > 1
 
 - name: Remove the control node's context if no manager remains
   warren.core.warren_context:

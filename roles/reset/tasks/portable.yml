@@ -1,4 +1,17 @@
 ---
+# The label marks a pushed image that the node has run without holding it.
+- name: Check that the portable containerd has no pushed image
+  ansible.builtin.shell:
+    cmd: |
+      set -- {{ __reset_runtime.ctr }} --address {{ __reset_runtime.containerd_socket }}
+      held=$("$@" --namespace warren images ls --quiet) && [ -z "$held" ] || exit 1
+      blobs=$("$@" --namespace k8s.io content ls) || exit 1
+      case $blobs in *distribution.source.warren=*) exit 1 ;; esac
+  register: __reset_nothing_pushed
+  check_mode: false
+  changed_when: false
+  failed_when: false
+
 - name: Stop the portable containerd
   ansible.builtin.systemd_service:
     name: "{{ __reset_runtime.containerd_unit }}"
@@ -31,7 +44,6 @@
       - /etc/systemd/system/{{ __reset_runtime.containerd_unit }}
       - /etc/systemd/system/{{ __reset_runtime.containerd_unit }}.d
       - "{{ __reset_runtime.containerd_state }}"
-      - "{{ __reset_runtime.containerd_root }}"
       - "{{ __reset_runtime.dns_dir }}"
     follow: true
   notify: Reload systemd after removing the units

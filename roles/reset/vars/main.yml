@@ -2,6 +2,16 @@
 __reset_dns_address: 169.254.86.53
 __reset_runtime: "{{ __reset_answer.ansible_facts.warren_host.runtime | default({'name': 'system'}) }}"
 __reset_environment: "{{ __reset_runtime.environment | default({}) }}"
+__reset_removes_volumes: "{{ warren_reset_volumes | string | lower in ['yes', 'true'] }}"
+__reset_removes_images: "{{ warren_reset_images | string | lower in ['yes', 'true'] }}"
+__reset_portable_root: /var/lib/warren-containerd
+# The inventory still knows a custom directory when an earlier reset has removed the host's configuration.
+__reset_volume_dirs: >-
+  {{ (['/var/lib/warren-volumes']
+      + __reset_config.content | default('') | b64decode
+        | regex_findall('(?m)^volumes_dir = (".*")$') | map('from_json') | list
+      + [lookup('warren.core.answers', warren_agent_config={}).warren_agent_config.volumes_dir | default('')])
+     | select | unique(case_sensitive=true) }}
 __reset_paths:
   - /etc/systemd/system/containerd.service.d/warren.conf
   - /etc/systemd/system/containerd.service.d/warren-apparmor.conf

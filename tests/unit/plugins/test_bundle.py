@@ -209,7 +209,12 @@ def test_a_bundle_is_replaced_only_if_its_manifest_lists_every_file(
 def build_empty_bundle(directory: Path, cache: Path) -> None:
     section = Section("empty", "key", lambda _: {}, "")
     params = {"path": str(directory), "cache": str(cache), "images": [], "state": "built"}
-    params |= {"refresh": True, "releases": ["etcd"], "architecture": "amd64", "architectures": None}
+    params |= {
+        "refresh": True,
+        "releases": ["etcd"],
+        "architecture": "amd64",
+        "architectures": None,
+    }
     builder = SimpleNamespace(sections=lambda _: [section])
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(warren_bundle, "_builders", lambda *_: [builder])

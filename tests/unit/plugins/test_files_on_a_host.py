@@ -110,3 +110,36 @@ def test_a_linked_file_is_replaced_and_kept(disk: Path) -> None:
 
     assert warren_files.backup_path(link).read_text() == (disk / "key").read_text() == "secret"
     assert link.read_text() == "ours"
+
+
+def test_a_kept_directory_survives_the_removal_of_what_contains_it(disk: Path) -> None:
+    (disk / "data/volumes").mkdir(parents=True)
+    (disk / "data/volumes/rows").write_text("400")
+    (disk / "data/cache").write_text("")
+    disk.with_name("volumes").symlink_to("disk/data/volumes")
+    wanted = {
+        "absent": [str(disk.with_name("state"))],
+        "keep": [str(disk.with_name("volumes"))],
+        "follow": True,
+        "swept": None,
+    }
+
+    list(warren_files.remove_paths(wanted, act=True))
+
+    left = sorted(str(each.relative_to(disk)) for each in disk.rglob("*"))
+    assert left == ["data", "data/volumes", "data/volumes/rows"]
+
+
+@pytest.mark.parametrize("name", ["disk", "state"])
+def test_nothing_is_removed_from_a_tree_with_another_file_system_in_it(
+    disk: Path, monkeypatch: pytest.MonkeyPatch, name: str
+) -> None:
+    (disk / "share").mkdir()
+    (disk / "share/theirs").write_text("")
+    monkeypatch.setattr(warren_files, "mount_points", lambda: [str(disk / "share")])
+    wanted = {"absent": [str(disk.with_name(name))], "follow": True, "swept": None}
+
+    with pytest.raises(OSError, match=f"{disk}/share is a mount point"):
+        list(warren_files.remove_paths(wanted, act=True))
+
+    assert sorted(each.name for each in disk.rglob("*")) == ["key", "share", "theirs"]

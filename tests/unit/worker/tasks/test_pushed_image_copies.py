@@ -222,7 +222,10 @@ async def test_a_push_ends_the_backoff_of_a_task_that_lacks_the_image(
     tmp_path: Path, holder: str
 ) -> None:
     nodes = {node.name: node for node in three_nodes()}
-    w1, task = nodes["w1"], replace(a_task(), template=TaskTemplate(image=name_of(OWN), pushed=True))
+    w1, task = (
+        nodes["w1"],
+        replace(a_task(), template=TaskTemplate(image=name_of(OWN), pushed=True)),
+    )
     async with an_agent(tmp_path, w1.content.runtime, [task], pushed_images=w1.pushed) as agent:
         await asyncio.sleep(70)
         before = agent.status(task)
