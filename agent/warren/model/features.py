@@ -32,6 +32,7 @@ class Feature(Enum):
     IDENTITIES = "workload identities"
     PROXIES = "sidecar proxies"
     PEERING = "cluster peering"
+    IMAGE_VOLUMES = "reporting image volumes"
 
 
 ALL_FEATURES = tuple(sorted(each.value for each in Feature))

@@ -38,3 +38,5 @@ class Instance:
     message: str = ""
     """The termination reason that the runtime reports, such as `OOMKilled`."""
     image_digest: str = ""
+    image_volumes: tuple[tuple[str, str], ...] = ()
+    """Each path in the container whose data is deleted with it, and its directory on the host."""

@@ -90,6 +90,10 @@ class TaskStatus:
     health: Health = Health.NONE
     health_output: str = ""
     """The output of the last failed check, at most 500 characters. A successful check clears it."""
+    image_volumes: tuple[str, ...] = ()
+    """The image's volumes whose data is in a running container instead of a mount, in the form of
+    `image_volumes.qualified`.
+    """
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -41,6 +41,7 @@ from warren.drivers.runtime import (
     image_files,
     image_groups,
     image_platforms,
+    image_volumes,
     key_owners,
     network_cache,
     processes,
@@ -135,6 +136,7 @@ class Containerd:
         self._stopper = container_stop.ContainerStopper(self._runtime, self._cgroups)
         self._unrecorded = unrecorded_exits.UnrecordedExits(self._open)
         self._write_slots = asyncio.Semaphore(_CONCURRENT_CHANGES)
+        self._image_volumes = image_volumes.ImageVolumes()
         self._image_files = image_files.VolumePopulator(
             mounts or SystemMounts(), mounts_dir / "image"
         )
@@ -159,7 +161,9 @@ class Containerd:
     async def instances(self) -> tuple[Instance, ...]:
         starting = frozenset(self._starting)
         with cri_errors.translated("list containers"):
-            found = await self._reader.read()
+            listed = await self._reader.read()
+            self._image_volumes.retain(listed)
+            found = [await self._image_volumes.annotated(self._open(), each) for each in listed]
         return tuple(
             cri_instances.as_starting(instance)
             if (instance.task_id, instance.container, instance.attempt) in starting | self._starting
@@ -435,12 +439,13 @@ class Containerd:
         await cdi_edits.apply(self._open(), container_id, order.device_edits)
         await self._image_files.fill(self._open(), container_id, order.mounts)
         await volume_owners.claim(self._open(), container_id, order.mounts)
+        await self._image_volumes.redirect(self._open(), container_id, order)
         await key_owners.grant(self._open(), container_id, order.mounts)
         await runtime.StartContainer(
             cri.StartContainerRequest(container_id=container_id), timeout=_WRITE_TIMEOUT
         )
         status = await self._reader.status(container_id)
-        return cri_instances.instance(
+        instance = cri_instances.instance(
             task_id=order.task.id,
             container=order.container,
             attempt=order.attempt,
@@ -448,6 +453,7 @@ class Containerd:
             status=status,
             address=address,
         )
+        return await self._image_volumes.annotated(self._open(), instance)
 
     async def _clean_up(self, order: StartRequest) -> None:
         """Cleans up after a failed start, and ignores errors: the reaper removes any leftovers."""

@@ -173,7 +173,8 @@ class InstanceReader:
                 raise
             return replace(broken, message="it was removed while it was being read")
         if status.state == cri.CONTAINER_RUNNING and not ready:
-            return replace(broken, message="its sandbox is dead")
+            started_at = _time(status.started_at)
+            return replace(broken, message="its sandbox is dead", started_at=started_at)
         if status.state == cri.CONTAINER_CREATED:
             return replace(broken, message="its container was never started")
         return instance(

@@ -10,13 +10,14 @@ import asyncio
 import logging
 import os
 import shutil
+import stat
 from collections.abc import Sequence
 from datetime import timedelta
 from pathlib import Path
 
 import grpc
 
-from warren.drivers import commands
+from warren.drivers import commands, transient_units
 from warren.drivers.ports import HostMounts, Mount
 from warren.drivers.runtime import containerd_pb2 as own
 from warren.drivers.runtime.containerd_calls import invoke
@@ -137,13 +138,21 @@ async def copy(source: Path, volume: Path) -> None:
     new = volume.with_name(f".{volume.name}.filling")
     try:
         await asyncio.to_thread(_remove, new)
-        command = ("cp", "--archive", "--", str(source), str(new))
-        code, _, stderr = await commands.run(command, timeout=_COPY_TIMEOUT)
-        if code:
-            raise DriverError(f"cannot copy the image's files into {volume}: {stderr}")
-        await asyncio.to_thread(_move, new, volume)
+        await _run(volume, "cp", "--archive", "--", str(source), str(new))
+        mode = await asyncio.to_thread(_move, new, volume)
+        if mode & (stat.S_ISUID | stat.S_ISGID):
+            await _run(volume, "chmod", f"{mode:o}", str(volume))
+        else:
+            await asyncio.to_thread(volume.chmod, mode)
     except OSError as error:
         raise DriverError(f"cannot populate {volume}: {error.strerror}") from error
+
+
+async def _run(volume: Path, *program: str) -> None:
+    command = transient_units.command(program, volume.parent)
+    code, _, stderr = await commands.run(command, timeout=_COPY_TIMEOUT)
+    if code:
+        raise DriverError(f"cannot copy the image's files into {volume}: {stderr}")
 
 
 def _remove(path: Path) -> None:
@@ -152,11 +161,12 @@ def _remove(path: Path) -> None:
         shutil.rmtree(path)
 
 
-def _move(new: Path, volume: Path) -> None:
+def _move(new: Path, volume: Path) -> int:
+    """Moves the files and sets the owner. Returns the mode that the volume should have."""
     status = new.stat()
     new.chmod(0o700)
     for entry in list(new.iterdir()):
         entry.rename(volume / entry.name)
     new.rmdir()
     os.chown(volume, status.st_uid, status.st_gid)
-    volume.chmod(status.st_mode & 0o7777)
+    return stat.S_IMODE(status.st_mode)

@@ -16,6 +16,7 @@ import urllib.error
 import urllib.parse
 import urllib.request
 from collections.abc import Mapping, Sequence
+from contextlib import closing
 from pathlib import Path
 from typing import Any
 
@@ -69,7 +70,8 @@ class RegistryClient:
         problem = ImageUnavailable(f"no registry is configured for image {image}")
         for host in hosts:
             try:
-                return self._inspect(_RegistrySession(host, image, auth), architecture)
+                with closing(_RegistrySession(host, image, auth)) as session:
+                    return self._inspect(session, architecture)
             except urllib.error.HTTPError as error:
                 problem = _http_error(image, error.code, anonymous=auth is None)
             except _FAILURES as error:
@@ -123,6 +125,11 @@ class _RegistrySession:
         self._context = _tls_context(host)
         self._authorizations: dict[Origin, str] = {}
         self._scopes: dict[Origin, dict[str, None]] = {}
+        self._pool = http_requests.ConnectionPool(self._context)
+
+    def close(self) -> None:
+        """Closes the session's connections."""
+        self._pool.close()
 
     def digest(self) -> str:
         """Returns the digest from a HEAD request, or an empty string if the registry sends none."""
@@ -192,7 +199,9 @@ class _RegistrySession:
         self, url: str, method: str, authorizations: Mapping[Origin, str], *, accept: str = _ACCEPT
     ) -> tuple[bytes, http.client.HTTPMessage]:
         request = urllib.request.Request(url, headers={"Accept": accept}, method=method)
-        with http_requests.send(request, authorizations, self._context, _TIMEOUT) as response:
+        with http_requests.send(
+            request, authorizations, self._context, _TIMEOUT, self._pool
+        ) as response:
             data = response.read(_BYTES_MAX + 1)
             if len(data) > _BYTES_MAX:
                 raise ValueError("the response is too large")

@@ -13,8 +13,7 @@ import grpc
 from warren.drivers import volume_fills
 from warren.drivers.host_errors import as_driver_error
 from warren.drivers.ports import Mount
-from warren.drivers.runtime import containerd_pb2 as own
-from warren.drivers.runtime.containerd_calls import invoke
+from warren.drivers.runtime import oci_specs
 
 
 async def claim(channel: grpc.aio.Channel, container_id: str, mounts: Sequence[Mount]) -> None:
@@ -22,9 +21,6 @@ async def claim(channel: grpc.aio.Channel, container_id: str, mounts: Sequence[M
     for mount in mounts:
         if mount.read_only or not volume_fills.is_unowned(mount.source):
             continue
-        request = own.GetContainerRequest(id=container_id)
-        response = await invoke(channel, "containers.v1.Containers/Get", request)
-        spec = own.GetContainerResponse.FromString(response).container.spec
-        user = json.loads(spec.value)["process"]["user"]
+        user = json.loads(await oci_specs.read(channel, container_id))["process"]["user"]
         with as_driver_error(f"change the owner of {mount.source}"):
             await asyncio.to_thread(volume_fills.claim, mount.source, user["uid"], user["gid"])

@@ -29,6 +29,7 @@ from warren.worker.network.proxies import ProxyController
 from warren.worker.tasks.admission import Admission
 from warren.worker.tasks.devices import DeviceManager
 from warren.worker.tasks.identities import IdentityStore
+from warren.worker.tasks.image_volumes import ImageVolumeSaver
 from warren.worker.tasks.images import MAX_CONCURRENT_PULLS, ImagePuller
 from warren.worker.tasks.local_store import ProgressFile
 from warren.worker.tasks.observer import Observer
@@ -105,6 +106,11 @@ class Executor:
             files=context.files,
             identities=context.identities,
             volumes=context.volumes,
+            image_volumes=ImageVolumeSaver(
+                context.volumes,
+                context.runtime,
+                context.progress_file.directory / "image-volumes.json",
+            ),
             admission=context.admission or Admission(context.node_name, Allowances()),
             devices=context.devices or DeviceManager(context.runtime),
             proxies=context.proxies,
@@ -183,7 +189,7 @@ class Executor:
         """Starts a runner for each task that has files on this host."""
         context = self._context
         found = context.progress_file.task_ids() | task_logs.task_ids(context.log_dir)
-        found |= context.devices.task_ids()
+        found |= context.devices.task_ids() | context.image_volumes.task_ids()
         if context.proxies is not None:
             found |= context.proxies.task_ids()
         for task_id in sorted(found | context.files.task_ids() | context.volumes.task_ids()):

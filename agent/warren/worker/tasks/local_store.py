@@ -33,6 +33,7 @@ class ProgressFile:
     """Stores TaskProgress by task ID. It is loaded once and written after each essential change."""
 
     def __init__(self, path: Path) -> None:
+        self.directory = path.parent
         self._outcomes = _EntryFile(path, durable=True)
         self._health = _EntryFile(path.with_name("verdicts.json"), durable=False)
 

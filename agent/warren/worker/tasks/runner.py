@@ -19,11 +19,12 @@ from typing import assert_never
 from warren.core.tasks import identities, lifecycle, proxy_sidecar, sidecars
 from warren.core.traffic import dns
 from warren.drivers.ports import Mount, Prober, Runtime, StartRequest
-from warren.model import containers, hardening, placeholders, proxies
+from warren.model import containers, hardening, image_volumes, placeholders, proxies
 from warren.model.backoff import Backoff
 from warren.model.checks import HealthCheck
 from warren.model.errors import FailedPrecondition, WarrenError
 from warren.model.instances import Instance, InstanceState
+from warren.model.records import replace_if_changed
 from warren.model.services import Port, Protocol
 from warren.model.tasks import DesiredState, Task
 from warren.retrying import RetryBackoff
@@ -34,6 +35,7 @@ from warren.worker.tasks.admission import Admission
 from warren.worker.tasks.devices import DeviceManager
 from warren.worker.tasks.health_checks import HealthCheckLoop, ProbeTarget
 from warren.worker.tasks.identities import IdentityStore
+from warren.worker.tasks.image_volumes import ImageVolumeSaver
 from warren.worker.tasks.images import ImagePuller
 from warren.worker.tasks.local_store import ProgressFile
 from warren.worker.tasks.observer import Observer
@@ -80,6 +82,7 @@ class RunnerContext:
     files: TaskFileStore
     identities: IdentityStore
     volumes: VolumeManager
+    image_volumes: ImageVolumeSaver
     admission: Admission
     devices: DeviceManager
     proxies: ProxyController | None
@@ -117,6 +120,8 @@ class TaskRunner:
         self._reported = self._progress.status
         self._instances: tuple[Instance, ...] = ()
         self._ignore_until_poll = 0
+        self._holders_tried: frozenset[tuple[str, str]] | None = None
+        """The holders of pushed images that the last pull knew, unless it succeeded."""
         self._changed = asyncio.Event()
         self._interrupt: asyncio.Timeout | None = None
         self._retrying = defaultdict[type[lifecycle.Action], RetryBackoff](
@@ -127,7 +132,7 @@ class TaskRunner:
         """Updates the task and its service's ports. None means that it is no longer assigned."""
         if task is not None:
             self._assigned, task = True, proxy_sidecar.add(task)
-            if (task, ports) == (self._task, self._ports):
+            if (task, ports) == (self._task, self._ports) and not self._has_new_holder:
                 return
             self._task, self._ports = task, ports
         elif self._assigned:
@@ -167,7 +172,12 @@ class TaskRunner:
     ) -> None:
         while True:
             self._changed.clear()
+            if self._has_new_holder:
+                self._holders_tried = None
+                self._handle_event(lifecycle.ImageOffered())
             self._instances = self._known_instances()
+            if not await self._save_image_volumes():
+                continue
             step = sidecars.step(
                 lifecycle.TaskContext(
                     task=self._task,
@@ -194,6 +204,22 @@ class TaskRunner:
                 self._clean_up()
                 return
             await self._act(step.action)
+
+    async def _save_image_volumes(self) -> bool:
+        """Saves what the removal of an ended container would delete. Returns False to retry."""
+        saver, retrying = self._context.image_volumes, self._retrying[lifecycle.Remove]
+        try:
+            if self._task is not None:
+                await saver.track(self._task, self._instances)
+            await saver.save(self._task_id, self._instances, self._report_waiting)
+        except WarrenError as error:
+            log.warning("task %s: %s", self._task_id, error)
+            if self._instances and all(i.state is InstanceState.RUNNING for i in self._instances):
+                return True  # Nothing is at risk yet.
+            self._report_waiting(str(error))
+            await retrying.wait(self._changed.wait())
+            return False
+        return True
 
     def _track_identity(self, progress: lifecycle.TaskProgress) -> None:
         """Keeps the task's identity valid for as long as the task may use it."""
@@ -273,6 +299,12 @@ class TaskRunner:
             and not task.status.state.terminal
         )
 
+    @property
+    def _has_new_holder(self) -> bool:
+        if self._task is None or self._holders_tried is None:
+            return False
+        return not self._context.images.holders(self._task.template) <= self._holders_tried
+
     def _known_instances(self) -> tuple[Instance, ...]:
         """Returns the instances from a poll started after the last action, or from that action."""
         snapshot = self._context.observer.last
@@ -301,6 +333,8 @@ class TaskRunner:
         if self._task.template.proxy is not None and self._context.proxies is not None:
             problem = self._context.proxies.problem(self._task_id)
             status = proxy_sidecar.with_problem(self._task, status, problem)
+        held = () if status.state.terminal else image_volumes.held_by(self.running)
+        status = replace_if_changed(status, image_volumes=held)
         before, self._reported = self._reported, status
         self._context.reporter.put(self._task_id, status)
         if (status.state, status.message) != (before.state, before.message):
@@ -321,6 +355,7 @@ class TaskRunner:
         self._context.devices.release(self._task_id)
         task_logs.remove(self._context.log_dir, self._task_id)
         self._context.progress_file.forget(self._task_id)
+        self._context.image_volumes.forget(self._task_id)
         log.info("task %s cleaned up", self._task_id)
 
     async def _act(self, action: lifecycle.Action) -> None:
@@ -416,6 +451,7 @@ class TaskRunner:
     async def _ensure_image(self, action: lifecycle.EnsureImage) -> None:
         """Pulls the images. This may take minutes, so `assign` interrupts it if the task stops."""
         images, digests = self._context.images, dict[str, str]()
+        self._holders_tried = images.holders(action.template)
         try:
             async with asyncio.timeout(None) as self._interrupt:
                 for view in containers.containers_of(action.template):
@@ -427,6 +463,7 @@ class TaskRunner:
             return
         finally:
             self._interrupt = None
+        self._holders_tried = None
         self._handle_event(lifecycle.ImageReady(digest=digests[action.template.image]))
 
     def _report_waiting(self, reason: str, container: str = containers.MAIN) -> None:
@@ -450,6 +487,7 @@ class TaskRunner:
                 await files.wait(template, report)
                 if template.has_identity:
                     await self._context.identities.wait(task, report)
+                await self._context.image_volumes.wait(task, report)
                 await volumes.wait(task, report)
                 device_edits = await self._context.devices.acquire(view, report)
                 await self._context.network_ready.wait()

@@ -156,3 +156,20 @@ def test_ca_certificates_are_reloaded_only_when_they_change(tmp_path: Path) -> N
 
     assert first is second
     assert third is not first
+
+
+def test_an_inspection_uses_one_connection_for_each_server_and_names_its_client() -> None:
+    seen = set()
+
+    class Persistent(Registry):
+        protocol_version = "HTTP/1.1"
+
+        def do_GET(self) -> None:
+            seen.add((self.client_address, self.headers["User-Agent"]))
+            super().do_GET()
+
+    with serving(Persistent) as own, serving(Persistent) as other:
+        Registry.manifest, Registry.other = MANIFEST, f"http://{other}"
+        examine(RegistryClient(), own)
+
+    assert [agent.partition("/")[0] for _, agent in seen] == ["warren", "warren"]
