@@ -43,6 +43,7 @@ class NodeApplied:
     """The volumes that the node's drain has yet to move."""
     plan: tuple[str, ...] = ()
     """The tasks that start, stop or move, for a dry run that changes the availability."""
+    warnings: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -61,12 +61,13 @@ def apply_availability(
 
 
 def warnings(applied: NodeApplied) -> tuple[str, ...]:
-    """Returns a warning for each service whose tasks the drain stops without a replacement."""
-    return tuple(
+    """Returns the warnings about tasks that stop without a replacement, and about lost data."""
+    pinned = (
         f"{each.service} will be missing {each.tasks} task{'s' if each.tasks > 1 else ''} while "
         f"{applied.after.name} is drained: {each.reason}"
         for each in applied.pinned
     )
+    return *pinned, *applied.warnings
 
 
 def wait_drained(

@@ -5,11 +5,14 @@ The API calls these pure functions. The change to each object is decided by the 
 
 from collections.abc import Collection, Iterable
 from datetime import datetime
+from typing import Any
 
+from warren.model import image_volumes
 from warren.model.declarations import Ownership, PrunedObject
 from warren.model.errors import FailedPrecondition, InvalidInput
 from warren.model.provenance import OWNER_MAX, ObjectKey, ObjectKind
 from warren.model.secrets import FileKind
+from warren.model.volumes import Volume
 from warren.state import mounts, provenances, references, routes
 from warren.state.apply import custom_resources as apply_custom_resources
 from warren.state.apply import secrets as apply_secrets
@@ -100,12 +103,19 @@ def undeclared(
         for name in sorted(
             name
             for name, found in getattr(state, provenances.STATE_FIELDS[kind]).items()
-            if found.provenance is not None
-            and found.provenance.owner == owner
-            and not getattr(found, "removing", False)
+            if _owner_of(found, declared) == owner and not getattr(found, "removing", False)
         )
     )
     return tuple(key for key in keys if key not in declared)
+
+
+def _owner_of(found: Any, declared: Collection[ObjectKey]) -> str | None:
+    """Returns an object's owner. The volumes of `keep_image_volumes` follow their service."""
+    if found.provenance is not None and found.provenance.owner:
+        return str(found.provenance.owner)
+    labels = found.spec.labels if isinstance(found, Volume) else {}
+    service = ObjectKey(kind=ObjectKind.SERVICE, name=labels.get(image_volumes.SERVICE_LABEL, ""))
+    return None if service in declared else labels.get(image_volumes.STACK_LABEL)
 
 
 def plan_prune(state: ClusterState, key: ObjectKey, ownership: Ownership) -> PrunedObject:

@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator
 from datetime import datetime
 
 from warren.core import names
-from warren.model import slot_templates
+from warren.model import image_volumes, slot_templates
 from warren.model.services import ServiceSpec, TaskTemplate
 from warren.model.volumes import VolumeSpec
 from warren.state import mounts
@@ -19,24 +19,34 @@ PLAN_LINES_MAX = 20
 
 
 def creations(
-    state: ClusterState, template: TaskTemplate, slot: int, now: datetime, new_id: Callable[[], str]
+    state: ClusterState,
+    template: TaskTemplate,
+    slot: int,
+    now: datetime,
+    new_id: Callable[[], str],
+    service: str = "",
 ) -> tuple[PutVolume, ...]:
     """Returns the commands that create those of the slot's volumes that do not exist."""
     return tuple(
         PutVolume(spec=spec, id=new_id(), expected_version=0, now=now)
-        for spec in specs(template, slot)
+        for spec in specs(template, slot, service)
         if spec.name not in state.volumes
     )
 
 
-def specs(template: TaskTemplate, slot: int) -> tuple[VolumeSpec, ...]:
+def specs(template: TaskTemplate, slot: int, service: str = "") -> tuple[VolumeSpec, ...]:
     """Returns the specs that the slot's volumes are created with."""
     found: dict[str, VolumeSpec] = {}
+    labels = image_volumes.labels(service, template)
     for mount in slot_templates.per_slot_mounts(template):
         name = slot_templates.volume_name(mount, slot)
         if name not in found or mount.has_volume_settings:
             found[name] = VolumeSpec(
-                name=name, uid=mount.uid, gid=mount.gid, mode=mount.mode or "0755"
+                name=name,
+                uid=mount.uid,
+                gid=mount.gid,
+                mode=mount.mode or "0755",
+                labels=labels.get(mount.source, {}),
             )
     return tuple(found.values())
 

@@ -24,7 +24,7 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from operator import attrgetter
 
-from warren.core import rankings
+from warren.core import image_volumes, rankings
 from warren.core.decisions import Decision
 from warren.core.federation import files
 from warren.core.placement import eligibility, loads
@@ -40,7 +40,7 @@ RECHECK_AFTER = timedelta(seconds=1)
 
 _placement = attrgetter(
     *("service", "slot", "revision", "run", "node", "node_id", "template"),
-    *("desired", "leaving", "restart_queued"),
+    *("desired", "leaving", "restart_queued", "status.image_volumes"),
 )
 
 
@@ -253,6 +253,8 @@ def _is_steady(state: ClusterState, service: Service, tasks: Iterable[Task]) -> 
     live = [task for task in tasks if not task.status.state.terminal]
     if service.spec.is_job:
         return not service.live_runs and not live
+    if image_volumes.has_work(service, live):
+        return False
     if service.spec.depends_on and not all(task.node_id for task in live):
         return False
     may_wait = service.spec.stateful or service.spec.slot_order is SlotOrder.ORDERED

@@ -490,6 +490,22 @@ class ServiceSpec(TaskTemplate):
         ONE_OR_MORE,
         FieldDoc("the peered clusters that may call the service, by peering name", since="0.3.0"),
     ] = ()
+    keep_image_volumes: Annotated[
+        bool | None,
+        FieldDoc(
+            "give each slot a volume for every unmounted path that the image declares as a volume",
+            since="0.4.0",
+        ),
+    ] = None
+    """None means false, except for a Compose service of an earlier release, where the leader sets
+    it.
+    """
+    disposable_paths: Annotated[
+        tuple[Annotated[str, ONE_LINE, ABSOLUTE_PATH], ...],
+        FieldDoc(
+            "the image's volumes whose data may be discarded when a task is replaced", since="0.4.0"
+        ),
+    ] = ()
 
     def __post_init__(self) -> None:
         if self.job is None and self.mode is ServiceMode.JOB:

@@ -40,7 +40,7 @@ from warren.model.dependencies import DependencyCondition
 from warren.model.errors import InvalidInput
 from warren.model.services import ServiceSpec
 
-_NEVER_RESET = ("name", "image", "registry_auth", "job")
+_NEVER_RESET = ("name", "image", "registry_auth", "job", "keep_image_volumes")
 """Fields that are not reset when the file omits them. `job` is reset for jobs only."""
 
 
@@ -113,6 +113,7 @@ def convert(
     from_swarm: bool = False,
     ingress: Ingress | None = None,
     without_docker_socket: bool = False,
+    keeps_image_volumes: bool = True,
 ) -> ConvertedProject:
     """Converts a project, collecting all errors instead of stopping at the first.
 
@@ -169,8 +170,9 @@ def convert(
     result = _with_volume_affinity(
         volumes.with_stop_first(result, stored), stored, dependencies, diagnostics
     )
-    if not from_swarm:  # Swarm ignores depends_on.
+    if not from_swarm:  # Swarm ignores depends_on, and gives each task new anonymous volumes.
         result = start_order.with_depends_on(result, dependencies)
+        result = list(map(volumes.with_image_volumes, result)) if keeps_image_volumes else result
     superseded = snapshots.superseded(stored, deployed)
     for name in superseded:
         diagnostics.converted("volumes", f"{name} is an outdated copy, and is removed")

@@ -22,7 +22,7 @@ from warren.model.sidecars import RESERVED_NAMES, SIDECARS_MAX, Sidecar
 _KEYS = (*(each.name for each in fields(Sidecar)), "build")
 _DROPPED = ("stack", "open_ports", "hostname_aliases", "aliases", "labels", "restart", "replicas")
 """The fields that a sidecar does not need. Docker gives such a container no DNS name either."""
-_COMBINED = ("ports", "routes", "update", "pull", "stop_grace_period")
+_COMBINED = ("ports", "routes", "update", "pull", "stop_grace_period", "disposable_paths")
 """The fields of a service that can serve all of its containers."""
 _OF_NETWORK = ("network_mode", "hostname", "extra_hosts", "allow_from", "placement")
 """The fields of the network's owner that apply to the whole task."""

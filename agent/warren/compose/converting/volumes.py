@@ -43,6 +43,13 @@ def with_slot_owners(service: Manifest) -> Manifest:
     return {**service, "mounts": mounts}
 
 
+def with_image_volumes(service: Manifest) -> Manifest:
+    """Makes a service keep the volumes that its images declare, as Compose does."""
+    if "keep_image_volumes" in service or not modes.has_replicas(service):
+        return service
+    return {**service, "keep_image_volumes": True}
+
+
 def with_stop_first(services: Iterable[Manifest], stored: Iterable[Manifest]) -> list[Manifest]:
     """Makes `stop_first` the default update order for services that write to a shared volume.
 

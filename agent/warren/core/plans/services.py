@@ -9,7 +9,7 @@ from dataclasses import replace
 from datetime import datetime
 from typing import TypeVar
 
-from warren.core import names, slot_volumes
+from warren.core import discards, names, slot_volumes
 from warren.core.jobs import cron
 from warren.core.placement import loads
 from warren.core.plans import dependencies
@@ -244,7 +244,9 @@ def removal_plan(
     if service.spec.is_job:
         return tuple(f"run {run.number}  stop" for run in service.live_runs)
     volumes = slot_volumes.plan_lines(state, service.spec, None)
-    return (*volumes, *simulate(apply(state, remove)[0], name, now, new_id)[0])
+    lines = (*volumes, *simulate(apply(state, remove)[0], name, now, new_id)[0])
+    lost = discards.warning(service, state.tasks_of(name))
+    return (*lines, f"warning  {lost}") if lost else lines
 
 
 def simulate(

@@ -9,10 +9,11 @@ the tag may now point to another digest.
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from warren.core.placement.volume_filters import is_below
+from warren.core import image_volumes
 from warren.core.specs import sidecar_specs
 from warren.model import containers
 from warren.model.errors import FailedPrecondition
+from warren.model.image_volumes import normalized
 from warren.model.images import ImageFindings
 from warren.model.records import replace_if_changed
 from warren.model.services import PullPolicy, ServiceSpec
@@ -28,6 +29,8 @@ class ImageInspection:
     findings: ImageFindings | None = None
     problem: str = "no registry was queried"
     """The reason why there is no metadata."""
+    is_unanswered: bool = False
+    """True if the registry did not respond in time."""
 
 
 NOT_INSPECTED = ImageInspection()
@@ -52,7 +55,12 @@ def affects_warnings(before: ServiceSpec | None, spec: ServiceSpec) -> bool:
 
 def _warning_inputs(spec: ServiceSpec) -> tuple[object, ...]:
     """Returns the fields of the spec that the warnings depend on."""
-    return spec.image, spec.pushed, spec.mounts, spec.security.hardened and not spec.user
+    # The mounts of `keep_image_volumes` are added after the inspection.
+    mounts = [
+        e for e in spec.mounts if not (spec.keep_image_volumes and e.per_slot and e.from_image)
+    ]
+    is_root = spec.security.hardened and not spec.user
+    return spec.image, spec.pushed, mounts, spec.keep_image_volumes, spec.disposable_paths, is_root
 
 
 def resolve(
@@ -108,6 +116,11 @@ def warnings(spec: ServiceSpec, found: ImageInspection) -> tuple[str, ...]:
     """Returns warnings about a hardened service that runs as root, and about unmounted image
     volumes.
     """
+    if found.is_unanswered:
+        return (
+            f"{spec.name}: the volumes and architectures of image {found.image} were not checked, "
+            "because its registry did not respond in time",
+        )
     if found.findings is None or not f"{spec.image}@".startswith(f"{found.image}@"):
         return ()
     image = found.image.partition("@")[0] if spec.pushed else found.image
@@ -127,8 +140,8 @@ def _root_warnings(spec: ServiceSpec, image: str, user: str) -> Iterator[str]:
 
 
 def _volume_warnings(spec: ServiceSpec, image: str, volumes: Sequence[str]) -> Iterator[str]:
-    for path in volumes:
-        if not is_below(path, (mount.target for mount in spec.mounts)):
+    for path in map(normalized, volumes):
+        if image_volumes.is_needed(spec, spec, path):
             yield (
                 f"{spec.name}: image {image} declares a volume at {path}, but the service has no "
                 "mount there: data written there is lost when a task restarts"

@@ -6,7 +6,7 @@ Each error includes the field's path.
 from collections.abc import Iterator
 
 from warren.core import amounts
-from warren.model import containers, placeholders, slot_templates
+from warren.model import containers, image_volumes, placeholders, slot_templates
 from warren.model.constraints import DNS_LABEL
 from warren.model.errors import FailedPrecondition, InvalidInput
 from warren.model.rollouts import Strategy
@@ -128,6 +128,8 @@ def _check_update(spec: ServiceSpec) -> None:
             f"{spec.update.strategy.value} runs two tasks in a slot at the same time, but {has} "
             "only one: use rolling"
         )
+        if paths := [mount.target for _, mount in image_volumes.added_mounts(spec.name, spec)]:
+            message += f", or add {', '.join(paths)} to disposable_paths"
         raise InvalidInput(message, path=f"{path}.strategy")
     least = spec.policy.min_healthy
     if least and spec.replicas and amounts.to_slots(least, spec.replicas) >= spec.replicas:

@@ -52,7 +52,7 @@ class ImageInspector:
         self._failing = {name: until for name, until in self._failing.items() if until > now}
         self._cache = {name: each for name, each in self._cache.items() if each[0] > now}
         if registry in self._failing and not needed:
-            return ImageInspection(image=image)
+            return ImageInspection(image=image, is_unanswered=True)
         if image in self._cache and not needed:
             _, cached_auth, known = self._cache[image]
             if cached_auth == auth:
@@ -72,9 +72,10 @@ class ImageInspector:
                 findings = await session.examine_image(image, auth, timeout)
             except WarrenError as error:
                 logger.info("%s could not inspect image %s: %s", session.node_name, image, error)
-                if isinstance(error, DeadlineExceeded) or NO_RESPONSE in str(error):
+                is_unanswered = isinstance(error, DeadlineExceeded) or NO_RESPONSE in str(error)
+                if is_unanswered:
                     self._failing[registry_of(image)] = self._now() + FAILURE_BACKOFF
-                return ImageInspection(image=image, problem=str(error))
+                return ImageInspection(image=image, problem=str(error), is_unanswered=is_unanswered)
             if findings.digest:
                 return ImageInspection(image=image, findings=findings)
             # A node that has imported the image does not query the registry, but another node

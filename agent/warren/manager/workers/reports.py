@@ -23,6 +23,7 @@ from warren.model.constraints import Address
 from warren.model.errors import WarrenError
 from warren.model.tasks import Task, TaskState, TaskStatus
 from warren.retrying import RetryBackoff
+from warren.state import versions
 from warren.state.commands import SetTaskStatus
 
 logger = logging.getLogger(__name__)
@@ -36,6 +37,7 @@ skips it.
 """
 _BEFORE_START = (TaskState.ASSIGNED, TaskState.PREPARING, TaskState.STARTING)
 _ADDRESS = Address()
+_IMAGE_VOLUMES_SINCE = versions.FIELDS_SINCE[TaskStatus, "image_volumes"]
 
 
 class StatusBatcher:
@@ -49,6 +51,9 @@ class StatusBatcher:
         self._written.set()
         self._urgent = asyncio.Event()
         self._retrying = RetryBackoff(BACKOFF)
+        self._withheld: dict[str, tuple[str, TaskStatus]] = {}
+        """The nodes and statuses by task ID, with fields that some manager cannot store yet."""
+        self._has_withheld = asyncio.Event()
 
     def add(
         self, node_id: str, statuses: Mapping[str, TaskStatus], *, more_follow: bool = False
@@ -63,6 +68,11 @@ class StatusBatcher:
             status, task = _sanitized(reported), tasks.get(task_id)
             if task is None or task.node_id != node_id or task.status.state.terminal:
                 continue
+            self._withheld.pop(task_id, None)
+            if status.image_volumes and not self._context.store.knows(_IMAGE_VOLUMES_SINCE):
+                self._withheld[task_id] = node_id, status
+                self._has_withheld.set()
+                status = replace(status, image_volumes=())
             if task.status == status and task_id not in self._statuses:
                 continue
             self._statuses[task_id] = status
@@ -79,6 +89,7 @@ class StatusBatcher:
 
     async def run(self) -> None:
         """Runs until canceled. Queued statuses are then dropped; workers resend them all."""
+        adding = asyncio.create_task(self._add_withheld())
         try:
             while True:
                 await self._arrived.wait()
@@ -88,8 +99,21 @@ class StatusBatcher:
                     await self._write_batch()
                 self._written.set()
         finally:
+            adding.cancel()
+            self._withheld.clear()
             self._statuses.clear()
             self._written.set()
+
+    async def _add_withheld(self) -> None:
+        """Adds the complete statuses once the last manager has been upgraded."""
+        retrying = RetryBackoff(BACKOFF)
+        while await self._has_withheld.wait():
+            while not self._context.store.knows(_IMAGE_VOLUMES_SINCE):
+                await retrying.wait()
+            self._has_withheld.clear()
+            withheld, self._withheld = self._withheld, {}
+            for task_id, (node_id, status) in withheld.items():
+                self.add(node_id, {task_id: status})
 
     async def _wait_urgent(self) -> None:
         with suppress(TimeoutError):

@@ -39,9 +39,10 @@ function ownerWarning(object, keys) {
 
 export function Plan({result, empty = "The leader runs an older release, which cannot plan this action."}) {
   if (!result.changed) return html`<p class="note">Nothing would change.</p>`;
-  const lines = (result.plan || []).map(parseLine);
+  const all = (result.plan || []).map(parseLine), lines = all.filter(line => line.subject !== "warning");
+  const warnings = all.filter(line => !lines.includes(line)).map(line => line.text);
   return html`
-    ${warningsOf(result, lines).map(text => html`<${Warning}>${text}<//>`)}
+    ${[...warnings, ...warningsOf(result, lines)].map(text => html`<${Warning}>${text}<//>`)}
     ${result.changes?.length > 0 && html`<h3>Changes</h3><${Changes} changes=${result.changes} />`}
     <h3>Plan</h3>
     ${lines.length
