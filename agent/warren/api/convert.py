@@ -360,6 +360,11 @@ def _enum_tables(kind: type[Enum]) -> tuple[dict[Enum, int], dict[int, Enum]]:
     return numbers, {number: member for member, number in numbers.items()}
 
 
+def enum_member(number: int, kind: type[Enum]) -> Enum | None:
+    """Returns the member that has this number in the schema, if any."""
+    return _enum_tables(kind)[1].get(number)
+
+
 def _enum(kind: type[Enum]) -> tuple[Encoder, Decoder]:
     numbers, members = _enum_tables(kind)
 

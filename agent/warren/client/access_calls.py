@@ -1,32 +1,15 @@
 """The `Client` methods for user credentials and the cluster CA."""
 
-from abc import abstractmethod
 from collections.abc import Sequence
 from datetime import timedelta
 
 from warren.client import answers
 from warren.client.rpc import RpcCalls
-from warren.model.accesses import (
-    CONTROLS_NEED_UPGRADE,
-    DEPLOYER_NEEDS_UPGRADE,
-    DEPLOYER_VERSION,
-    Access,
-    AccessRole,
-    AccessToken,
-    SignIn,
-)
-from warren.model.errors import FailedPrecondition
-from warren.model.views import ClusterView
-
-CONTROLS_VERSION = 6
-"""The command set version of `Access.controls`."""
+from warren.model.accesses import Access, AccessRole, AccessToken, SignIn
 
 
 class AccessCalls(RpcCalls):
     """Issues, renews and revokes credentials, and rotates the CA."""
-
-    @abstractmethod
-    def get_cluster(self) -> ClusterView: ...
 
     def issue_operator_certificate(
         self,
@@ -41,7 +24,6 @@ class AccessCalls(RpcCalls):
 
         `controls` lists the custom resource kinds whose controller the user is.
         """
-        self._require_support(role, controls)
         return self._rpc(
             "IssueOperatorCertificate",
             answers.OperatorCertificate,
@@ -75,7 +57,6 @@ class AccessCalls(RpcCalls):
 
         Only this response contains the token itself. An empty `name` means the caller's name.
         """
-        self._require_support(role, controls)
         return self._rpc(
             "CreateToken",
             AccessToken,
@@ -98,10 +79,3 @@ class AccessCalls(RpcCalls):
         call.
         """
         return self._rpc("RevokeAccess", answers.AccessRevoked, access=access)
-
-    def _require_support(self, role: AccessRole, controls: Sequence[str]) -> None:
-        """An older leader would fail on the role, and would drop the credential's `controls`."""
-        if role is AccessRole.DEPLOYER and self.get_cluster().commands_version < DEPLOYER_VERSION:
-            raise FailedPrecondition(DEPLOYER_NEEDS_UPGRADE)
-        if controls and self.get_cluster().commands_version < CONTROLS_VERSION:
-            raise FailedPrecondition(CONTROLS_NEED_UPGRADE)

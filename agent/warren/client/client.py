@@ -15,7 +15,7 @@ from typing import Any, TypeVar
 
 import grpc
 
-from warren.api import channels, context_fingerprint, convert, status, warren_pb2
+from warren.api import channels, context_fingerprint, convert, request_versions, status, warren_pb2
 from warren.client import answers, diagnosis, mesh_reports, origins, renewal
 from warren.client.access_calls import AccessCalls
 from warren.client.admission_calls import AdmissionCalls
@@ -138,6 +138,10 @@ class Client(
         """The number of open streams and of calls that wait for their response. Switching to the
         leader closes the connection, which would end them.
         """
+        self._version = request_versions.FIRST_RELEASE
+        """The command set version that all managers are known to support."""
+        self.has_changed = False
+        """True once a response to a call that was no dry run has reported a change."""
         self.mark = ""
         """The most recent mark that a response carried. See `api/context_fingerprint.py`."""
 
@@ -159,6 +163,7 @@ class Client(
         if self._channel is not None:
             self._channel.close()
         self._channel = self._stub = None
+        self._version = request_versions.FIRST_RELEASE  # The managers may be downgraded.
 
     # ------------------------------------------------------------ services
 
@@ -178,7 +183,6 @@ class Client(
         the steps that would create them are dry runs too. Its warnings list them. `foreseen` holds
         the services that a dry run should treat as already applied.
         """
-        self._require_rankings([spec])
         return self._rpc(
             "ApplyService",
             ServiceApplied,
@@ -388,6 +392,7 @@ class Client(
 
     def open_stream(self, method: str, start: warren_pb2.ExecStart) -> RunningCommand:
         """Starts a command or a copy. Used by `run` and by `client.copies`."""
+        self._fit(start)
         attempts = Attempts(method, self._timeout, self._origin)
 
         def explain(error: grpc.RpcError) -> WarrenError:
@@ -406,6 +411,7 @@ class Client(
     def _call(
         self, method: str, request: Any, *, timeout: float | None = None, duration: float = 0.0
     ) -> Any:
+        self._fit(request)
         attempts = Attempts(method, timeout or self._timeout, self._origin, duration)
 
         def ask(call: Any) -> Any:
@@ -419,12 +425,15 @@ class Client(
             marks = dict(state.trailing_metadata() or ())
             self.mark = marks.get(context_fingerprint.KEY, self.mark)
             self._record_forwarding(marks.get(status.LEADER_KEY, ""))
+            if getattr(response, "changed", False) and not getattr(request, "dry_run", False):
+                self.has_changed = True
             return response
 
         return self._retry(attempts, ask)
 
     def _stream(self, method: str, request: Any, timeout: float | None) -> Iterator[Any]:
         """Yields a stream's messages. The call is retried only until the first one arrives."""
+        self._fit(request)
         attempts = Attempts(method, timeout, self._origin)
 
         def open_stream(call: Callable[..., Any]) -> tuple[Any, Any]:
@@ -442,6 +451,14 @@ class Client(
         finally:
             self._open_calls -= 1
             stream.cancel()
+
+    def _fit(self, request: Any) -> None:
+        """Raises FailedPrecondition if an older leader would drop a part of the request."""
+        if not request_versions.fits(request, self._version):
+            cluster = self.get_cluster()
+            # A leader that reports no version says nothing about the manager that leads next.
+            self._version = max(self._version, cluster.commands_version)
+            request_versions.fit(request, request_versions.supported_by(cluster))
 
     def _record_forwarding(self, leader: str) -> None:
         """Records that a call was forwarded to `leader` (empty if it was not), and may switch.

@@ -6,27 +6,20 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
-from warren.api import convert, warren_pb2
+from warren.api import convert, request_versions, warren_pb2
 from warren.client.answers import DeclarationApplied
 from warren.client.dry_run import dry_runs
 from warren.client.rpc import RpcCalls
-from warren.model import rankings, update_overrides
+from warren.model import update_overrides
 from warren.model.declarations import Declaration, Declared, Ownership
-from warren.model.errors import FailedPrecondition, NotFound, Unsupported
+from warren.model.errors import NotFound, Unsupported
 from warren.model.leases import LeaseClaim
 from warren.model.services import ServiceSpec
 from warren.model.views import ClusterView, ServiceApplied, ServiceView
 
 APPLY_TIMEOUT = 60.0
 """The timeout for a large declaration, in seconds. It needs many registry lookups and plans."""
-OPTIONS_VERSION = 6
-"""The command set version of imports, `update_override`, `prune_keys` and `forget_keys`."""
-NEWER_SECTIONS = (
-    "imports",
-    "admission_policies",
-    "custom_resource_definitions",
-    "custom_resources",
-)
+_OVERRIDES_SINCE = request_versions.FIELDS_SINCE["ApplyServiceRequest", "update_override"]
 _STORED_OVERRIDE = (
     "the strategy is stored in the service's update and applies to later rollouts too, "
     "because not all managers are upgraded yet"
@@ -70,22 +63,11 @@ class DeclarationCalls(RpcCalls):
         With `lease`, a change raises FailedPrecondition if the caller no longer holds that lease.
         """
         declaration.require_built()
-        if lease is not None and self.get_cluster().commands_version < OPTIONS_VERSION:
-            raise FailedPrecondition(
-                "an apply under a lease requires that all managers are upgraded"
-            )
-        # An older leader would ignore the section, and apply the rest.
-        newer = [name.replace("_", " ") for name in NEWER_SECTIONS if getattr(declaration, name)]
-        if newer and self.get_cluster().commands_version < OPTIONS_VERSION:
-            raise FailedPrecondition(f"{newer[0]} require that all managers are upgraded")
-        self._require_rankings([each.spec for each in declaration.services])
         has_overrides = any(each.update_override for each in declaration.services)
-        needs_upgrade = has_overrides or ownership.prune_keys or ownership.forget_keys
-        # An older leader would ignore these options without an error.
         if (
-            needs_upgrade
+            has_overrides
             and lease is None
-            and self.get_cluster().commands_version < OPTIONS_VERSION
+            and self.get_cluster().commands_version < _OVERRIDES_SINCE
         ):
             return self._apply_with_stored_overrides(
                 declaration, ownership, dry_run=dry_run, foresee=foresee
@@ -102,12 +84,6 @@ class DeclarationCalls(RpcCalls):
             return self._apply_one_by_one(declaration.services, dry_run=dry_run, foresee=foresee)
         return convert.from_message(response, DeclarationApplied)
 
-    def _require_rankings(self, specs: Sequence[ServiceSpec]) -> None:
-        """Raises FailedPrecondition if an older leader could drop a `placement.ranking`."""
-        is_ranked = any(spec.placement.ranking for spec in specs)
-        if is_ranked and self.get_cluster().commands_version < OPTIONS_VERSION:
-            raise FailedPrecondition(rankings.UPGRADE_NEEDED)
-
     def _apply_with_stored_overrides(
         self, declaration: Declaration, ownership: Ownership, *, dry_run: bool, foresee: bool
     ) -> DeclarationApplied:
@@ -115,10 +91,6 @@ class DeclarationCalls(RpcCalls):
 
         Older managers do not support one-off overrides.
         """
-        if ownership.prune_keys or ownership.forget_keys:
-            raise FailedPrecondition(
-                "prune_keys and forget_keys require that all managers are upgraded"
-            )
         services = tuple(map(self._with_override_stored, declaration.services))
         applied = self.apply_declaration(
             replace(declaration, services=services), ownership, dry_run=dry_run, foresee=foresee

@@ -18,6 +18,7 @@ CONTROLS_MAX = 100
 """The maximum number of kinds that one credential controls."""
 DEPLOYER_VERSION = 6
 """The command set version that introduced the role deployer."""
+# These names were released. Warren no longer uses them.
 DEPLOYER_NEEDS_UPGRADE = "the role deployer requires that all managers are upgraded"
 CONTROLS_NEED_UPGRADE = "a credential that controls a kind requires that all managers are upgraded"
 

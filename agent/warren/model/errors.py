@@ -71,6 +71,12 @@ class Unsupported(FailedPrecondition):
     """A manager, node or container runtime involved in the request does not support it."""
 
 
+def upgrade_needed(path: str = "") -> FailedPrecondition:
+    """Returns the error for a change that some manager is too old for. `path` names its key."""
+    message = "not all managers have been upgraded yet; run upgrade.yml"
+    return FailedPrecondition(f"{path}: {message}" if path else message)
+
+
 class PermissionDenied(WarrenError):
     """The caller is authenticated, but its role does not allow the request."""
 

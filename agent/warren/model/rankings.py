@@ -20,6 +20,7 @@ SCORE_MAX = 10**15
 VALID_MIN, VALID_MAX = timedelta(seconds=2), timedelta(days=30)
 WRITE_INTERVAL = timedelta(seconds=1)
 """The minimum time between two writes of one ranking."""
+# This name was released. Warren no longer uses it.
 UPGRADE_NEEDED = "rankings require that all managers are upgraded"
 
 _NodeName = Annotated[str, NotEmpty(), ONE_LINE, MaxSize(63)]

@@ -9,31 +9,39 @@ stops a member that does not.
 The types that such commands leave in the state are listed too, because a log that starts from a
 restored state has no commands to carry the version. A version never changes once it is assigned:
 new behavior needs a new command.
+
+Clients check their requests against these tables, so this module must not import the commands,
+which is slow. Each command adds its own rows when it is defined.
 """
 
 import re
-from collections.abc import Iterable, Mapping
-from dataclasses import MISSING, Field, fields
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import MISSING, Field, fields, is_dataclass
 from datetime import datetime, timedelta
 from enum import Enum
 from functools import cache
 from typing import Any
 
 from warren.model.accesses import Access, AccessRole
-from warren.model.admission import AdmissionPolicy
+from warren.model.admission import AdmissionPolicy, AdmissionPolicySpec
 from warren.model.audit import AuditLine
 from warren.model.certificates import Certificate, CertificateOrder
 from warren.model.clusters import CaRotation, Cluster, ClusterSpec
 from warren.model.conditions import NodeCondition
-from warren.model.custom_resources import CustomResource, CustomResourceDefinition
-from warren.model.imports import Import
+from warren.model.custom_resources import (
+    CustomResource,
+    CustomResourceDefinition,
+    CustomResourceDefinitionSpec,
+    CustomResourceSpec,
+)
+from warren.model.imports import Import, ImportSpec
 from warren.model.jobs import Calendar, JobPolicy
 from warren.model.leases import Lease
 from warren.model.nodes import ImagePruning, Node, NodeDescription, NodeSpec, NodeStatus
 from warren.model.peerings import Peering
-from warren.model.provenance import Provenance
+from warren.model.provenance import ObjectKind, Provenance
 from warren.model.pushed_images import PushedImage
-from warren.model.rankings import Ranking
+from warren.model.rankings import Ranking, RankingSpec
 from warren.model.resources import ResourceReservations
 from warren.model.rollouts import Pin, Rollout, UpdatePolicy
 from warren.model.routes import NamedRoute, Route, RouteProtocol, RouteTls, StoredRoute
@@ -49,17 +57,22 @@ from warren.model.secrets import (
     VersionedSecret,
 )
 from warren.model.security import Allowances, Security
-from warren.model.services import Placement, Port, Revision, Run, Service, ServiceSpec, TaskTemplate
-from warren.model.tasks import Preemption, Task
+from warren.model.services import (
+    Placement,
+    Port,
+    Revision,
+    Run,
+    Service,
+    ServiceSpec,
+    TaskTemplate,
+)
+from warren.model.tasks import Preemption, Task, TaskStatus
 from warren.model.volumes import MountSpec, Volume
 from warren.state.cluster import ClusterState
-from warren.state.commands import Command
-from warren.state.commands.versioning import COMMAND_FIELDS_SINCE, COMMANDS_SINCE
 
 COMMANDS_VERSION = 7
 """The newest version that this manager supports. Raise it when a command or field is added."""
-SINCE: Mapping[type, int] = {
-    **COMMANDS_SINCE,
+SINCE: dict[type, int] = {
     Rollout: 2,
     Revision: 2,
     SecretReference: 3,
@@ -86,10 +99,15 @@ SINCE: Mapping[type, int] = {
     PushedImage: 6,
     Peering: 6,
     Import: 6,
+    ImportSpec: 6,
     Ranking: 6,
+    RankingSpec: 6,
     AdmissionPolicy: 6,
+    AdmissionPolicySpec: 6,
     CustomResourceDefinition: 6,
+    CustomResourceDefinitionSpec: 6,
     CustomResource: 6,
+    CustomResourceSpec: 6,
 }
 """The version of each command and model type that was added after version 1."""
 _ROUTE_FIELDS_V6 = (
@@ -108,8 +126,7 @@ _ROUTE_FIELDS_V6 = (
     "tls_export_to",
     "tls_from",
 )
-FIELDS_SINCE: Mapping[tuple[type, str], int] = {
-    **COMMAND_FIELDS_SINCE,
+FIELDS_SINCE: dict[tuple[type, str], int] = {
     (Access, "controls"): 6,
     (ServiceSpec, "update"): 2,
     (UpdatePolicy, "pin"): 3,
@@ -167,6 +184,7 @@ FIELDS_SINCE: Mapping[tuple[type, str], int] = {
     (ServiceSpec, "open_ports"): 5,
     (NodeSpec, "edge"): 5,
     (Task, "run"): 5,
+    (Service, "last_run"): 5,
     (Task, "restart_queued"): 6,
     (ClusterSpec, "default_access"): 5,
     (ClusterSpec, "acme"): 5,
@@ -197,6 +215,7 @@ FIELDS_SINCE: Mapping[tuple[type, str], int] = {
     (Volume, "move"): 6,
     (Volume, "leftovers"): 6,
     (Volume, "traits"): 6,
+    **{(Volume, name): 7 for name in ("data", "copies", "hold")},
     (NodeDescription, "custom_volume_drivers"): 6,
     (NodeStatus, "silent_since"): 6,
     (Calendar, "elapsed"): 6,
@@ -236,12 +255,20 @@ FIELDS_SINCE: Mapping[tuple[type, str], int] = {
     **{(SecretSpec, name): 6 for name in ("export_to", "from_", "delay")},
     **{(ConfigSpec, name): 6 for name in ("export_to", "from_", "delay")},
     **{(kind, "imported"): 6 for kind in (VersionedSecret, VersionedConfig)},
+    **{(ServiceSpec, name): 7 for name in ("keep_image_volumes", "disposable_paths")},
+    (TaskStatus, "image_volumes"): 7,
 }
 """The version of each field added after its type. It applies only to non-default values."""
 VALUES_SINCE: Mapping[Enum, int] = {
+    AccessRole.VIEWER: 5,
+    AccessRole.BACKUP: 5,
     RouteTls.PASSTHROUGH: 6,
     RouteProtocol.HTTPS: 6,
     AccessRole.DEPLOYER: 6,
+    ObjectKind.IMPORT: 6,
+    ObjectKind.ADMISSION_POLICY: 6,
+    ObjectKind.CUSTOM_RESOURCE_DEFINITION: 6,
+    ObjectKind.CUSTOM_RESOURCE: 6,
 }
 """The version of each enum member that was added after its type."""
 
@@ -255,9 +282,44 @@ They treat any other constraint as matching no node, and would stop the tasks of
 """
 
 
-def version_of(value: Command | ClusterState) -> int:
+def version_of(value: object) -> int:
     """Returns the oldest command set version that supports everything in `value`."""
     return _required_version(value, {})
+
+
+def first_newer(value: object, version: int, path: str = "") -> str | None:
+    """Returns the path of the first key in `value` that `version` lacks, or None if there is none.
+
+    `path` is the path of `value` itself.
+    """
+    if version_of(value) <= version:
+        return None
+    kind: type = type(value)
+    if SINCE.get(kind, 1) > version:
+        return path
+    if is_dataclass(value):
+        for name, since, default in _fields_of(kind)[1]:
+            if since > version and getattr(value, name) != default:
+                return path_of(path, name)
+    found = (first_newer(part, version, inner) for inner, part in _parts(value, path))
+    return next((each for each in found if each is not None), path)
+
+
+def path_of(parent: str, field: str, value: object = None) -> str:
+    """Returns the path of a field as in a manifest, where it starts at the name of a spec."""
+    if field == "spec" and (name := getattr(value, "name", None)) is not None:
+        return "cluster" if type(value).__name__ == ClusterSpec.__name__ else str(name)
+    return f"{parent}.{field.rstrip('_')}".removeprefix(".")
+
+
+def _parts(value: object, path: str) -> Iterator[tuple[str, object]]:
+    """Yields the fields or items of a value, each with its path."""
+    if isinstance(value, tuple):
+        yield from ((path and f"{path}[{index}]", item) for index, item in enumerate(value))
+    elif is_dataclass(value):
+        for name in _fields_of(type(value))[0]:
+            part = getattr(value, name)
+            yield path if name == "commands" else path_of(path, name, part), part
 
 
 _PLAIN_TYPES = frozenset((str, int, float, bool, bytes, type(None), datetime, timedelta))

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from datetime import timedelta
 
-from warren.model.errors import DeadlineExceeded, FailedPrecondition
+from warren.model.errors import DeadlineExceeded, FailedPrecondition, upgrade_needed
 from warren.store.idempotency import proposal
 from warren.store.log import COMMAND_BYTES_MAX, LogEngine, LogMember
 from warren.store.raft.compaction import throttled
@@ -33,7 +33,7 @@ class BaseEngine(LogEngine):
         if version > self.known_version:
             await self.read_barrier(timeout)  # This brings in whatever other leaders committed.
             if version > self.known_version:
-                raise FailedPrecondition("not all managers have been upgraded yet")
+                raise upgrade_needed()
         return await self._append(proposal(command, key, version), deadline(timeout))
 
     def on_change(self, callback: Callable[[], None]) -> None:

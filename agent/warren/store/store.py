@@ -14,7 +14,7 @@ from datetime import timedelta
 from typing import Any
 
 from warren.api import convert, status, warren_pb2
-from warren.model.errors import DeadlineExceeded, OutcomeUnknown
+from warren.model.errors import DeadlineExceeded, OutcomeUnknown, upgrade_needed
 from warren.state import apply, maps, versions
 from warren.state.cluster import ClusterState
 from warren.state.commands import Applied, Command, Outcome, Rejected
@@ -121,6 +121,20 @@ class Store:
     def knows(self, version: int) -> bool:
         """Returns True if all managers support this version of the command set."""
         return version <= self._log.known_version
+
+    def require_support(self, change: Command | tuple[Command, ...] | type) -> None:
+        """Raises FailedPrecondition if some manager lacks something that the change uses.
+
+        A call that has effects before it can build its command passes the command's class. The
+        answer is reliable only after a barrier.
+        """
+        if self.knows(versions.COMMANDS_VERSION):
+            return
+        if isinstance(change, type):
+            if not self.knows(versions.SINCE.get(change, 1)):
+                raise upgrade_needed()
+        elif not self.knows(versions.version_of(change)):
+            raise upgrade_needed(versions.first_newer(change, self.commands_version) or "")
 
     async def propose(
         self, command: Command, timeout: timedelta = PROPOSE_TIMEOUT, *, key: str = ""

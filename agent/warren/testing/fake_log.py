@@ -14,6 +14,7 @@ from warren.model.errors import (
     FailedPrecondition,
     Unavailable,
     WarrenError,
+    upgrade_needed,
 )
 from warren.store.log import (
     KeyObserver,
@@ -85,7 +86,7 @@ class FakeLog:
         if self.failures:
             raise self.failures.pop(0)
         if version > self.known_version:
-            raise FailedPrecondition("not all managers have been upgraded yet")
+            raise upgrade_needed()
         if key and key in self._outcomes:
             return self._outcomes[key]
         self.entries.append(command)

@@ -215,7 +215,7 @@ def test_no_deployer_is_issued_while_an_old_manager_remains(
         lambda: issuing.issue(operator, "ci", role=AccessRole.DEPLOYER, valid=DAY),
         lambda: operator._call("CreateToken", request),
     ):
-        with pytest.raises(FailedPrecondition, match="deployer requires that all managers are"):
+        with pytest.raises(FailedPrecondition, match="role: not all managers"):
             action()
 
     assert manager.state.accesses == {}

@@ -21,7 +21,7 @@ def resolve(name):
         return MISSING
 
 
-@pytest.mark.parametrize("release", ["c011b27", "4087e76"])
+@pytest.mark.parametrize("release", ["c011b27", "4087e76", "fde201a"])
 def test_every_released_name_can_be_imported(release):
     names = (RELEASED / release / "python-names.txt").read_text().split()
 
@@ -43,8 +43,9 @@ def interface(value):
     return words
 
 
-def test_released_functions_and_classes_keep_their_parameters_and_members():
-    lines = (RELEASED / "4087e76" / "python-interfaces.txt").read_text().splitlines()
+@pytest.mark.parametrize("release", ["4087e76", "fde201a"])
+def test_released_functions_and_classes_keep_their_parameters_and_members(release):
+    lines = (RELEASED / release / "python-interfaces.txt").read_text().splitlines()
     released = {name: set(words) for name, *words in map(str.split, lines)}
 
     lost = {name: words - interface(resolve(name)) for name, words in released.items()}

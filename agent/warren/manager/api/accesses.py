@@ -20,9 +20,6 @@ from warren.manager.api.writes import WriteIntent, WriteOptions, execute_write
 from warren.manager.authorization import ApiCaller, peering_of
 from warren.manager.context import ManagerContext, cluster_of
 from warren.model.accesses import (
-    CONTROLS_NEED_UPGRADE,
-    DEPLOYER_NEEDS_UPGRADE,
-    DEPLOYER_VERSION,
     USER_NAME,
     Access,
     AccessRole,
@@ -31,7 +28,6 @@ from warren.model.accesses import (
     id_before,
 )
 from warren.model.errors import FailedPrecondition, InvalidInput, NotFound
-from warren.state import versions
 from warren.state.cluster import ClusterState
 from warren.state.commands import Batch, Command, PutAccess, RemoveAccess
 
@@ -56,12 +52,12 @@ class AccessesApi:
         access = Access(
             id=caller.mark or self._context.new_call()[:8],
             name=request.name,
-            role=self._supported_role(request),
+            role=_role(request),
             issued_at=now,
             issued_by=caller.name,
             valid=valid,
             expires_at=now + valid,
-            controls=self._controls(request),
+            controls=controlled_kinds(request.controls, _role(request)),
         )
         return await self._issue_certificate(request.csr, access, caller)
 
@@ -78,13 +74,13 @@ class AccessesApi:
         access = Access(
             id=token.id,
             name=name,
-            role=self._supported_role(request),
+            role=_role(request),
             issued_at=now,
             issued_by=caller.name,
             valid=valid,
             expires_at=now + valid,
             token_hash=token.secret_hash,
-            controls=self._controls(request),
+            controls=controlled_kinds(request.controls, _role(request)),
         )
         await writes.commit(self._context, caller, PutAccess(access=access))
         stored = self._context.store.state.accesses.get(token.id)
@@ -138,18 +134,6 @@ class AccessesApi:
 
         return await execute_write(self._context, options, decide)
 
-    def _supported_role(self, request: Any) -> AccessRole:
-        role = _role(request)
-        if role is AccessRole.DEPLOYER and not self._context.store.knows(DEPLOYER_VERSION):
-            raise FailedPrecondition(DEPLOYER_NEEDS_UPGRADE)
-        return role
-
-    def _controls(self, request: Any) -> tuple[str, ...]:
-        controls = controlled_kinds(request.controls, _role(request))
-        if controls and not self._context.store.knows(versions.FIELDS_SINCE[Access, "controls"]):
-            raise FailedPrecondition(CONTROLS_NEED_UPGRADE)
-        return controls
-
     def _renew_peer(
         self, state: ClusterState, csr: str, caller: ApiCaller
     ) -> warren_pb2.IssueOperatorCertificateResponse:
@@ -172,7 +156,7 @@ class AccessesApi:
         try:
             await writes.commit(self._context, caller, PutAccess(access=access))
         except FailedPrecondition:
-            if access.role is not AccessRole.OPERATOR:
+            if access.role is not AccessRole.OPERATOR or access.controls:
                 raise
             # Some managers predate stored credentials, so issue the certificate as they would.
             certificate = certificates.sign_operator(authority, csr, name=access.name, now=now)

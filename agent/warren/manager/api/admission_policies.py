@@ -24,8 +24,7 @@ from warren.model.admission import (
     AdmissionPolicySpec,
     AdmissionPolicyView,
 )
-from warren.model.errors import FailedPrecondition, NotFound, WarrenError
-from warren.state import versions
+from warren.model.errors import NotFound, WarrenError
 from warren.state.cluster import ClusterState
 from warren.state.commands import PutAdmissionPolicy, RemoveAdmissionPolicy
 
@@ -79,10 +78,6 @@ class AdmissionPoliciesApi:
         def decide(
             state: ClusterState, options: WriteOptions
         ) -> WriteIntent[warren_pb2.AdmissionPolicyApplied]:
-            if not self._context.store.knows(versions.SINCE[PutAdmissionPolicy]):
-                raise FailedPrecondition(
-                    "admission policies require that all managers are upgraded"
-                )
             stored = state.admission_policies.get(given.name)
             version = options.require_stored(stored, f"admission-policy {given.name}")
             before = stored.spec if stored is not None else None

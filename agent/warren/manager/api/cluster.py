@@ -29,7 +29,6 @@ from warren.model import manifest, port_spans
 from warren.model.clusters import ClusterSpec
 from warren.model.errors import FailedPrecondition, InvalidInput
 from warren.model.services import Protocol
-from warren.state import versions
 from warren.state.cluster import ClusterState
 from warren.state.commands import PutClusterSpec
 
@@ -131,7 +130,7 @@ class ClusterApi:
             manifest.check(after, request.fields, ("cluster",))
             _check(cluster.spec, after)
             _check_gateway_port(state, after)
-            self._check_task_networks(state, cluster.spec, after)
+            task_networks.check_change(state, cluster.spec, after)
             link_settings.check_cluster(state, cluster.spec, after)
             route_specs.check_settings(after.ingress)
             service_mesh_specs.check_reopening(state, after)
@@ -148,20 +147,6 @@ class ClusterApi:
             )
 
         return decide
-
-    def _check_task_networks(
-        self, state: ClusterState, before: ClusterSpec, after: ClusterSpec
-    ) -> None:
-        """Checks the managers first, because the state names older agents only once they are
-        upgraded.
-        """
-        version = versions.FIELDS_SINCE[ClusterSpec, "extra_task_networks"]
-        is_changed = before.extra_task_networks != after.extra_task_networks
-        if is_changed and not self._context.store.knows(version):
-            raise FailedPrecondition(
-                f"{task_networks.PATH}: not all managers have been upgraded yet; run upgrade.yml"
-            )
-        task_networks.check_change(state, before, after)
 
 
 def _check_gateway_port(state: ClusterState, after: ClusterSpec) -> None:

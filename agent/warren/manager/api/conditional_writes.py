@@ -19,9 +19,9 @@ from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext, cluster_of
 from warren.manager.rpc.router import RpcHandler
 from warren.model.declarations import Ownership, name_of
-from warren.model.errors import AlreadyExists, FailedPrecondition, InvalidInput
+from warren.model.errors import AlreadyExists, InvalidInput
 from warren.model.provenance import ObjectKey, ObjectKind, Provenance
-from warren.state import provenances, versions
+from warren.state import provenances
 from warren.state.cluster import ClusterState
 from warren.state.commands import Applied, PutClusterSpec
 
@@ -67,8 +67,6 @@ class ConditionalWritesApi:
             raise InvalidInput("cannot be used to delete an object", path="create_only")
         if request.create_only and write.expected_version:
             raise InvalidInput("cannot be used in a create-only request", path="expected_version")
-        if ownership.owner and not self._context.store.knows(versions.SINCE[Provenance]):
-            raise FailedPrecondition("owner requires that all managers are upgraded")
         return _Guard(
             context=self._context,
             key=key,

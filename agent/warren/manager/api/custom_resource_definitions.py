@@ -16,7 +16,6 @@ from warren.model.custom_resources import (
     CustomResourceDefinitionView,
 )
 from warren.model.errors import FailedPrecondition, InvalidInput
-from warren.state import versions
 from warren.state.apply import apply
 from warren.state.cluster import ClusterState
 from warren.state.commands import (
@@ -34,12 +33,6 @@ async def load_validator() -> None:
     """Imports the JSON Schema library on first use, without blocking the event loop."""
     if "jsonschema_rs" not in sys.modules:
         await asyncio.to_thread(validators.library)
-
-
-def require_supported(context: ManagerContext) -> None:
-    """Raises FailedPrecondition while a manager of an older release remains."""
-    if not context.store.knows(versions.SINCE[PutCustomResourceDefinition]):
-        raise FailedPrecondition("custom resources require that all managers are upgraded")
 
 
 def state_after(state: ClusterState, command: Command) -> ClusterState:
@@ -102,7 +95,6 @@ class CustomResourceDefinitionsApi:
         what = f"custom resource definition {given.name}"
 
         def decide(state: ClusterState, options: WriteOptions) -> WriteIntent[Applied]:
-            require_supported(self._context)
             stored = state.custom_resource_definitions.get(given.name)
             version = options.require_stored(stored, what)
             before = stored.spec if stored is not None else None

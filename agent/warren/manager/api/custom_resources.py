@@ -13,7 +13,6 @@ from warren.core.specs import merging
 from warren.manager.api import pages
 from warren.manager.api.custom_resource_definitions import (
     load_validator,
-    require_supported,
     state_after,
 )
 from warren.manager.api.writes import Decide, WriteIntent, WriteOptions, execute_write
@@ -78,7 +77,6 @@ class CustomResourcesApi:
         what = f"custom resource {given.key}"
 
         def decide(state: ClusterState, options: WriteOptions) -> WriteIntent[Applied]:
-            require_supported(self._context)
             stored = state.custom_resources.get(given.key)
             version = options.require_stored(stored, what)
             before = stored.spec if stored is not None else None

@@ -37,7 +37,7 @@ from warren.manager.context import ManagerContext, cluster_of, ensure_secret_key
 from warren.manager.time_slices import TimeSlicer, detached, map_sliced
 from warren.model import manifest
 from warren.model.declarations import LISTS, Ownership, PrunedObject, name_of
-from warren.model.errors import FailedPrecondition, InvalidInput
+from warren.model.errors import InvalidInput
 from warren.model.provenance import ManifestKeys, ObjectKey, ObjectKind, Provenance
 from warren.state import provenances, versions
 from warren.state.cluster import ClusterState
@@ -89,25 +89,14 @@ class DeclarationsApi:
             prune_keys=request.prune_keys,
             forget_keys=request.forget_keys,
         )
-        if ownership.owner and not self._context.store.knows(versions.SINCE[Provenance]):
-            message = (
-                "cannot record an owner while some managers run an older release; upgrade them"
-            )
-            raise FailedPrecondition(message)
         options = WriteOptions(
             caller=caller, dry_run=request.dry_run, lease=writes.lease_of(request)
         )
         declared = [
             ManifestKeys(object=key, keys=tuple(each.fields)) for key, each in _owned(request)
         ]
-        if ownership.prune_keys or ownership.forget_keys:
-            if not self._tracks_keys():
-                raise FailedPrecondition(
-                    "prune_keys and forget_keys require all managers to be upgraded"
-                )
-            if ownership.prune_keys:
-                state = await writes.state_for(self._context, options)
-                request = await _with_resets(request, state)
+        if ownership.prune_keys:
+            request = await _with_resets(request, await writes.state_for(self._context, options))
         parts = await self._read_parts(request)
         keys = [ObjectKey(kind=part.kind, name=part.name) for part in parts]
         _check_unique(keys)
@@ -249,17 +238,15 @@ class DeclarationsApi:
             ),
             summary=_summary(command),
             during_commit=lambda: _during_commit(intents),
-            add_warnings=lambda result, warnings: replace(result, warnings=warnings),
+            add_warnings=_DeclarationResult.with_warnings,
         )
-
-    def _tracks_keys(self) -> bool:
-        return self._context.store.knows(versions.FIELDS_SINCE[Transaction, "declared"])
 
     async def _keys(
         self, after: ClusterState, declared: list[ManifestKeys], ownership: Ownership
     ) -> tuple[tuple[ManifestKeys, ...], tuple[ManifestKeys, ...]]:
         """Returns the records of keys that change, and the dropped keys that keep their values."""
-        if not ownership.owner or not self._tracks_keys():
+        can_record = self._context.store.knows(versions.FIELDS_SINCE[Transaction, "declared"])
+        if not ownership.owner or not (can_record or ownership.prune_keys or ownership.forget_keys):
             return (), ()
         records, undeclared = [], []
         slicer = TimeSlicer()
@@ -388,12 +375,23 @@ class _DeclarationResult:
     dry_run: bool
     warnings: Warnings = field(default_factory=dict)
 
+    def with_warnings(self, warnings: Warnings) -> "_DeclarationResult":
+        """Returns the result with more warnings. Those of a pruned object go into its plan."""
+        pruned = tuple(
+            replace(each, plan=(*each.plan, *warnings.get(each.key, ()))) for each in self.pruned
+        )
+        keys = {*self.warnings, *warnings}
+        both = {key: (*self.warnings.get(key, ()), *warnings.get(key, ())) for key in keys}
+        return replace(self, pruned=pruned, warnings=both)
+
     def each(self) -> Iterator[tuple[DeclarationPart, Any]]:
         """Yields each part with its own response."""
         for part, intent in zip(self.parts, self.intents, strict=True):
-            # An earlier attempt may have made the change. In a dry run, an equal version only
-            # means that the newest log entry wrote the object.
-            was_made = not self.dry_run and intent.version == self.version
+            # An earlier attempt may have made the change, or another part, such as a secret that
+            # a service follows. The version of a dry run is that of the state before it.
+            was_made = (
+                intent.version > self.version if self.dry_run else intent.version == self.version
+            )
             made = self.changed and (intent.needed or was_made)
             response = intent.respond(made, self.version if made else intent.version)
             if (key := ObjectKey(kind=part.kind, name=part.name)) in self.warnings:

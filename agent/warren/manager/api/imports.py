@@ -12,9 +12,7 @@ from warren.manager import time_slices
 from warren.manager.api.writes import Decide, WriteIntent, WriteOptions, execute_write
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
-from warren.model.errors import FailedPrecondition
 from warren.model.imports import ImportApplied, ImportSpec
-from warren.state import versions
 from warren.state.apply import apply
 from warren.state.cluster import ClusterState
 from warren.state.commands import PutImport, RemoveImport
@@ -52,8 +50,6 @@ class ImportsApi:
         given = convert.from_message(request.spec, ImportSpec)
 
         def decide(state: ClusterState, options: WriteOptions) -> WriteIntent[ImportResult]:
-            if not self._context.store.knows(versions.SINCE[PutImport]):
-                raise FailedPrecondition("imports require that all managers are upgraded")
             stored = state.imports.get(given.name)
             version = options.require_stored(stored, f"import {given.name}")
             before = stored.spec if stored is not None else None

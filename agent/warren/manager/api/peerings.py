@@ -22,7 +22,7 @@ from warren.manager.federation import redemption
 from warren.manager.workers.sessions import Sessions
 from warren.model import manifest
 from warren.model.constraints import Network
-from warren.model.errors import FailedPrecondition, InvalidInput, NotFound, Unauthenticated
+from warren.model.errors import InvalidInput, NotFound, Unauthenticated
 from warren.model.peerings import (
     DialerCredential,
     Invitation,
@@ -34,7 +34,6 @@ from warren.model.peerings import (
 )
 from warren.model.services import Secret
 from warren.state import commands as c
-from warren.state import versions
 from warren.state.apply import apply
 from warren.state.cluster import ClusterState
 
@@ -248,10 +247,7 @@ class PeeringsApi:
         return views.view(state, peering, contact, reports, self._context.now())
 
     def _require_ready(self, state: ClusterState) -> None:
-        if not self._context.store.knows(versions.SINCE[c.PutInvitation]):
-            raise FailedPrecondition(
-                "peering needs a newer release on all managers of this cluster; run upgrade.yml"
-            )
+        self._context.store.require_support(c.PutInvitation)
         link_settings.require_usable(state)
 
 

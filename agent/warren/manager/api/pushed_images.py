@@ -19,7 +19,7 @@ from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
 from warren.manager.leader.image_keeper import ImageKeeper
 from warren.manager.workers.sessions import Sessions
-from warren.model.errors import FailedPrecondition, NotFound, Unavailable, Unsupported, WarrenError
+from warren.model.errors import FailedPrecondition, NotFound, Unavailable, WarrenError
 from warren.model.nodes import Node
 from warren.model.pushed_images import (
     COPIES,
@@ -31,7 +31,7 @@ from warren.model.pushed_images import (
     PushedImage,
     pushed_name,
 )
-from warren.state import images, versions
+from warren.state import images
 from warren.state.cluster import ClusterState
 from warren.state.commands import PutImage
 
@@ -88,8 +88,7 @@ class PushedImagesApi:
         content = convert.from_message(request.content, ImageContent)
         pushes.check_request(request.name, content, request.source_hash)
         name, state = pushed_name(request.name), await self._context.store.barrier()
-        if not self._context.store.knows(versions.SINCE[PutImage]):
-            raise Unsupported("pushing images requires that all managers are upgraded")
+        self._context.store.require_support(PutImage)
         pushes.check_architectures(state, name, content.architectures)
         pushes.check_limits(state, name, content.digest)
         push = _Push(

@@ -20,8 +20,7 @@ from warren.manager.api.writes import WriteIntent, WriteOptions, execute_write, 
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
 from warren.model.errors import FailedPrecondition
-from warren.model.rankings import UPGRADE_NEEDED, WRITE_INTERVAL, RankingApplied, RankingSpec
-from warren.state import versions
+from warren.model.rankings import WRITE_INTERVAL, RankingApplied, RankingSpec
 from warren.state.apply import apply
 from warren.state.cluster import ClusterState
 from warren.state.commands import PutRanking, RemoveRanking
@@ -49,8 +48,6 @@ class RankingsApi:
         options = replace(WriteOptions.of(request, caller), lease=lease_of(request))
 
         def decide(state: ClusterState, options: WriteOptions) -> WriteIntent[_Written]:
-            if not self._context.store.knows(versions.SINCE[PutRanking]):
-                raise FailedPrecondition(UPGRADE_NEEDED)
             version = options.require_stored(
                 state.rankings.get(given.name), f"ranking {given.name}"
             )

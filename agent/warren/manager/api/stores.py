@@ -25,7 +25,6 @@ from warren.model.errors import (
     WarrenError,
 )
 from warren.model.stores import StoreEngine, StoreMoved, StoreView
-from warren.state import versions
 from warren.state.commands import BeginStoreMove
 from warren.store.movable import MovableLog
 from warren.store.raft import members
@@ -139,8 +138,7 @@ class StoresApi:
         context = self._context
         await context.wait_managers_reachable("")
         stores.check_managers(context.store.state, context.manager_set())
-        if not context.store.knows(versions.SINCE[BeginStoreMove]):
-            raise FailedPrecondition("not all managers have been upgraded yet; run upgrade.yml")
+        context.store.require_support(BeginStoreMove)
         if trouble := context.store.status.trouble:
             raise FailedPrecondition(trouble)
         check = warren_pb2.CheckMoveRequest(engine=request.engine)

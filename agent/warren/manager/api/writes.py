@@ -11,20 +11,21 @@ and is then decided again. The barrier before that covers the writes of an earli
 If an earlier attempt of the call already made the change, `decide` gets the state that the change
 was applied to. The log returns the first outcome for the call's key, so the response is the same.
 
-Admission policies evaluate the command of every decision, in dry runs too. A write that needs a
-webhook gives up its locks, waits for the verdict, and is then decided again.
+The command of every decision is refused if some manager is too old for it, and is evaluated by
+admission policies, in dry runs too. A write that needs a webhook gives up its locks, waits for the
+verdict, and is then decided again.
 """
 
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, is_dataclass, replace
+from dataclasses import dataclass, field, is_dataclass, replace
 from typing import Any, Generic, TypeVar, cast
 
 from warren.api import convert
 from warren.api.methods import DEPLOYER
-from warren.core import claims, permissions
+from warren.core import claims, discards, permissions
 from warren.core.admission import findings, subjects
 from warren.core.admission.findings import Finding, Warnings
 from warren.core.specs.merging import SpecEdit
@@ -55,10 +56,15 @@ async def _noop() -> None:
 
 
 def with_warnings(response: A, warnings: Warnings) -> A:
-    """Returns the response, a message or a dataclass, with these added to its `warnings`."""
+    """Returns the response, a message or a dataclass, with these added to its `warnings`.
+
+    A message without that field gets them in its `plan`, if it has one.
+    """
     found: Any = response
     lines = [line for each in warnings.values() for line in each]
-    if is_dataclass(type(found)):
+    if not hasattr(found, "warnings"):
+        getattr(found, "plan", []).extend(f"warning  {line}" for line in lines)
+    elif is_dataclass(type(found)):
         found = replace(found, warnings=(*found.warnings, *lines))
     else:
         found.warnings.extend(lines)
@@ -82,7 +88,7 @@ class WriteIntent(Generic[A]):
     during_commit: Callable[[], Awaitable[object]] = _noop
     """The work for the response that runs while the command is being replicated."""
     add_warnings: Callable[[A, Warnings], A] = with_warnings
-    """Adds the warnings of admission policies to the response."""
+    """Adds the warnings of admission policies, or about discarded data, to the response."""
 
     @property
     def needed(self) -> bool:
@@ -157,10 +163,14 @@ class _Write(Generic[A]):
     """The index of the state whose policies admitted the latest decision, or 0 if it is exempt."""
     findings: Sequence[Finding] = ()
     """The denials and warnings for the latest decision."""
+    discarded: Warnings = field(default_factory=dict)
+    """The warnings about the data that the latest decision discards."""
 
     def respond(self, intent: WriteIntent[A], changed: bool, version: int) -> A:
         response, warnings = intent.respond(changed, version), findings.warnings_of(self.findings)
-        return intent.add_warnings(response, warnings) if warnings else response
+        for each in filter(None, (warnings, self.discarded)):
+            response = intent.add_warnings(response, each)
+        return response
 
 
 async def execute_write(
@@ -258,10 +268,12 @@ async def _decide_on(write: _Write[A], state: ClusterState) -> WriteIntent[A]:
     context, options = write.context, write.options
     earlier = _earlier_state(context, options, write.attempt)
     state = earlier or state
-    write.admitted_at, write.findings = 0, ()
+    write.admitted_at, write.findings, write.discarded = 0, (), {}
     intent = await _intent(write.decide(state, options))
     if (command := intent.command) is not None:
+        context.store.require_support(_as_committed(context, command))
         log_entries.require_fits(command)
+        write.discarded = discards.of_command(state, command)
         if DEPLOYER in options.caller.roles:
             permissions.check_deployer(context.store.state, command, options.caller.name)
         if subjects.is_evaluated(command):
@@ -345,18 +357,26 @@ async def _execute(write: _Write[A], intent: WriteIntent[A], command: Command) -
 async def _commit(
     context: ManagerContext, caller: ApiCaller, command: Command, attempt: int
 ) -> Applied:
-    """Commits the command as one transaction that records its caller.
-
-    While some managers are too old for transactions, commits the commands one by one, without the
-    caller.
-    """
-    key = caller.key(attempt)
-    if context.store.knows(versions.SINCE[Transaction]) or not isinstance(command, Transaction):
+    """Commits the command as one transaction that records its caller, if the managers can."""
+    key, members = caller.key(attempt), _as_committed(context, command)
+    if not isinstance(members, tuple):
         return await commit(context, caller, command, key=key)
+    assert isinstance(command, Transaction)
     applied = Applied(index=command.based_on)
-    for position, member in enumerate(command.commands):
+    for position, member in enumerate(members):
         applied = await context.store.commit(member, key=f"{key}/{position}" if key else "")
     return applied
+
+
+def _as_committed(context: ManagerContext, command: Command) -> Command | tuple[Command, ...]:
+    """Returns the command, or a transaction's members while some managers lack transactions.
+
+    The members are then committed one by one, without the caller. An owner must not be lost that
+    way, so such a transaction stays whole and is refused.
+    """
+    if not isinstance(command, Transaction) or context.store.knows(versions.SINCE[Transaction]):
+        return command
+    return command if command.owner else command.commands
 
 
 async def commit(

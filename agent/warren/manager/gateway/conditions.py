@@ -14,7 +14,7 @@ from warren.manager.authorization import ApiCaller
 from warren.manager.gateway import requests
 from warren.manager.gateway.endpoints import RestEndpoint
 from warren.manager.rpc.router import Router
-from warren.model.errors import FailedPrecondition, InvalidInput, Unsupported
+from warren.model.errors import InvalidInput, Unsupported, upgrade_needed
 
 HEADER = "If-None-Match"
 PARAMETERS: Mapping[str, str] = {
@@ -71,8 +71,7 @@ async def call(
     try:
         answer = await router.handle(method, conditions.SerializeToString(), caller, timeout)
     except Unsupported as error:
-        message = f"owner and {HEADER} require that all managers are upgraded"
-        raise FailedPrecondition(message) from error
+        raise upgrade_needed(HEADER if conditions.create_only else "owner") from error
     return warren_pb2.ConditionalWriteResponse.FromString(answer).response
 
 

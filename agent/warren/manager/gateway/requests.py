@@ -24,7 +24,6 @@ from warren.model.declarations import Declaration, Declared, Ownership
 from warren.model.errors import InvalidInput
 from warren.model.rankings import RankingSpec
 from warren.model.services import ServiceMode
-from warren.state import versions
 
 SECTION_ITEMS_MAX = 1000
 """The maximum number of items per section. The gateway parses a request on its event loop."""
@@ -53,17 +52,10 @@ def flag(request: Request, name: str) -> bool:
     return _BOOLEANS[value]
 
 
-def declare(
-    message: Any,
-    endpoint: RestEndpoint,
-    name: str,
-    data: object,
-    is_supported: Callable[[int], bool],
-) -> None:
+def declare(message: Any, endpoint: RestEndpoint, name: str, data: object) -> None:
     """Sets the spec and the field mask of an Apply request from a manifest.
 
     A PUT resets omitted fields to their defaults. Other requests leave them unchanged.
-    `is_supported` tells whether all managers support a version of the command set.
     """
     noun, section = endpoint.noun, endpoint.section
     if not isinstance(data, dict):
@@ -75,7 +67,7 @@ def declare(
     found = _parse(noun, section, data)
     message.spec.CopyFrom(convert.to_message(found.spec))
     is_whole = endpoint.verb == "PUT" and not endpoint.fixed
-    given = _all_fields(found, is_supported) if is_whole else found.fields
+    given = _all_fields(found) if is_whole else found.fields
     if noun == "node":  # The URL may hold the node's ID, which must not rename it.
         message.name, given = name, tuple(each for each in given if each != "name")
     message.fields.extend(given)
@@ -109,17 +101,13 @@ def _parse(noun: str, section: str, data: object) -> Declared[Any]:
     return found
 
 
-def _all_fields(found: Declared[Any], is_supported: Callable[[int], bool]) -> tuple[str, ...]:
+def _all_fields(found: Declared[Any]) -> tuple[str, ...]:
     """Returns the given fields, and the omitted ones that the stored object can have."""
-
-    def can_be_stored(name: str) -> bool:
-        if name == "replicas":
-            return found.spec.mode is ServiceMode.REPLICATED
-        # An older leader would reject the name of a newer field.
-        return is_supported(versions.FIELDS_SINCE.get((type(found.spec), name), 1))
-
-    every = (field.name for field in fields(found.spec))
-    return tuple(name for name in every if name in found.fields or can_be_stored(name))
+    return tuple(
+        name
+        for name in (field.name for field in fields(found.spec))
+        if name != "replicas" or name in found.fields or found.spec.mode is ServiceMode.REPLICATED
+    )
 
 
 def declaration(data: object) -> Message:

@@ -20,7 +20,6 @@ from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
 from warren.manager.gateway import (
     bodies,
-    compatibility,
     conditions,
     lists,
     manifests,
@@ -84,11 +83,7 @@ class RestHandlers:
             if endpoint.is_list
             else lists.ListQuery()
         )
-        is_supported = self.context.store.knows
-        message = await self._convert(
-            body, lambda: _message(endpoint, request, body, known, is_supported)
-        )
-        compatibility.require_support(self.context.store, message)
+        message = await self._convert(body, lambda: _message(endpoint, request, body, known))
         required = conditions.read(endpoint, request, message)
         is_manifest = manifests.put_of(endpoint) and requests.flag(request, manifests.PARAMETER)
         response_type = message_factory.GetMessageClass(schema.output_type)
@@ -197,13 +192,7 @@ async def _lines(stream: AsyncGenerator[bytes, None]) -> AsyncGenerator[LogLine,
             yield convert.from_message(warren_pb2.LogLine.FromString(part), LogLine)
 
 
-def _message(
-    endpoint: RestEndpoint,
-    request: Request,
-    data: bytes,
-    known: Collection[str],
-    is_supported: Callable[[int], bool],
-) -> Any:
+def _message(endpoint: RestEndpoint, request: Request, data: bytes, known: Collection[str]) -> Any:
     """Builds the request message from the body, query and path, in rising order of precedence.
 
     `known` holds the fields that the body and the query may set.
@@ -218,13 +207,13 @@ def _message(
     elif endpoint.noun and not endpoint.fixed:
         if kind := request.path_params.get("kind"):
             body = requests.with_kind(body, kind)
-        requests.declare(message, endpoint, name, body, is_supported)
+        requests.declare(message, endpoint, name, body)
     else:
         if not isinstance(body, dict | None):
             raise InvalidInput("must be an object", path="body")
         requests.fill(message, body or {}, known)
         if endpoint.fixed:
-            requests.declare(message, endpoint, name, dict(endpoint.fixed), is_supported)
+            requests.declare(message, endpoint, name, dict(endpoint.fixed))
     params: dict[str, list[str]] = {}
     own = (manifests.PARAMETER,) if manifests.put_of(endpoint) else conditions.parameters(endpoint)
     for key, value in request.query_params.multi_items():

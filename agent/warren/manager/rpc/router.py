@@ -1,8 +1,8 @@
 """Routes every RPC: authorizes it, handles or forwards it, and converts errors to gRPC statuses.
 
-A message is parsed only by the manager that handles it, so a follower can forward bytes that a
-newer version wrote. A handler takes a request and its `ApiCaller`, returns or yields messages, and
-raises `model.errors`.
+A follower forwards bytes, which a newer version may have written. It parses a request only while
+some manager is older than itself, to refuse what the leader would drop. A handler takes a request
+and its `ApiCaller`, returns or yields messages, and raises `model.errors`.
 """
 
 import asyncio
@@ -19,7 +19,7 @@ from typing import Any, NoReturn
 import grpc
 from google.protobuf.message import Message
 
-from warren.api import context_fingerprint, methods, status, warren_pb2
+from warren.api import context_fingerprint, convert, methods, request_versions, status, warren_pb2
 from warren.api.methods import Method
 from warren.manager import authorization
 from warren.manager.authorization import ApiCaller
@@ -30,7 +30,9 @@ from warren.manager.rpc.authorizer import Authorizer
 from warren.manager.rpc.call_results import CallResults
 from warren.manager.rpc.forwarding import Forwarder
 from warren.model.errors import LeaderMoved, OutcomeUnknown, Unavailable, WarrenError
+from warren.model.views import ClusterView
 from warren.state.cluster import ClusterState
+from warren.state.versions import COMMANDS_VERSION
 
 logger = logging.getLogger(__name__)
 
@@ -125,14 +127,35 @@ class Router(grpc.GenericRpcHandler):  # type: ignore[type-arg]
         """
         self._authorizer.precheck(method, caller)
         if not stale:
-            data = warren_pb2.GetClusterRequest().SerializeToString()
-            answer = await self.handle(_GET_CLUSTER, data, caller, LEADER_TIMEOUT.total_seconds())
-            await self._wait_index(warren_pb2.ClusterView.FromString(answer).index)
+            await self._wait_index((await self._cluster(caller)).index)
         return self.local_state(method, caller)
 
     def local_state(self, method: Method, caller: ApiCaller) -> ClusterState:
         """Returns the local, possibly stale, state if it allows the caller to call `method`."""
         return self._authorizer.state_for(method, caller)
+
+    async def _cluster(self, caller: ApiCaller) -> warren_pb2.ClusterView:
+        """Returns the leader's view of the cluster."""
+        data = warren_pb2.GetClusterRequest().SerializeToString()
+        answer = await self.handle(_GET_CLUSTER, data, caller, LEADER_TIMEOUT.total_seconds())
+        return warren_pb2.ClusterView.FromString(answer)
+
+    async def _fitted(self, call: "_Call") -> "_Call":
+        """Returns the call as all managers understand it, or raises FailedPrecondition."""
+        store = self._context.store
+        if store.knows(COMMANDS_VERSION) or call.handler.method.service != _GET_CLUSTER.service:
+            return call
+        request = call.handler.request.FromString(call.data)
+        known = max(store.commands_version, request_versions.FIRST_RELEASE)
+        # A large declaration takes too long for the event loop.
+        if await asyncio.to_thread(request_versions.fits, request, known):
+            return call
+        # This manager may not have heard from all others yet, so the leader decides.
+        cluster = convert.from_message(await self._cluster(call.caller), ClusterView)
+        await asyncio.to_thread(
+            request_versions.fit, request, request_versions.supported_by(cluster)
+        )
+        return replace(call, data=request.SerializeToString())
 
     async def _wait_index(self, index: int) -> None:
         store = self._context.store
@@ -196,6 +219,7 @@ class Router(grpc.GenericRpcHandler):  # type: ignore[type-arg]
 
         Only the manager that first received the call retries it.
         """
+        call = await self._fitted(call)
         caller, maybe_done = call.caller, False
         retry_deadline = self._retry_deadline(call.time_remaining())
         while True:
@@ -252,6 +276,7 @@ class Router(grpc.GenericRpcHandler):  # type: ignore[type-arg]
 
     async def _stream(self, call: "_Call") -> AsyncGenerator[bytes, None]:
         """Handles or forwards a streaming call. A resumable one continues with the next leader."""
+        call = await self._fitted(call)
         while True:
             changes = self._context.store.changes.count
             messages = await self._stream_once(call)

@@ -147,7 +147,7 @@ def test_older_managers_store_an_override_with_the_rest_of_update(warren, manage
     stored = manager.state.services["web"].spec.update
     assert stored == UpdatePolicy(strategy=Strategy.BLUE_GREEN, keep_revisions=3)
     assert "applies to later rollouts too" in ran.err
-    assert (refused.code, "require that all managers are upgraded" in refused.err) == (1, True)
+    assert (refused.code, "prune_keys: not all managers" in refused.err) == (1, True)
 
 
 def test_an_apply_that_is_slower_than_the_first_attempt_reports_what_it_created(

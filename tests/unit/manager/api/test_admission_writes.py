@@ -328,7 +328,7 @@ async def test_an_invalid_policy_is_not_stored(kit, keys, message):
 async def test_policies_are_refused_while_a_manager_is_old(kit):
     kit.log.known_version = 5
 
-    assert "all managers are upgraded" in await denial(apply(kit, admission_policies=[TRUSTED]))
+    assert "not all managers have" in await denial(apply(kit, admission_policies=[TRUSTED]))
     assert (await put(kit, THEIRS)).changed
 
 

@@ -82,9 +82,9 @@ def test_controls_are_refused_while_an_old_manager_remains(
 ) -> None:
     manager.engines.current.known_version = 5
     if not client_checks:
-        monkeypatch.setattr(root, "_require_support", lambda *_: None)
+        monkeypatch.setattr(root, "_fit", lambda *_: None)
 
-    with pytest.raises(FailedPrecondition, match="requires that all managers are upgraded"):
+    with pytest.raises(FailedPrecondition, match="controls: not all managers"):
         save_context(manager, root, "robot", AccessRole.OPERATOR, KIND)
 
     assert ("IssueOperatorCertificate" not in manager.calls) == client_checks

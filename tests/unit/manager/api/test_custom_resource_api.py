@@ -142,9 +142,9 @@ def test_nothing_is_stored_while_an_old_manager_remains(
     monkeypatch.setattr(Store, "knows", lambda _, version: version < 6)
     parsed = manifest.parse_custom_resource_definition({"name": KIND})
 
-    with pytest.raises(FailedPrecondition, match="require that all managers are upgraded"):
+    with pytest.raises(FailedPrecondition, match="not all managers have been upgraded yet"):
         client.apply_custom_resource_definition(*parsed)
-    with pytest.raises(FailedPrecondition, match="require that all managers are upgraded"):
+    with pytest.raises(FailedPrecondition, match="not all managers have been upgraded yet"):
         declare(client, "integer", {"a": 1})
 
 

@@ -93,7 +93,7 @@ async def test_with_older_managers_objects_are_applied_one_by_one_without_an_own
         kit.log.known_version = 4
 
         await api.apply_declaration(a_request(b"one"), CALLER)
-        with pytest.raises(FailedPrecondition, match="cannot record an owner while some managers"):
+        with pytest.raises(FailedPrecondition, match="not all managers have been upgraded yet"):
             await api.apply_declaration(a_request(b"one", owner="shop"), CALLER)
 
         assert list(kit.state.secrets) == ["db"]

@@ -95,7 +95,7 @@ async def test_the_first_apply_after_an_upgrade_records_the_keys_and_reports_no_
     async with a_kit() as kit:
         kit.log.known_version = 5
         await apply(kit, **FULL)
-        with pytest.raises(FailedPrecondition, match="require all managers to be upgraded"):
+        with pytest.raises(FailedPrecondition, match="not all managers have been upgraded yet"):
             await apply(kit, **BARE, prune_keys=True)
         kit.log.known_version, audit = 6, kit.state.audit
 

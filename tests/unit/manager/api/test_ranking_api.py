@@ -167,7 +167,7 @@ async def test_a_stale_writer_and_an_older_manager_stop_a_write() -> None:
         with pytest.raises(FailedPrecondition, match="no longer held"):
             await write(api, lease=convert.to_message(LeaseClaim(name="ranking-power", token=1)))
         kit.log.known_version = 5
-        with pytest.raises(FailedPrecondition, match="all managers are upgraded"):
+        with pytest.raises(FailedPrecondition, match="not all managers have been upgraded yet"):
             await write(api, dry_run=True)
 
         assert kit.state.rankings == {"power": a_ranking()}

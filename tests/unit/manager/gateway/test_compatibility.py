@@ -3,7 +3,7 @@
 from typing import Any
 
 import pytest
-from warren.api import warren_pb2
+from warren.manager.rpc import router
 from warren.model.errors import FailedPrecondition
 
 from tests.contract.support.extension_objects import RANKED, SECTIONS
@@ -21,21 +21,34 @@ REQUESTS: list[tuple[str, dict[str, Any]]] = [
 ]
 
 
-async def test_newer_requests_do_not_reach_an_older_leader(
-    site: Site, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    async def apply_nothing(*_: object) -> bytes:
-        return b""
-
-    monkeypatch.setattr("warren.manager.rpc.router.Router.handle", apply_nothing)
+async def test_newer_requests_do_not_reach_an_older_leader(site: Site) -> None:
     site.manager.log.known_version = 5
 
     refused = [await site.ask("POST", path, body) for path, body in REQUESTS]
     plain = await site.ask("POST", "/declaration", {"configs": [{"name": "a", "content": "b"}]})
 
     assert [each.status for each in refused] == [412] * len(REQUESTS)
-    assert refused[0].body["message"] == "admission policies require that all managers are upgraded"
+    assert [each.body["message"].partition(":")[0] for each in refused[-5:]] == [
+        "prune_keys",
+        "ranked.placement.ranking",
+        "services[0].update_override",
+        "role",
+        "controls",
+    ]
     assert plain.status == 200
+
+
+@pytest.mark.parametrize("query", ["", "?dry_run=true", "?owner=shop"])
+async def test_a_nested_key_is_refused_by_its_path(site: Site, query: str) -> None:
+    site.manager.log.known_version = 5
+    body = {"image": "db:1", "ports": [{"target": 1, "published": 1, "address": "127.0.0.1"}]}
+
+    refused = await site.ask("PUT", f"/services/db{query}", body)
+
+    assert (refused.status, refused.body["message"]) == (
+        412,
+        "db.ports[0].address: not all managers have been upgraded yet; run upgrade.yml",
+    )
 
 
 @pytest.mark.parametrize(
@@ -52,12 +65,16 @@ async def test_a_put_resets_only_the_fields_that_an_older_leader_has(
 ) -> None:
     masks = []
 
-    async def record(_router, method, data, *_: object) -> bytes:
-        request = getattr(warren_pb2, f"{method.name}Request").FromString(data)
+    handle = router._handle
+
+    async def record(handler, data, caller) -> bytes:
+        if not handler.method.changes:
+            return await handle(handler, data, caller)
+        request = handler.request.FromString(data)
         masks.append((newer in request.fields, older in request.fields))
         raise FailedPrecondition("recorded")
 
-    monkeypatch.setattr("warren.manager.rpc.router.Router.handle", record)
+    monkeypatch.setattr(router, "_handle", record)
 
     await site.ask("PUT", path, body)
     site.manager.log.known_version = 5

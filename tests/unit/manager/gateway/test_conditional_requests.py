@@ -215,7 +215,7 @@ async def test_a_leader_that_lacks_the_conditions_changes_nothing(
     refused = await site.ask("PUT", "/configs/motd", {"content": "one"}, **CREATE)
     plain = await site.ask("PUT", "/configs/motd", {"content": "one"})
 
-    message = "owner and If-None-Match require that all managers are upgraded"
+    message = "If-None-Match: not all managers have been upgraded yet; run upgrade.yml"
     assert (refused.status, refused.body["message"]) == (412, message)
     assert plain.body["before"] is None
 

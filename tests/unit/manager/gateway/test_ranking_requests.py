@@ -4,7 +4,6 @@ from datetime import timedelta
 
 import pytest
 from warren.manager.api import rankings
-from warren.store.store import Store
 
 from tests.unit.manager.gateway.gateway_kit import a_site
 
@@ -36,14 +35,12 @@ async def test_a_ranking_is_created_changed_renewed_replaced_and_removed(
     assert removed.body["changed"] is True
 
 
-async def test_a_service_with_a_ranking_is_not_forwarded_to_an_older_leader(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
+async def test_a_service_with_a_ranking_is_not_forwarded_to_an_older_leader() -> None:
     web = {"name": "web", "image": "web:1", "placement": {"ranking": "power"}}
     async with a_site() as site:
-        monkeypatch.setattr(Store, "knows", lambda _, version: version < 6)
+        site.manager.log.known_version = 5
         put = await site.ask("PUT", "/services/web", web)
         declared = await site.ask("POST", "/declaration", {"services": [web]})
 
     assert (put.status, declared.status) == (412, 412)
-    assert "rankings require that all managers are upgraded" in str(declared.body)
+    assert "web.placement.ranking: not all managers" in str(declared.body)
