@@ -1,6 +1,6 @@
 ---
-# Replaces a node with a new host, which takes over the node's name, labels, availability, weight and volume
-# placements. The old host can be a manager or a worker, and up or down; if it is up, it is drained first. In
+# Replaces a node with a new host, which takes over the node's name, labels, availability and weight.
+# The old host can be a manager or a worker, and up or down; if it is up, it is drained first. In
 # the inventory, replace the old host with the new one under the same node name. A host that is already the
 # node is skipped. See docs/nodes.md.
 #
@@ -8,8 +8,8 @@
 #   ansible-playbook -i inventory/mine replace-node.yml --limit w1
 #
 # Variables (set them as extra variables or in an AWX survey):
-#   replace_volumes         if yes, replace the node even if it has local volumes. They start empty on the new
-#                           host; restore their data with restore-volume.yml
+#   replace_volumes         if yes, replace the node even if it has local volumes. Their tasks wait until
+#                           you restore their data with restore-volume.yml, or release them
 #   maintain_lease_timeout  seconds to wait for another play to release the maintenance lease (default: 1800)
 #   maintain_drain_timeout  seconds to wait for a node to drain (default: 600)
 #   maintain_move_volumes   if yes, move the node's local volumes to other nodes during the drain
@@ -27,10 +27,7 @@
     # resume.
     replace_note: /var/lib/warren-replaces.json
     replace_noted: "{{ (replace_slurped.content | default('') | b64decode) | default('{}', true) | from_json }}"
-    replace_found: >-
-      {{ replace_old.nodes | first | default({})
-         | combine({'volumes': replace_volumes_there.volumes | selectattr('node', 'eq', replace_name)
-                               | map(attribute='name') | list}) }}
+    replace_found: "{{ replace_old.nodes | first | default({}) }}"
     replace_was: "{{ replace_noted or replace_found }}"
     replace_is_done: "{{ replace_is_member and not replace_noted }}"
     leave_id: "{{ replace_name }}"
@@ -68,14 +65,6 @@
         ansible_connection: warren.core.control_node
         ansible_python_interpreter: "{{ ansible_playbook_python }}"
       register: replace_old
-      tags: [always]
-
-    - name: List the volumes and their nodes
-      warren.core.warren_volume_info:
-      delegate_to: localhost
-      run_once: true
-      vars: *control_node
-      register: replace_volumes_there
       tags: [always]
 
     - name: Read the saved state of an interrupted replacement
@@ -159,20 +148,21 @@
       delegate_to: localhost
       vars: *control_node
 
-    - name: List the volumes again, because the drain may have moved some
+    - name: List the volumes that the drain has left
       warren.core.warren_volume_info:
       register: replace_volumes_now
       delegate_to: localhost
       vars: *control_node
 
-    - name: Assign the node's volumes to the new host
+    # A released volume starts empty, so one that has held data waits for its backup instead.
+    - name: Assign the node's volumes that have lost no data to the new host
       warren.core.warren_volume:
         name: "{{ item }}"
         state: released
         node: "{{ replace_name }}"
       loop: >-
-        {{ replace_volumes_now.volumes | selectattr('node', 'eq', replace_name) | map(attribute='name')
-           | select('in', replace_was.volumes) | list }}
+        {{ replace_volumes_now.volumes | selectattr('node', 'eq', replace_name) | selectattr('node_left')
+           | rejectattr('data_missing') | map(attribute='name') | list }}
       delegate_to: localhost
       vars: *control_node
       when: not ansible_check_mode
@@ -186,3 +176,12 @@
       ansible.builtin.include_role:
         name: warren.core.cluster
         tasks_from: conditions
+
+    - name: Show the volumes whose data is missing, and the ways to supply it
+      ansible.builtin.debug:
+        msg: "{{ replace_missing }}"
+      vars:
+        replace_missing: >-
+          {{ replace_volumes_now.volumes | selectattr('node', 'eq', replace_name) | selectattr('data_missing')
+             | map(attribute='trouble') | list }}
+      when: replace_missing | length > 0

@@ -1,16 +1,19 @@
 ---
-# Restores a cluster from a backup onto new hosts.
+# Restores a cluster from a backup onto new or reset hosts. It ends with what is still missing, such as the data of
+# volumes and pushed images, and the command for each item. Tasks wait until their volumes have their data.
 #
 #   ansible-playbook -i inventory/new restore.yml -e warren_restore_archive=/srv/backups/demo-….backup
 #
-# Variables:
-#   warren_restore_archive    backup file on the control node
-#   warren_backup_passphrase  passphrase of the backup (default: $WARREN_BACKUP_PASSPHRASE)
-#   warren_restore_force      if yes, restore even if a manager of the original cluster still responds
-#   warren_store              storage engine of the restored cluster; etcd needs an empty prefix (default: raft)
+# With --check, the playbook verifies the backup, and shows what it expects to be missing.
 #
-# The playbook is safe to run again, including after an interruption. See docs/backup.md for what is and is
-# not restored.
+# Variables:
+#   warren_restore_archive         backup file on the control node
+#   warren_backup_passphrase       passphrase of the backup (default: $WARREN_BACKUP_PASSPHRASE)
+#   warren_backup_passphrase_file  file that contains the passphrase, as an alternative
+#   warren_restore_force           if yes, restore even if a manager of the original cluster still responds
+#   warren_store                   storage engine of the restored cluster; etcd needs an empty prefix (default: raft)
+#
+# The playbook is safe to run again, including after an interruption. See docs/backup.md for the whole procedure.
 - name: Verify the backup and check that the original cluster is down
   hosts: warren_managers:warren_workers
   gather_facts: false
@@ -28,14 +31,25 @@
       ansible.builtin.import_role:
         name: warren.core.cluster
         tasks_from: restorable
-      vars:
+      vars: &backup
         warren_cluster_restore_from: "{{ warren_restore_archive }}"
         warren_cluster_restore_passphrase: "{{ warren_backup_passphrase | default('') }}"
+        warren_cluster_restore_passphrase_file: >-
+          {{ '' if warren_backup_passphrase | default('') else warren_backup_passphrase_file | default('') }}
         warren_cluster_restore_force: "{{ warren_restore_force | default(false) | bool }}"
       tags: [always]
 
 - name: Recreate the cluster from the backup
   ansible.builtin.import_playbook: site.yml
-  vars:
-    warren_cluster_restore_from: "{{ warren_restore_archive }}"
-    warren_cluster_restore_passphrase: "{{ warren_backup_passphrase | default('') }}"
+  vars: *backup
+
+- name: Report what is still missing
+  hosts: warren_managers:warren_workers
+  gather_facts: false
+  tasks:
+    - name: List the remaining steps
+      ansible.builtin.import_role:
+        name: warren.core.cluster
+        tasks_from: remaining
+      vars: *backup
+      tags: [cluster]

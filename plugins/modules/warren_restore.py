@@ -25,8 +25,10 @@ options:
       - V(identified) returns the identity that this host will have in the cluster.
       - V(restored) restores the cluster with this host as its first manager, unless the host is
         already a member.
+      - V(inspected) returns what the cluster that was restored from O(src) still lacks. It connects
+        with the context that has the cluster's name.
     type: str
-    choices: [verified, prepared, identified, restored]
+    choices: [verified, prepared, identified, restored, inspected]
     required: true
   src:
     description: Path of the backup or of its copy. Not used with O(state=identified).
@@ -99,6 +101,18 @@ options:
     choices: [raft, etcd]
     default: raft
     version_added: 0.3.0
+  files:
+    description:
+      - The names of the volume directories and image blobs on each host, by node name. With it,
+        O(state=inspected) predicts the result of a restore instead of asking the cluster.
+    type: dict
+    version_added: 0.4.0
+  inventories:
+    description: Inventories that the commands in RV(missing) name. Used with O(state=inspected).
+    type: list
+    elements: str
+    default: []
+    version_added: 0.4.0
   config:
     description: Path of the agent's configuration file on this host.
     type: path
@@ -165,6 +179,14 @@ lost_nodes:
   returned: success with O(state=verified)
   type: list
   elements: str
+missing:
+  description:
+    What the cluster lacks. The key C(missing) describes an item, and the other keys have the
+    commands that supply it.
+  returned: success with O(state=inspected)
+  type: list
+  elements: dict
+  version_added: 0.4.0
 once:
   description: One-time passphrase of the copy. Treat it as a secret.
   returned: success with O(state=prepared)
@@ -222,6 +244,7 @@ def main() -> None:
         "prepared": prepare_copy,
         "identified": identify_host,
         "restored": restore_first_manager,
+        "inspected": inspect,
     }
     module = AnsibleModule(
         {
@@ -236,10 +259,13 @@ def main() -> None:
             "roles": {"type": "list", "elements": "str", "choices": roles, "default": []},
             "hosts": {"type": "list", "elements": "dict", "default": [], "options": host},
             "store": {"type": "str", "choices": ["raft", "etcd"], "default": "raft"},
+            "files": {"type": "dict"},
+            "inventories": {"type": "list", "elements": "str", "default": []},
             "config": {"type": "path", "default": membership.CONFIG_PATH},
         },
         required_if=[
             ("state", "verified", ["src"]),
+            ("state", "inspected", ["src"]),
             ("state", "prepared", ["src", "copy"]),
             ("state", "identified", ["name", "roles"]),
             ("state", "restored", ["src", "name", "hosts"]),
@@ -337,6 +363,26 @@ def restore_first_manager(module: AnsibleModule) -> dict[str, Any]:
         **store,
     )
     return {"changed": True, "membership": membership.report(member)}
+
+
+def inspect(module: AnsibleModule) -> dict[str, Any]:
+    """Returns what the restored cluster lacks, or would lack."""
+    from warren.bootstrap import restore_report
+    from warren.client import connect
+
+    params = module.params
+    checked, state = backups.read(Path(params["src"]), _passphrase(params))
+    commands = restore_report.Commands(
+        context=checked.head.cluster,
+        inventories=tuple(params["inventories"]),
+        is_checkout=Path("restore-volume.yml").exists(),
+    )
+    if params["files"] is not None:
+        gaps = restore_report.predict(state, params["files"])
+    else:
+        with connect(context=commands.context) as client:
+            gaps = restore_report.observe(client, state)
+    return {"changed": False, "missing": list(restore_report.steps(gaps, commands))}
 
 
 def _passphrase(params: dict[str, Any]) -> Any:

@@ -69,6 +69,8 @@ warren_cluster_unlock_key: ""
 warren_cluster_restore_from: ""
 # The passphrase of the backup. If empty, the environment variable WARREN_BACKUP_PASSPHRASE is used.
 warren_cluster_restore_passphrase: ""
+# A file on the control node that contains the passphrase, as an alternative.
+warren_cluster_restore_passphrase_file: ""
 # Whether to restore even if a manager of the original cluster still responds.
 warren_cluster_restore_force: false
 
@@ -87,3 +89,5 @@ warren_node_name: "{{ inventory_hostname | warren.core.node_name }}"
 # warren_node_border_address: ""
 # warren_cluster_link_network: 10.94.0.0/15
 # warren_cluster_border_port: 51821
+# The settings of the agent role. Only `volumes_dir` is read here.
+warren_agent_config: {}

@@ -197,6 +197,15 @@ argument_specs:
           The passphrase of the backup. If empty, the environment variable WARREN_BACKUP_PASSPHRASE is used.
         type: str
         default: ""
+      warren_cluster_restore_passphrase_file:
+        description: A file on the control node that contains the passphrase, as an alternative.
+        type: str
+        default: ""
+        version_added: 0.4.0
+      warren_agent_config:
+        description: The settings of the agent role. Only C(volumes_dir) is read here.
+        type: raw
+        default: {}
       warren_cluster_restore_force:
         description: Whether to restore even if a manager of the original cluster still responds.
         type: bool

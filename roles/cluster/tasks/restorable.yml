@@ -13,6 +13,7 @@
     state: verified
     src: "{{ warren_cluster_restore_from }}"
     passphrase: "{{ warren_cluster_restore_passphrase | default(omit, true) }}"
+    passphrase_file: "{{ warren_cluster_restore_passphrase_file | default(omit, true) }}"
     marks: "{{ __cluster_marks }}"
     addresses: "{{ __cluster_managers | map('extract', hostvars, 'ansible_host') | select('defined') }}"
   delegate_to: localhost

@@ -27,6 +27,7 @@
         state: prepared
         src: "{{ warren_cluster_restore_from }}"
         passphrase: "{{ warren_cluster_restore_passphrase | default(omit, true) }}"
+        passphrase_file: "{{ warren_cluster_restore_passphrase_file | default(omit, true) }}"
         copy: "{{ __cluster_copy.path }}"
       delegate_to: localhost
       run_once: true

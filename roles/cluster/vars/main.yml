@@ -19,7 +19,7 @@ __cluster_node_border: >-
 __cluster_options: >-
   {{ lookup('warren.core.answers', warren_cluster_dns_forwarders=[], warren_node_labels={},
             warren_trusted_proxies=[], warren_ingress_settings={},
-            warren_cluster_extra_task_networks=[], warren_node_border=false) }}
+            warren_cluster_extra_task_networks=[], warren_node_border=false, warren_agent_config={}) }}
 __cluster_units: >-
   {{ (['warren-manager.service'] if __cluster_is_manager else []) + ['warren-worker.service'] }}
 __cluster_agent_python: /opt/warren/venv/bin/python
@@ -60,6 +60,9 @@ __cluster_demotes: "{{ not __cluster_is_manager and 'manager' in __cluster_roles
 # True if a missing cluster is restored from a backup.
 __cluster_restores: "{{ warren_cluster_restore_from | length > 0 }}"
 __cluster_copy_dest: /var/lib/warren/restore.copy
+__cluster_containerd_root: >-
+  {{ ansible_facts.warren_host.runtime.containerd_root
+     or ansible_facts.warren_host.containerd.root | default('/var/lib/containerd') }}
 __cluster_marks: >-
   {{ ansible_play_hosts_all | map('extract', hostvars, '__cluster_mark') | select('defined')
      | selectattr('content', 'defined') | map(attribute='content') | map('b64decode') }}
