@@ -19,6 +19,8 @@
 #                                  including a failure of volume_before
 #   volume_command_timeout         seconds to wait for each command (default: 300)
 #   volume_stop_timeout            seconds to wait for tasks to stop (default: 120)
+#   volume_hold_timeout            seconds without a copy in progress after which stopped tasks start again,
+#                                  in case the run is killed; 0 means never (default: 900)
 #   volume_wait_timeout            seconds to wait for services to run again (default: 300)
 #   warren_backup_passphrase       passphrase of the backup (default: $WARREN_BACKUP_PASSPHRASE)
 #   warren_backup_passphrase_file  file that contains the passphrase, as an alternative
@@ -26,7 +28,7 @@
 #                                  the inventory's warren_cluster_name, then the current context)
 #
 # The volume's node must be in the inventory, as a host whose warren_node_name (by default, its inventory
-# name) is the node's name. If the run is killed, services stay stopped until the next run resumes them.
+# name) is the node's name. If the run is killed, `warren volume resume` starts the tasks at once.
 - name: Back up a volume
   hosts: localhost
   gather_facts: false
@@ -37,8 +39,8 @@
     volume_host_config: /etc/warren/warren.toml
     volume_answers: >-
       {{ lookup('warren.core.answers', volume_quiesce='stop', volume_before=[], volume_after=[],
-                volume_command_timeout=300, volume_stop_timeout=120, volume_wait_timeout=300,
-                volume_keep=7) }}
+                volume_command_timeout=300, volume_stop_timeout=120, volume_hold_timeout=900,
+                volume_wait_timeout=300, volume_keep=7) }}
   module_defaults:
     group/warren.core.warren:
       context: "{{ lookup('warren.core.context_name') | default(omit, true) }}"
@@ -49,6 +51,7 @@
       after: "{{ volume_answers.volume_after }}"
       command_timeout: "{{ volume_answers.volume_command_timeout }}"
       stop_timeout: "{{ volume_answers.volume_stop_timeout }}"
+      hold_timeout: "{{ volume_answers.volume_hold_timeout }}"
       wait_timeout: "{{ volume_answers.volume_wait_timeout }}"
     warren.core.warren_volume_backup:
       quiesce: "{{ volume_answers.volume_quiesce }}"

@@ -17,6 +17,8 @@
 #   volume_quiesce                 none: fail if a task is using the volume;
 #                                  stop: stop the tasks that use the volume during the restore (default: none)
 #   volume_stop_timeout            seconds to wait for tasks to stop (default: 120)
+#   volume_hold_timeout            seconds without a copy in progress after which stopped tasks start again,
+#                                  in case the run is killed; 0 means never (default: 900)
 #   volume_wait_timeout            seconds to wait for services to run again (default: 300)
 #   warren_backup_passphrase       passphrase of the backup (default: $WARREN_BACKUP_PASSPHRASE)
 #   warren_backup_passphrase_file  file that contains the passphrase, as an alternative
@@ -24,7 +26,7 @@
 #                                  the inventory's warren_cluster_name, then the current context)
 #
 # The target node must be in the inventory, as a host whose warren_node_name (by default, its inventory name)
-# is the node's name. If the run is killed, services stay stopped until the next run resumes them.
+# is the node's name. If the run is killed, `warren volume resume` starts the tasks at once.
 - name: Restore a volume
   hosts: localhost
   gather_facts: false
@@ -39,7 +41,8 @@
     volume_host_config: /etc/warren/warren.toml
     volume_answers: >-
       {{ lookup('warren.core.answers', volume_quiesce='none', volume_move=false,
-                volume_stop_timeout=120, volume_wait_timeout=300) }}
+                volume_stop_timeout=120, volume_hold_timeout=900,
+                volume_wait_timeout=300) }}
   module_defaults:
     group/warren.core.warren:
       context: "{{ lookup('warren.core.context_name') | default(omit, true) }}"
@@ -48,6 +51,7 @@
       quiesce: "{{ volume_answers.volume_quiesce }}"
       exclusive: true
       stop_timeout: "{{ volume_answers.volume_stop_timeout }}"
+      hold_timeout: "{{ volume_answers.volume_hold_timeout }}"
       wait_timeout: "{{ volume_answers.volume_wait_timeout }}"
     warren.core.warren_volume_restore:
       src: "{{ volume_archive }}"
@@ -120,7 +124,7 @@
                 state: released
                 node: "{{ volume_target }}"
               vars: {ansible_connection: warren.core.control_node}
-              when: volume_moves and not ansible_check_mode
+              when: (volume_moves or volume_here.node_left | default(false)) and not ansible_check_mode
           always:
             - name: Resume the tasks that use the volume
               warren.core.warren_volume_hold:

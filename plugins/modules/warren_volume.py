@@ -50,6 +50,12 @@ options:
       - Name of the node that stores a local volume. It can only be changed with O(move=true) or
         O(state=released).
     type: str
+  copy:
+    description:
+      - With O(state=released), the ID of a copy on O(node) to use in place of the volume's missing
+        data. M(warren.core.warren_volume_info) returns the copies that the nodes have found.
+    type: str
+    version_added: 0.4.0
   move:
     description:
       - With O(state=present), whether to move the volume and its data to O(node) if it is on
@@ -203,6 +209,7 @@ def main() -> None:
             "driver": {"type": "str"},
             "options": {"type": "dict"},
             "node": {"type": "str"},
+            "copy": {"type": "str"},
             "move": {"type": "bool", "default": False},
             "uid": {"type": "int"},
             "gid": {"type": "int"},
@@ -219,6 +226,8 @@ def main() -> None:
 
 def reconcile(module: WarrenModule) -> dict[str, Any]:
     """Creates, updates, moves, releases or removes the volume."""
+    if module.params["copy"] and module.params["state"] != "released":
+        module.fail_json(msg="copy: requires state=released", error="InvalidInput", path="copy")
     if module.params["move"]:
         return volumes.moved(module)
     match module.params["state"]:

@@ -130,7 +130,7 @@ import base64
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.warren.core.plugins.module_utils import volume_transfer
+from ansible_collections.warren.core.plugins.module_utils import membership, volume_transfer
 from ansible_collections.warren.core.plugins.module_utils.warren import require_warren, run
 
 
@@ -162,9 +162,9 @@ def run_step(params: dict[str, Any]) -> dict[str, Any]:
     from warren.store import archives, volume_backup
 
     spool, directory = volume_transfer.volume_paths(params)
+    if params["step"] in ("check", "begin"):
+        volume_transfers.require_data(membership.read_config(params["config"]), directory)
     match params["step"]:
-        case "check":
-            volume_transfers.require_directory(directory)
         case "begin":
             seal = archives.Seal(
                 kind=volume_backup.KIND,

@@ -12,9 +12,11 @@ version_added: 0.1.0
 description:
   - Implements the steps before and after copying a local volume in the C(backup-volume.yml) and
     C(restore-volume.yml) playbooks. Use those playbooks for backups.
-  - Services are stopped by scaling them to zero replicas. Their replica counts are first saved in
-    the volume labels C(warren.replicas-of/SERVICE), so they are not lost if the run is interrupted.
-    The next run with O(state=given_back) restores the counts from these labels.
+  - While a volume is held, its tasks are stopped and their replacements stay pending. The services
+    are not changed.
+  - Until all managers are upgraded, the services are scaled to zero instead, and their replica
+    counts are saved in the volume labels C(warren.replicas-of/SERVICE). O(state=given_back) ends
+    either kind of hold.
 author:
   - The Warren authors (@warren)
 options:
@@ -34,8 +36,7 @@ options:
     default: checked
   quiesce:
     description:
-      - V(stop) scales the services that use the volume to zero replicas. It is not supported for
-        global services.
+      - V(stop) stops the tasks that mount the volume. The task of a job is left to finish.
       - V(exec) runs O(before) and O(after) in the tasks that use the volume. The tasks keep
         running.
       - V(none) does nothing.
@@ -58,7 +59,8 @@ options:
     default: []
   exclusive:
     description:
-      With O(state=checked), whether to require that no task uses the volume while it is held.
+      - Whether to require that no task uses the volume while it is held, as a restore does.
+      - Otherwise, the module fails if the volume's data is missing.
     type: bool
     default: false
   command_timeout:
@@ -69,6 +71,14 @@ options:
     description: Maximum time to wait for the tasks to stop, in seconds.
     type: float
     default: 120
+  hold_timeout:
+    description:
+      - Time after O(stop_timeout) at which the hold ends by itself, in seconds. V(0) means never.
+      - The hold is extended while M(warren.core.warren_volume_backup) or
+        M(warren.core.warren_volume_restore) copies the volume.
+    type: float
+    default: 0
+    version_added: 0.4.0
   wait_timeout:
     description: Maximum time to wait for the services to run again, in seconds.
     type: float
@@ -171,6 +181,7 @@ def main() -> None:
             "exclusive": {"type": "bool", "default": False},
             "command_timeout": {"type": "float", "default": 300},
             "stop_timeout": {"type": "float", "default": 120},
+            "hold_timeout": {"type": "float", "default": 0},
             "wait_timeout": {"type": "float", "default": 300},
         }
     )
@@ -190,6 +201,8 @@ def run_step(module: WarrenModule) -> dict[str, Any]:
                 changed, output = resume(module, client, holding, quiesce)
             case state:
                 volume_holding.check(holding, quiesce, exclusive=params["exclusive"])
+                if quiesce is not Quiesce.STOP:
+                    volume_holding.check_stored(holding)
                 if state == "held":
                     changed, output = hold(module, client, holding, quiesce)
     volume = {
@@ -223,8 +236,9 @@ def hold(
     if quiesce is Quiesce.STOP:
         if not module.check_mode:
             timeout = timedelta(seconds=params["stop_timeout"])
-            volume_holding.stop(client, holding, timeout=timeout)
-        return bool(holding.stopped), {}
+            hold_timeout = timedelta(seconds=params["hold_timeout"])
+            volume_holding.stop(client, holding, timeout=timeout, hold_timeout=hold_timeout)
+        return bool(holding.stopped) if holding.scales else not holding.view.volume.hold, {}
     return run_hook(module, client, holding, "before")
 
 
@@ -233,10 +247,10 @@ def resume(
 ) -> tuple[bool, dict[str, str]]:
     """Resumes the tasks. Returns whether anything changed, and the command output by task."""
     if quiesce is Quiesce.STOP:
-        if module.check_mode:
-            return bool(holding.stopped), {}
-        timeout = timedelta(seconds=module.params["wait_timeout"])
-        return bool(volume_holding.start(client, holding, timeout=timeout)), {}
+        if not module.check_mode:
+            timeout = timedelta(seconds=module.params["wait_timeout"])
+            volume_holding.start(client, holding, timeout=timeout)
+        return holding.is_held, {}
     return run_hook(module, client, holding, "after")
 
 

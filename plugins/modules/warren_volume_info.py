@@ -52,6 +52,10 @@ volumes:
       not exist yet.
     - C(move) is the current or last move, and C(leftover_nodes) are the nodes that have yet to
       delete a copy that a move left behind.
+    - C(data_missing) is true if the volume has held data, and its node lacks the data or has left
+      the cluster (C(node_left)). C(copies) then has the C(node) and C(id) of each directory that
+      may have the data, and C(trouble) names the ways out.
+    - C(held) is true while a backup or restore keeps the volume's tasks stopped.
   returned: success
   type: list
   elements: dict
@@ -75,6 +79,10 @@ volumes:
       size: 41943040
       capacity: null
       local: true
+      node_left: false
+      data_missing: false
+      copies: []
+      held: false
       trouble: ""
       expected_version: 1204
 duration:

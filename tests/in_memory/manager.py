@@ -35,7 +35,7 @@ from warren.model.events import Event
 from warren.model.nodes import Node
 from warren.model.peerings import PeeringContact
 from warren.model.services import ServiceSpec
-from warren.model.volumes import LOCAL
+from warren.model.volumes import LOCAL, VolumeReport
 from warren.state.cluster import ClusterState
 from warren.state.commands import Command
 from warren.store.audit_file import AuditFile
@@ -223,6 +223,15 @@ class InMemoryManager:
         """Returns the directory of a local volume on its node. Only a copy creates it."""
         volume = self.state.volumes[name]
         return self._directory / volume.node_id / "volumes" / volume.directory
+
+    def report_volumes(self, name: str, **values: Any) -> None:
+        """Makes a worker send a `VolumeReport` with these fields."""
+        report = convert.to_message(VolumeReport(**values))
+        self._run(lambda: self._workers[name]._session.say(volume_report=report))
+
+    def downgrade_managers(self, version: int) -> None:
+        """Makes the cluster behave as if some manager supported only this command set."""
+        self._log.known_version = version
 
     def downgrade_workers(self) -> None:
         """Makes the leader treat all workers as if they ran the previous release."""

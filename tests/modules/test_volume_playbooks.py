@@ -12,7 +12,7 @@ from warren.bootstrap.volume_spool import Spool
 from warren.client import connect
 from warren.drivers.ports import ExecOutput
 from warren.model.services import MountSpec, ServiceMode, ServiceSpec
-from warren.model.volumes import VolumeSpec
+from warren.model.volumes import DataState, VolumeSpec
 
 from tests.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, Play, PlayResult, task
@@ -83,7 +83,8 @@ def a_service(name: str, **spec: Any) -> ServiceSpec:
 
 
 def replicas(manager: InMemoryManager, name: str = "pg") -> int:
-    return manager.state.services[name].spec.replicas
+    """Returns the number of running tasks."""
+    return sum(each.ready for each in manager.state.tasks_of(name))
 
 
 def labels(manager: InMemoryManager) -> dict[str, str]:
@@ -99,8 +100,8 @@ def content(directory: Path) -> dict[str, tuple[str, int]]:
 
 
 def stops(manager: InMemoryManager) -> int:
-    """Returns how many times the service was scaled or a volume was changed."""
-    return manager.calls.count("ApplyService") + manager.calls.count("ApplyVolume") - 1
+    """Returns how many times a volume was held or resumed."""
+    return manager.calls.count("HoldVolume") + manager.calls.count("ResumeVolume")
 
 
 def test_a_volume_is_backed_up_and_restored_while_its_service_is_stopped(
@@ -115,7 +116,7 @@ def test_a_volume_is_backed_up_and_restored_while_its_service_is_stopped(
     (archive,) = backups_in(tmp_path)
     assert b"committed" not in archive.read_bytes()
     assert (replicas(manager), labels(manager)) == (1, {"mine": "1"})
-    assert stops(manager) == 4  # The calls mark, stop, start and unmark.
+    assert stops(manager) == 2
     assert SECRET not in saved.output
 
     (pg / "rows").write_text("spoiled")
@@ -241,6 +242,25 @@ def test_a_volume_moves_only_on_request(
     assert replicas(manager) == 1
 
 
+def test_missing_data_is_not_backed_up_and_is_restored_to_a_reinstalled_node(
+    run: Run, manager: InMemoryManager, pg: Path, tmp_path: Path
+) -> None:
+    run("backup", volume_quiesce="none")
+    (archive,) = backups_in(tmp_path)
+    (pg / "rows").unlink()
+    volume = replace(manager.state.volumes["pg-data"], node_id="old", data=DataState.PRESENT)
+    manager.state = replace(manager.state, volumes={"pg-data": volume}, tasks={})
+
+    refused = run("backup", volume_quiesce="none", volume_keep=1)
+    restored = run("restore", volume_archive=str(archive))
+
+    assert "which has left the cluster: restore a backup" in refused.output
+    assert backups_in(tmp_path) == [archive]
+    assert restored.code == 0, restored.output
+    assert content(pg) == {"rows": ("committed", 0)}
+    assert (manager.state.volumes["pg-data"].directory, replicas(manager)) == (pg.name, 1)
+
+
 @pytest.mark.parametrize(
     ("harm", "said"),
     [
@@ -270,6 +290,7 @@ def test_a_corrupt_backup_stops_no_service(
 
 
 def test_what_cannot_be_held_is_refused(call: Call, manager: InMemoryManager, pg: Path) -> None:
+    manager.downgrade_managers(6)
     manager.put(a_service("everywhere", mode=ServiceMode.GLOBAL))
     volume = manager.state.volumes["pg-data"]
     nfs = replace(volume, spec=replace(volume.spec, name="uploads", driver="nfs"))
@@ -284,8 +305,8 @@ def test_what_cannot_be_held_is_refused(call: Call, manager: InMemoryManager, pg
     ).results
 
     assert glob["msg"] == (
-        "volume pg-data is used by the global service everywhere, which cannot be scaled to "
-        "zero: use quiesce exec, or remove the service"
+        "volume pg-data is used by the global service everywhere, which cannot be stopped "
+        "until all managers are upgraded: run upgrade.yml, or use quiesce exec"
     )
     assert no_command["msg"] == "before: is required with quiesce exec, unless after is set"
     assert no_exec["msg"] == "before: is only valid with quiesce exec"

@@ -224,6 +224,16 @@ class ControlStub:
                 request_serializer=warren_dot_api_dot_warren__pb2.ReleaseVolumeRequest.SerializeToString,
                 response_deserializer=warren_dot_api_dot_warren__pb2.ReleaseVolumeResponse.FromString,
                 _registered_method=True)
+        self.HoldVolume = channel.unary_unary(
+                '/warren.v1.Control/HoldVolume',
+                request_serializer=warren_dot_api_dot_warren__pb2.HoldVolumeRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.HoldVolumeResponse.FromString,
+                _registered_method=True)
+        self.ResumeVolume = channel.unary_unary(
+                '/warren.v1.Control/ResumeVolume',
+                request_serializer=warren_dot_api_dot_warren__pb2.ResumeVolumeRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.ResumeVolumeResponse.FromString,
+                _registered_method=True)
         self.MoveVolume = channel.unary_unary(
                 '/warren.v1.Control/MoveVolume',
                 request_serializer=warren_dot_api_dot_warren__pb2.MoveVolumeRequest.SerializeToString,
@@ -903,6 +913,18 @@ class ControlServicer:
         raise NotImplementedError('Method not implemented!')
 
     def ReleaseVolume(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def HoldVolume(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ResumeVolume(self, request, context):
         """Missing associated documentation comment in .proto file."""
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -1646,6 +1668,16 @@ def add_ControlServicer_to_server(servicer, server):
                     servicer.ReleaseVolume,
                     request_deserializer=warren_dot_api_dot_warren__pb2.ReleaseVolumeRequest.FromString,
                     response_serializer=warren_dot_api_dot_warren__pb2.ReleaseVolumeResponse.SerializeToString,
+            ),
+            'HoldVolume': grpc.unary_unary_rpc_method_handler(
+                    servicer.HoldVolume,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.HoldVolumeRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.HoldVolumeResponse.SerializeToString,
+            ),
+            'ResumeVolume': grpc.unary_unary_rpc_method_handler(
+                    servicer.ResumeVolume,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.ResumeVolumeRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.ResumeVolumeResponse.SerializeToString,
             ),
             'MoveVolume': grpc.unary_unary_rpc_method_handler(
                     servicer.MoveVolume,
@@ -3119,6 +3151,60 @@ class Control:
             '/warren.v1.Control/ReleaseVolume',
             warren_dot_api_dot_warren__pb2.ReleaseVolumeRequest.SerializeToString,
             warren_dot_api_dot_warren__pb2.ReleaseVolumeResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def HoldVolume(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/HoldVolume',
+            warren_dot_api_dot_warren__pb2.HoldVolumeRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.HoldVolumeResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ResumeVolume(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/ResumeVolume',
+            warren_dot_api_dot_warren__pb2.ResumeVolumeRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.ResumeVolumeResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -79,6 +79,8 @@ class ControlStub:
     ListVolumes: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ListVolumesRequest, _warren_pb2.ListVolumesResponse]
     DeleteVolume: _grpc.UnaryUnaryMultiCallable[_warren_pb2.DeleteVolumeRequest, _warren_pb2.DeleteVolumeResponse]
     ReleaseVolume: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ReleaseVolumeRequest, _warren_pb2.ReleaseVolumeResponse]
+    HoldVolume: _grpc.UnaryUnaryMultiCallable[_warren_pb2.HoldVolumeRequest, _warren_pb2.HoldVolumeResponse]
+    ResumeVolume: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ResumeVolumeRequest, _warren_pb2.ResumeVolumeResponse]
     MoveVolume: _grpc.UnaryUnaryMultiCallable[_warren_pb2.MoveVolumeRequest, _warren_pb2.VolumeMovePlan]
     CancelVolumeMove: _grpc.UnaryUnaryMultiCallable[_warren_pb2.CancelVolumeMoveRequest, _warren_pb2.CancelVolumeMoveResponse]
     InvitePeer: _grpc.UnaryUnaryMultiCallable[_warren_pb2.InvitePeerRequest, _warren_pb2.PeeringChange]
@@ -232,6 +234,8 @@ class ControlAsyncStub(ControlStub):
     ListVolumes: _aio.UnaryUnaryMultiCallable[_warren_pb2.ListVolumesRequest, _warren_pb2.ListVolumesResponse]  # type: ignore[assignment]
     DeleteVolume: _aio.UnaryUnaryMultiCallable[_warren_pb2.DeleteVolumeRequest, _warren_pb2.DeleteVolumeResponse]  # type: ignore[assignment]
     ReleaseVolume: _aio.UnaryUnaryMultiCallable[_warren_pb2.ReleaseVolumeRequest, _warren_pb2.ReleaseVolumeResponse]  # type: ignore[assignment]
+    HoldVolume: _aio.UnaryUnaryMultiCallable[_warren_pb2.HoldVolumeRequest, _warren_pb2.HoldVolumeResponse]  # type: ignore[assignment]
+    ResumeVolume: _aio.UnaryUnaryMultiCallable[_warren_pb2.ResumeVolumeRequest, _warren_pb2.ResumeVolumeResponse]  # type: ignore[assignment]
     MoveVolume: _aio.UnaryUnaryMultiCallable[_warren_pb2.MoveVolumeRequest, _warren_pb2.VolumeMovePlan]  # type: ignore[assignment]
     CancelVolumeMove: _aio.UnaryUnaryMultiCallable[_warren_pb2.CancelVolumeMoveRequest, _warren_pb2.CancelVolumeMoveResponse]  # type: ignore[assignment]
     InvitePeer: _aio.UnaryUnaryMultiCallable[_warren_pb2.InvitePeerRequest, _warren_pb2.PeeringChange]  # type: ignore[assignment]
@@ -610,6 +614,20 @@ class ControlServicer(metaclass=_abc_1.ABCMeta):
         request: _warren_pb2.ReleaseVolumeRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_warren_pb2.ReleaseVolumeResponse, _abc.Awaitable[_warren_pb2.ReleaseVolumeResponse]]: ...
+
+    @_abc_1.abstractmethod
+    def HoldVolume(
+        self,
+        request: _warren_pb2.HoldVolumeRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.HoldVolumeResponse, _abc.Awaitable[_warren_pb2.HoldVolumeResponse]]: ...
+
+    @_abc_1.abstractmethod
+    def ResumeVolume(
+        self,
+        request: _warren_pb2.ResumeVolumeRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.ResumeVolumeResponse, _abc.Awaitable[_warren_pb2.ResumeVolumeResponse]]: ...
 
     @_abc_1.abstractmethod
     def MoveVolume(

@@ -25,7 +25,7 @@ from warren.bootstrap import backups, founding, join, node_files
 from warren.bootstrap.create import NODE_ID_DIGITS, check_host, new_id
 from warren.bootstrap.node_files import Membership, NodeCredentials
 from warren.config import Config
-from warren.core import assignment
+from warren.core import assignment, volume_data
 from warren.core.cluster import allocator
 from warren.core.federation import lifecycle
 from warren.files import write_atomic
@@ -82,7 +82,7 @@ def restore_cluster(
             f"the backup was created by Warren {head.warren}; restore it with that version or newer"
         )
     now = datetime.now(UTC)
-    backed_up = _with_ca(backed_up, now)
+    backed_up = volume_data.with_records(_with_ca(backed_up, now))
     state = restored_state(backed_up, hosts, now, lambda: new_id(NODE_ID_DIGITS))
     cluster, node = _cluster(state), state.node_named(founder)
     if node is None or NodeRole.MANAGER not in node.spec.roles:

@@ -25,6 +25,12 @@ def spool_of(config: Config, volume: str) -> Spool:
     return Spool(_spools(config) / volume)
 
 
+def active_transfers(config: Config) -> tuple[str, ...]:
+    """Returns the names of the volumes that are being backed up or restored."""
+    names = sorted(set(_volumes_with_spools(config)))
+    return tuple(name for name in names if spool_of(config, name).is_active())
+
+
 def beside(directory: Path) -> Path:
     """Returns the directory that a volume is unpacked into, on the same file system."""
     return directory.with_name(f".{directory.name}.restored")

@@ -87,6 +87,13 @@ class Spool:
         """Returns True unless the transfer was cancelled."""
         return self.directory.is_dir()
 
+    def is_active(self) -> bool:
+        """Returns True if a piece has been added or taken recently."""
+        try:
+            return self.exists() and time.time() - self.directory.stat().st_mtime < _STALE_SECONDS
+        except OSError:
+            return False
+
     # Transferring pieces.
 
     def put_all(self, parts: Iterable[bytes]) -> None:

@@ -21,6 +21,8 @@ from warren.bootstrap import volume_packing
 from warren.bootstrap.volume_packing import PackRequest
 from warren.bootstrap.volume_places import beside
 from warren.bootstrap.volume_spool import Spool
+from warren.config import Config
+from warren.drivers import volume_fills, volume_records
 from warren.model.errors import FailedPrecondition, NotFound
 from warren.store.archives import Seal
 
@@ -52,6 +54,14 @@ def require_directory(directory: Path) -> None:
         )
 
 
+def require_data(config: Config, directory: Path) -> None:
+    """Raises NotFound unless the directory has the volume's data, and is no empty stand-in."""
+    records = volume_records.VolumeRecords(config.state_dir / "worker" / volume_records.FILE_NAME)
+    if records.of(directory.name) and (not directory.is_dir() or records.is_stand_in(directory)):
+        raise NotFound(f"the volume's data is missing from {directory}: is its disk mounted?")
+    require_directory(directory)
+
+
 def begin_unpacking(spool: Spool, directory: Path, key: bytes) -> None:
     """Starts unpacking the spool's pieces into a directory next to `directory`.
 
@@ -79,6 +89,8 @@ def finish_unpacking(spool: Spool, directory: Path) -> None:
     spool.wait_end()
     _refuse_used(directory)
     new = beside(directory)
+    if volume_fills.is_empty(new):  # It would be taken for a mount point without its disk.
+        volume_records.mark(new)
     if directory.exists():
         _exchange(new, directory)
     else:

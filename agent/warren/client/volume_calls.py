@@ -1,6 +1,7 @@
 """The `Client` methods for volumes."""
 
 from collections.abc import Sequence
+from datetime import timedelta
 
 from warren.api import convert
 from warren.client.rpc import RpcCalls
@@ -68,18 +69,39 @@ class VolumeCalls(RpcCalls):
         """Cancels the move of a volume. Returns False if it is not being moved."""
         return self._rpc_changed("CancelVolumeMove", name=name, dry_run=dry_run)
 
+    def hold_volume(
+        self, name: str, *, timeout: timedelta = timedelta(), dry_run: bool = False
+    ) -> bool:
+        """Stops the tasks that mount a volume, and keeps their replacements pending.
+
+        The hold lasts until `resume_volume`. With a `timeout`, it also ends after that time, unless
+        a node is backing up or restoring the volume. Returns False if nothing changed.
+        """
+        return self._rpc_changed("HoldVolume", name=name, timeout=timeout, dry_run=dry_run)
+
+    def resume_volume(self, name: str, *, dry_run: bool = False) -> bool:
+        """Ends the hold of a volume. Returns False if it has none."""
+        return self._rpc_changed("ResumeVolume", name=name, dry_run=dry_run)
+
     def release_volume(
-        self, name: str, node: str = "", *, expected_version: int = 0, dry_run: bool = False
+        self,
+        name: str,
+        node: str = "",
+        *,
+        copy: str = "",
+        expected_version: int = 0,
+        dry_run: bool = False,
     ) -> tuple[Volume, Volume]:
         """Unpins a volume from its node, and returns the volume before and after.
 
         Without `node`, it starts empty wherever it is next needed. With `node`, it uses the data on
-        that node. The old data is not moved or deleted. Raises FailedPrecondition if tasks are
-        using the volume.
+        that node, or the copy there whose ID is `copy`. The old data is not moved or deleted.
+        Raises FailedPrecondition if tasks are using the volume.
         """
         response = self._send(
             "ReleaseVolume",
             name=name,
+            copy=copy,
             node=node,
             expected_version=expected_version,
             dry_run=dry_run,

@@ -1,20 +1,26 @@
 """Temporarily stops tasks from writing to a volume, and restores them afterwards.
 
-One method scales the volume's services to zero. Their replica counts are first saved in the
-volume's labels, so that if a run is interrupted, the next run can restore them. The other method
-runs a command in each task before the operation, and another after it.
+One method holds the volume: the leader stops its tasks, and places no others until the hold ends.
+The other method runs a command in each task before the operation, and another after it.
+
+While some manager is too old for holds, the volume's services are scaled to zero instead. Their
+replica counts are first saved in the volume's labels, as earlier releases always did, and `start`
+restores whatever these labels name.
 
 backup-volume.yml and restore-volume.yml use these steps through the warren_volume_hold module.
 """
 
 import time
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from datetime import timedelta
 from enum import Enum
 from typing import TYPE_CHECKING
 
+from warren.api import request_versions
 from warren.client import waits
+from warren.model import containers, image_volumes
 from warren.model.errors import FailedPrecondition, NotFound, WaitFailed, WarrenError
 from warren.model.services import ServiceSpec
 from warren.model.units import format_duration
@@ -26,6 +32,8 @@ if TYPE_CHECKING:
 
 LABEL = HOLD_LABEL
 """The prefix of the volume labels that store each stopped service's original replica count."""
+_HOLDS_SINCE = 7
+"""The command set version of `HoldVolume`."""
 _POLL_INTERVAL = 0.2
 _OUTPUT_MAX = 300
 
@@ -47,25 +55,41 @@ class Holding:
     """The services that use the volume."""
     replicas: Mapping[str, int] = field(default_factory=dict)
     """The normal replica count of each service."""
+    scales: bool = False
+    """True if the services must be scaled to zero, because some manager is too old for holds."""
+
+    @property
+    def is_held(self) -> bool:
+        """True if `start` has something to reverse."""
+        return self.view.volume.hold is not None or bool(self.view.volume.scaled_down)
 
     @property
     def stopped(self) -> Mapping[str, int]:
-        """Returns the services that `stop` scales down, with their replica counts."""
+        """Returns the services that `stop` affects, with their replica counts."""
         return {name: number for name, number in self.replicas.items() if number}
 
 
 def find(client: "Client", name: str) -> Holding:
     """Returns the current state of a volume and its services, without changing anything."""
     view = client.get_volume(name)
-    services = [client.get_service(service) for service in view.services]
-    replicas = {each.service.spec.name: _replicas(each, view) for each in services}
-    return Holding(view=view, services=tuple(services), replicas=replicas)
+    services = []
+    # A service at zero replicas is no user of its per-slot volumes, so only a label names it.
+    for service in sorted({*view.services, *view.volume.scaled_down}):
+        with suppress(NotFound):
+            services.append(client.get_service(service))
+    return Holding(
+        view=view,
+        services=tuple(services),
+        replicas={each.service.spec.name: _replicas(each, view) for each in services},
+        scales=request_versions.supported_by(client.get_cluster()) < _HOLDS_SINCE,
+    )
 
 
 def check(holding: Holding, quiesce: Quiesce, *, exclusive: bool = False) -> None:
     """Raises FailedPrecondition if the volume's tasks cannot be quiesced with this method.
 
-    With `exclusive`, the method must also leave no task with the volume mounted.
+    With `exclusive`, the method must also leave no task with the volume mounted. That is for a
+    restore, which may replace missing data. A backup fails without the data.
     """
     view, volume = holding.view, holding.view.volume
     name = volume.spec.name
@@ -78,9 +102,11 @@ def check(holding: Holding, quiesce: Quiesce, *, exclusive: bool = False) -> Non
         raise FailedPrecondition(f"volume {name} is being removed")
     if volume.move is not None and volume.move.live:
         raise FailedPrecondition(f"volume {name} {volume.move.summary}; wait for the move to end")
+    if view.data_missing and not exclusive:
+        raise FailedPrecondition(view.trouble)
     if quiesce is Quiesce.STOP:
         for service in holding.services:
-            _check_stoppable(service, name)
+            _check_stoppable(holding, service)
     elif exclusive and view.tasks:
         have = f"{', '.join(view.tasks)} {'has' if len(view.tasks) == 1 else 'have'}"
         raise FailedPrecondition(
@@ -90,13 +116,35 @@ def check(holding: Holding, quiesce: Quiesce, *, exclusive: bool = False) -> Non
         raise FailedPrecondition(f"volume {name} has no task in which to run a command")
 
 
-def stop(client: "Client", holding: Holding, *, timeout: timedelta) -> None:
-    """Stops all tasks that use the volume. Raises WaitFailed if they do not stop in time."""
+def check_stored(holding: Holding) -> None:
+    """Raises FailedPrecondition if a running container has data that is not in the volume yet."""
     name = holding.view.volume.spec.name
-    replica_labels = {f"{LABEL}{service}": str(count) for service, count in holding.stopped.items()}
-    _set_replica_labels(client, name, replica_labels)
-    for service in holding.stopped:
-        _scale(client, service, 0)
+    for service in holding.services:
+        for task in service.tasks:
+            views = containers.by_name(task.template)
+            for container, path in map(image_volumes.split, task.status.image_volumes):
+                mount = image_volumes.storing_mount(views[container].mounts, path)
+                if mount is not None and mount.source == name and not task.status.state.terminal:
+                    raise FailedPrecondition(
+                        f"{task.name} still keeps {path} in its container, and not in volume "
+                        f"{name}: use quiesce stop, or run warren restart {task.service}"
+                    )
+
+
+def stop(
+    client: "Client", holding: Holding, *, timeout: timedelta, hold_timeout: timedelta = timedelta()
+) -> None:
+    """Stops all tasks that use the volume. Raises WaitFailed if they do not stop in time.
+
+    With a `hold_timeout`, the tasks start again if no node copies the volume within that time.
+    """
+    name = holding.view.volume.spec.name
+    if holding.scales:
+        _set_replica_labels(client, name, holding.stopped)
+        for service in holding.stopped:
+            _scale(client, service, 0)
+    else:
+        client.hold_volume(name, timeout=timeout + hold_timeout if hold_timeout else hold_timeout)
     deadline = time.monotonic() + timeout.total_seconds()
     while tasks := client.get_volume(name, usage=False).tasks:
         if time.monotonic() > deadline:
@@ -106,27 +154,49 @@ def stop(client: "Client", holding: Holding, *, timeout: timedelta) -> None:
 
 
 def start(client: "Client", holding: Holding, *, timeout: timedelta) -> tuple[str, ...]:
-    """Restores the replica counts that `stop` saved, and returns the services that it scaled up.
+    """Reverses `stop`, waits for the services that it starts, and returns their names.
 
-    A service that has been scaled or removed in the meantime is left as it is. Raises WaitFailed if
-    the services do not converge; the volume's labels are already cleared by then.
+    Raises WaitFailed if they do not converge; the volume is no longer held by then. It does not
+    wait for a service that another volume keeps from starting.
     """
-    started, errors = [], []
-    for service, count in holding.stopped.items():
+    name = holding.view.volume.spec.name
+    started = resume(client, name)
+    others = (each for each in client.list_volumes(usage=False) if each.volume.spec.name != name)
+    blocked = {s for each in others if each.volume.hold or each.data_missing for s in each.services}
+    for spec in (each.service.spec for each in holding.services):
+        if spec.name not in started or spec.name in blocked or spec.is_job:
+            continue
+        if spec.is_global:  # Its tasks on other nodes can never have the volume.
+            _wait_one_ready(client, spec.name, timeout)
+        else:
+            waits.wait_service(client, spec.name, timeout=timeout)
+    return started
+
+
+def resume(client: "Client", name: str) -> tuple[str, ...]:
+    """Ends the volume's hold, in either form, and returns the services that start again.
+
+    The work follows from what `stop` has stored, never from the volume's users, which it changes.
+    A service that has been scaled or removed in the meantime is left as it is.
+    """
+    view = client.get_volume(name, usage=False)
+    started, errors = set[str](), []
+    if view.volume.hold is not None:
+        client.resume_volume(name)
+        started.update(view.services)
+    for service, count in view.volume.scaled_down.items():
         try:
-            if client.get_service(service).service.spec.replicas == 0:
+            if count and client.get_service(service).service.spec.replicas == 0:
                 _scale(client, service, count)
-                started.append(service)
+                started.add(service)
         except NotFound:
             continue
         except WarrenError as error:
             errors.append(f"cannot scale {service} back to {count} replicas: {error}")
     if errors:
         raise FailedPrecondition("; ".join(errors))
-    _set_replica_labels(client, holding.view.volume.spec.name, {})
-    for service in started:
-        waits.wait_service(client, service, timeout=timeout)
-    return tuple(started)
+    _set_replica_labels(client, name, {})
+    return tuple(sorted(started))
 
 
 def run(
@@ -152,14 +222,27 @@ def run(
     return outputs
 
 
-def _check_stoppable(view: ServiceView, volume: str) -> None:
-    spec = view.service.spec
-    if spec.is_global:
+def _wait_one_ready(client: "Client", service: str, timeout: timedelta) -> None:
+    deadline = time.monotonic() + timeout.total_seconds()
+    while True:
+        view = client.get_service(service)
+        if not view.status.desired or any(task.ready or task.done for task in view.tasks):
+            return
+        if time.monotonic() > deadline:
+            after = format_duration(timeout)
+            raise WaitFailed(f"{service}: not running after {after}: {view.status.reason}")
+        time.sleep(_POLL_INTERVAL)
+
+
+def _check_stoppable(holding: Holding, view: ServiceView) -> None:
+    spec, volume = view.service.spec, holding.view.volume.spec.name
+    if holding.scales and (spec.is_global or spec.autoscale is not None):
+        kind = "global" if spec.is_global else "autoscaled"
         raise FailedPrecondition(
-            f"volume {volume} is used by the global service {spec.name}, which cannot be scaled "
-            "to zero: use quiesce exec, or remove the service"
+            f"volume {volume} is used by the {kind} service {spec.name}, which cannot be stopped "
+            "until all managers are upgraded: run upgrade.yml, or use quiesce exec"
         )
-    if view.rollout is not None and view.rollout.rollout.live:
+    if view.rollout is not None and view.rollout.rollout.live and holding.view.tasks:
         raise FailedPrecondition(
             f"service {spec.name}, which uses volume {volume}, is being rolled out: wait for the "
             "rollout to finish, or abort it"
@@ -171,17 +254,14 @@ def _replicas(service: ServiceView, view: VolumeView) -> int:
     spec = service.service.spec
     if spec.is_global or spec.replicas:
         return spec.replicas
-    marked = view.volume.spec.labels.get(f"{LABEL}{spec.name}", "")
-    return int(marked) if marked.isdecimal() else 0
+    return view.volume.scaled_down.get(spec.name, 0)
 
 
-def _set_replica_labels(client: "Client", name: str, replica_labels: Mapping[str, str]) -> None:
-    """Replaces the volume's replica count labels with `replica_labels`, keeping its other
-    labels.
-    """
+def _set_replica_labels(client: "Client", name: str, replicas: Mapping[str, int]) -> None:
+    """Replaces the volume's replica count labels, keeping its other labels."""
     volume = client.get_volume(name, usage=False).volume
     kept = {key: text for key, text in volume.spec.labels.items() if not key.startswith(LABEL)}
-    labels = {**kept, **replica_labels}
+    labels = kept | {f"{LABEL}{service}": str(count) for service, count in replicas.items()}
     if labels != dict(volume.spec.labels):
         spec = replace(volume.spec, labels=labels)
         client.apply_volume(spec, ("labels",), expected_version=volume.version)

@@ -15,7 +15,7 @@ from datetime import timedelta
 from pathlib import Path
 
 from warren import files
-from warren.drivers import commands
+from warren.drivers import commands, volume_records
 from warren.model.errors import DriverError
 
 _SYNC_TIMEOUT = timedelta(minutes=10)
@@ -34,6 +34,7 @@ def begin(volume: Path) -> Path:
     staging.mkdir(mode=0o700)
     os.chown(staging, status.st_uid, status.st_gid)
     staging.chmod(status.st_mode & 0o1777)
+    volume_records.mark(staging)
     return staging
 
 

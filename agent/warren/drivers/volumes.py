@@ -4,6 +4,7 @@
     nfs      <mounts_dir>/volumes/<name>.<id>     an NFS export, mounted while a task uses it
 
 The data belongs to the user: only `delete` removes any, and an existing directory is used as is.
+`worker/tasks/volumes.py` does not mount a volume that has held data and is missing.
 """
 
 import asyncio
@@ -29,6 +30,11 @@ class LocalVolumes:
 
     def __init__(self, directory: Path) -> None:
         self._directory = directory
+
+    @property
+    def directory(self) -> Path:
+        """The directory that contains the volumes."""
+        return self._directory
 
     async def mount(self, volume: Volume) -> Path:
         path = self._path(volume)

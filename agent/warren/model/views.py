@@ -24,12 +24,14 @@ class ServiceStatus:
 
     desired: int
     running: int
-    """The ready tasks of any revision: running, and healthy if there is a check."""
+    """The ready tasks of any revision: running, healthy if there is a check, and on a node that
+    is not silent.
+    """
     up_to_date: int
     """The ready tasks of the current revision."""
     failing: int
     """The current revision's desired tasks that crash or are unhealthy, plus permanently failed
-    ones.
+    ones. If all tasks of a service with ports have completed, they count too.
     """
     converged: bool
     """True if `desired` tasks of the current revision are ready or complete, and there are no

@@ -18,6 +18,11 @@ class FakeVolumes:
         self.mounted: set[str] = set()
         """The directory names of the mounted volumes."""
 
+    @property
+    def directory(self) -> Path:
+        """The directory that contains the volumes."""
+        return self._directory
+
     async def mount(self, volume: Volume) -> Path:
         path = self._directory / volume.directory
         path.mkdir(parents=True, exist_ok=True)

@@ -56,6 +56,7 @@ from warren.worker.metrics.usages import UsageCollector
 from warren.worker.network import mesh_probe, node_network, traffic
 from warren.worker.network.border_role import BorderDrivers, BorderRole
 from warren.worker.network.edge import IngressController
+from warren.worker.network.host_ports import HostPortMonitor
 from warren.worker.network.node_network import NetworkDrivers
 from warren.worker.network.proxies import ProxyController, ProxyDrivers
 from warren.worker.notify import LatestValue
@@ -166,6 +167,7 @@ class Worker:
         self._edge = self._new_edge(drivers.traffic.ingress)
         self._proxies = self._new_proxies(drivers.proxies) if drivers.proxies else None
         self._features = FeatureMonitor(self._proxies.can_run if self._proxies else lambda: False)
+        self._host_ports = HostPortMonitor(config, lambda: self._traffic.refresh())
         self._traffic = traffic.TrafficController(
             drivers.traffic,
             node_id=member.node_id,
@@ -173,12 +175,16 @@ class Worker:
             reporter=self._reporter,
             on_applied=self._applied_index.put,
             held=self._held_ports.put,
+            host_ports=lambda: self._host_ports.ports,
             edge=self._edge,
             proxies=self._proxies,
             new_check=self._conditions.new_check,
         )
         self._volumes = VolumeManager(
-            drivers.mounts, member.name, config.state_dir / "worker" / "volumes.json"
+            drivers.mounts,
+            member.name,
+            config.state_dir / "worker" / "volumes.json",
+            lambda: volume_places.active_transfers(config),
         )
         self._devices = DeviceManager(
             drivers.runtime,
@@ -269,7 +275,9 @@ class Worker:
                 host_runtime=self._host_runtime.updates,
                 devices=self._devices.updates,
                 features=self._features.updates,
+                reserved_ports=self._host_ports.updates,
                 volume_drivers=self._volumes.driver_updates,
+                volume_reports=self._volumes.reports,
                 requests=requests.RequestServer(
                     requests.RequestContext(
                         logs=LogFileReader(config.log_dir),
@@ -324,6 +332,7 @@ class Worker:
                 group.create_task(self._host_runtime.run()),
                 group.create_task(self._devices.run()),
                 group.create_task(self._features.run()),
+                group.create_task(self._host_ports.run()),
                 group.create_task(self._volumes.run()),
                 group.create_task(self._command_streams.run()),
                 group.create_task(self._remove_leftovers()),
@@ -414,6 +423,7 @@ class Worker:
         self._identities.assign(assignment.services, assignment.spec.effective_identity_lifetime)
         self._log_metadata.assign(assignment)
         self._volumes.learn(assignment.volumes)
+        self._volumes.presume(assignment.tasks)
         if self._pushed_images is not None:
             self._pushed_images.assign(assignment)
         self._executor.assign(assignment.tasks, assignment.services, stale=stale)
@@ -482,6 +492,7 @@ class Worker:
             host_runtime=self._host_runtime.read(),
             devices=await self._devices.scan(),
             features=self._features.read(),
+            reserved_ports=self._host_ports.ports,
         )
         keys = await self._network.mesh.keys()
         return warren_pb2.Hello(

@@ -3,12 +3,14 @@
 from collections.abc import Iterator
 from dataclasses import replace
 from datetime import timedelta
+from typing import Any
 
 import pytest
 from warren.client import Client, connect, volume_holding
 from warren.client.volume_holding import Quiesce
+from warren.model.autoscaling import AutoscalePolicy
 from warren.model.errors import FailedPrecondition, WaitFailed
-from warren.model.services import MountSpec, ServiceSpec
+from warren.model.services import MountSpec, ServiceMode, ServiceSpec
 from warren.model.volumes import VolumeSpec
 
 from tests.in_memory.manager import InMemoryManager
@@ -45,15 +47,50 @@ def labels(manager: InMemoryManager) -> dict[str, str]:
     return dict(manager.state.volumes["data"].spec.labels)
 
 
-def test_all_services_of_a_volume_stop_and_come_back(
+def hold(client: Client, name: str = "data", **options: timedelta) -> None:
+    holding = volume_holding.find(client, name)
+    volume_holding.check(holding, Quiesce.STOP)
+    volume_holding.stop(client, holding, timeout=PATIENCE, **options)
+
+
+def give_back(client: Client, name: str = "data") -> tuple[str, ...]:
+    return volume_holding.start(client, volume_holding.find(client, name), timeout=PATIENCE)
+
+
+def running(manager: InMemoryManager, service: str) -> list[str]:
+    return sorted(task.name for task in manager.state.tasks_of(service) if task.ready)
+
+
+def a_stateful_spec() -> ServiceSpec:
+    mounts = (MountSpec(source="db", target="/data", per_slot=True),)
+    return ServiceSpec(name="db", image="db:1", replicas=3, stateful=True, mounts=mounts)
+
+
+def test_a_hold_stops_the_tasks_and_changes_no_spec(
     manager: InMemoryManager, client: Client
 ) -> None:
-    holding = volume_holding.find(client, "data")
-    volume_holding.check(holding, Quiesce.STOP, exclusive=True)
+    before = manager.state
 
-    volume_holding.stop(client, holding, timeout=PATIENCE)
+    hold(client)
+    held, view, reason = manager.state, client.get_volume("data"), manager.reason("web")
+    started = give_back(client)
+
+    assert (view.tasks, view.volume.spec) == ((), before.volumes["data"].spec)
+    assert held.services == before.services
+    assert "if it was interrupted, run warren volume resume data" in reason
+    assert view.trouble in reason
+    assert started == ("api", "web")
+    assert client.get_volume("data").tasks == ("api.1", "api.2", "web.1")
+
+
+def test_with_old_managers_the_services_are_scaled_to_zero_and_back(
+    manager: InMemoryManager, client: Client
+) -> None:
+    manager.downgrade_managers(6)
+
+    hold(client)
     held = (replicas(manager), labels(manager), client.get_volume("data").tasks)
-    started = volume_holding.start(client, volume_holding.find(client, "data"), timeout=PATIENCE)
+    started = give_back(client)
 
     marks = {"warren.replicas-of/api": "2", "warren.replicas-of/web": "1"}
     assert held == ({"api": 0, "web": 0}, {"mine": "1", **marks}, ())
@@ -61,10 +98,109 @@ def test_all_services_of_a_volume_stop_and_come_back(
     assert (replicas(manager), labels(manager)) == ({"api": 2, "web": 1}, {"mine": "1"})
 
 
+@pytest.mark.parametrize(("version", "others"), [(7, ["db.1", "db.3"]), (6, [])])
+def test_the_service_of_a_per_slot_volume_comes_back(
+    manager: InMemoryManager, client: Client, version: int, others: list[str]
+) -> None:
+    manager.downgrade_managers(version)
+    manager.put(a_stateful_spec())
+
+    hold(client, "db-2")
+    hold(client, "db-2")  # The first run was killed.
+    during = running(manager, "db")
+    started = give_back(client, "db-2")
+
+    assert (during, started) == (others, ("db",))
+    assert running(manager, "db") == ["db.1", "db.2", "db.3"]
+
+
+@pytest.mark.parametrize(
+    "values",
+    [{"mode": ServiceMode.GLOBAL}, {"autoscale": AutoscalePolicy(min=1, max=3, cpu_percent=50)}],
+)
+def test_a_service_that_cannot_be_scaled_is_held_once_the_managers_are_upgraded(
+    manager: InMemoryManager, client: Client, values: dict[str, Any]
+) -> None:
+    manager.put(replace(a_spec("special"), **values))
+    before = running(manager, "special")
+    manager.downgrade_managers(6)
+    with pytest.raises(FailedPrecondition, match="special, which cannot be stopped until all"):
+        hold(client)
+    manager.downgrade_managers(7)
+
+    hold(client)
+    during = running(manager, "special")
+    give_back(client)
+
+    assert (during, running(manager, "special")) == ([], before)
+    assert before
+
+
+def test_an_apply_neither_ends_a_hold_nor_is_undone_by_it(
+    manager: InMemoryManager, client: Client
+) -> None:
+    hold(client)
+
+    client.apply_volume(VolumeSpec(name="data", labels={"new": "2"}), ("labels",))
+    client.apply_service(a_spec("web", 2, "app:2"), ("replicas", "image"))
+    during = client.get_volume("data").tasks
+    give_back(client)
+
+    assert (during, labels(manager)) == ((), {"new": "2"})
+    assert running(manager, "web") == ["web.1", "web.2"]
+
+
+def test_the_labels_of_an_earlier_release_outlast_an_apply_and_are_given_back(
+    manager: InMemoryManager, client: Client
+) -> None:
+    manager.downgrade_managers(6)
+    hold(client)
+    manager.downgrade_managers(7)
+
+    client.apply_volume(VolumeSpec(name="data", labels={"new": "2"}), ("labels",))
+    hold(client)
+    give_back(client)
+
+    assert (replicas(manager), labels(manager)) == ({"api": 2, "web": 1}, {"new": "2"})
+
+
+def test_the_hold_of_a_killed_run_ends_by_itself(manager: InMemoryManager, client: Client) -> None:
+    manager.report_volumes(manager.state.volumes["data"].node_id)
+    before = set(manager.state.tasks)
+
+    client.hold_volume("data", timeout=timedelta(milliseconds=200))
+
+    manager.wait_until(
+        lambda state: sum(t.ready and t.id not in before for t in state.tasks.values()) == 3
+    )
+    assert manager.state.volumes["data"].hold is None
+
+
+def test_a_service_that_another_volume_still_holds_is_not_waited_for(
+    manager: InMemoryManager, client: Client
+) -> None:
+    manager.put(a_stateful_spec())
+    hold(client, "db-1")
+    hold(client, "db-2")
+
+    assert give_back(client, "db-1") == ("db",)
+    assert running(manager, "db") == ["db.1", "db.3"]
+
+
+def test_a_live_backup_fails_while_a_container_has_the_data(
+    manager: InMemoryManager, client: Client
+) -> None:
+    manager.change_task("web.1", image_volumes=("/data/db", "/elsewhere"))
+
+    with pytest.raises(FailedPrecondition, match=r"web\.1 still keeps /data/db in its container"):
+        volume_holding.check_stored(volume_holding.find(client, "data"))
+
+
 def test_a_service_scaled_in_the_meantime_keeps_its_replicas(
     manager: InMemoryManager, client: Client
 ) -> None:
-    volume_holding.stop(client, volume_holding.find(client, "data"), timeout=PATIENCE)
+    manager.downgrade_managers(6)
+    hold(client)
     client.apply_service(a_spec("api", 5), ("replicas",))
 
     started = volume_holding.start(client, volume_holding.find(client, "data"), timeout=PATIENCE)

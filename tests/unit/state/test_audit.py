@@ -183,6 +183,7 @@ BY_THE_CLUSTER = {
     "ForgetVolume",
     "ForgetVolumeLeftover",
     "SetImageCopies",
+    "SetVolumeData",
     "SetVolumeMove",
     "OfferNodeKey",
     "RecordAnalysis",

@@ -15,7 +15,7 @@ from warren.model.units import format_bytes_short
 from warren.model.views import VolumeView
 from warren.model.volume_drivers import SIZE
 from warren.model.volume_moves import MovePhase
-from warren.model.volumes import Volume
+from warren.model.volumes import DataState, Volume
 
 HEADERS = ("NAME", "DRIVER", "NODE", "SIZE", "SHARED", "SERVICES")
 
@@ -54,6 +54,21 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
         default="",
         help="assign the volume to this node, and use the data that is already there",
     )
+    parser.add_argument(
+        "--copy",
+        metavar="ID",
+        default="",
+        help="with --node, use the directory VOLUME.ID on that node in place of the missing data",
+    )
+    common.add_dry_run_option(parser)
+    parser = common.add_command(
+        commands,
+        shared,
+        "resume",
+        "start the tasks that an interrupted backup or restore has stopped",
+        resume,
+    )
+    parser.add_argument("volume_name", metavar="VOLUME")
     common.add_dry_run_option(parser)
     volume_move.register(commands, shared)
     volume_backup.register(commands, shared)
@@ -105,7 +120,11 @@ def ls(options: Options) -> int:
 
     with common.client(options) as client:
         views = client.list_volumes(stale=options.stale)
-    return listing.show(options, [reports.volume(view) for view in views], HEADERS, rows(views))
+    code = listing.show(options, [reports.volume(view) for view in views], HEADERS, rows(views))
+    for view in views:
+        if view.data_missing or view.volume.hold is not None or view.volume.scaled_down:
+            common.print_stderr(view.trouble)
+    return code
 
 
 def rows(views: Iterable[VolumeView]) -> list[tuple[str, ...]]:
@@ -115,12 +134,18 @@ def rows(views: Iterable[VolumeView]) -> list[tuple[str, ...]]:
             view.volume.spec.name,
             view.volume.spec.driver,
             _location(view.volume),
-            format_bytes_short(view.usage.size) if view.usage is not None else "-",
+            _size(view),
             "yes" if view.volume.spec.shared else "no",
             "being removed" if view.volume.removing else ", ".join(view.services),
         )
         for view in views
     ]
+
+
+def _size(view: VolumeView) -> str:
+    if view.data_missing:
+        return "missing"
+    return format_bytes_short(view.usage.size) if view.usage is not None else "-"
 
 
 def _location(volume: Volume) -> str:
@@ -189,7 +214,7 @@ def resize(options: Options) -> int:
         )
     for warning in applied.warnings:
         common.print_stderr(warning)
-    change = f"{volume.spec.options[SIZE]} -> {options.size}"
+    change = f"{volume.spec.options[SIZE]} -> {options.size}" if applied.changed else "unchanged"
     print(f"{name}: {change}{' (dry run)' if options.dry_run else ''}")
     return 0
 
@@ -210,14 +235,34 @@ def release(options: Options) -> int:
     """Releases a volume from its node, or assigns it to another node."""
     name = options.volume_name
     with common.client(options) as client:
-        before, after = client.release_volume(name, options.node, dry_run=options.dry_run)
+        before, after = client.release_volume(
+            name, options.node, copy=options.copy, dry_run=options.dry_run
+        )
     where = (
         (f"assigned to {after.node_name}")
         if after.node_name
         else ("will be assigned to the node of its next task")
     )
     kept = ""
-    if before.is_local and before.node_name and before.node_name != after.node_name:
+    if options.copy:
+        kept = f", with the data in {after.directory}"
+    elif before.data is DataState.MISSING:
+        kept = "" if after.node_name else ", and starts empty"
+    elif before.is_local and before.node_name and before.node_name != after.node_name:
         kept = f"; its data on {before.node_name} remains in {before.directory}"
     print(f"{name}: {where}{kept}{' (dry run)' if options.dry_run else ''}")
+    return 0
+
+
+def resume(options: Options) -> int:
+    """Ends the hold of a volume."""
+    from warren.client import volume_holding
+
+    name = options.volume_name
+    with common.client(options) as client:
+        is_held = volume_holding.find(client, name).is_held
+        if is_held and not options.dry_run:
+            volume_holding.resume(client, name)
+    outcome = "no longer held" if is_held else "not held"
+    print(f"{name}: {outcome}{' (dry run)' if options.dry_run else ''}")
     return 0

@@ -7,6 +7,7 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 
+from warren.core import image_volumes
 from warren.core.placement import (
     affinity_filters,
     device_filters,
@@ -17,7 +18,7 @@ from warren.core.placement import (
 from warren.core.placement.filters import NodeInfo
 from warren.core.placement.loads import millicpus
 from warren.core.placement.slots import Slot
-from warren.model import slot_templates
+from warren.model import containers, slot_templates
 from warren.model.services import Port, Service, TaskTemplate, template_of
 from warren.model.tasks import Task, TaskState, TaskStatus
 from warren.model.units import format_bytes_short
@@ -32,12 +33,15 @@ class Headroom:
     state: ClusterState
     service: Service
 
-    @property
+    @cached_property
     def exclusive(self) -> bool:
         """Returns whether the service's tasks compete for a host port, a volume, counted devices
         or `max_per_node`.
         """
-        return bool(self._exclusive)
+        if self._exclusive or not containers.all_mounts(self.service.spec):
+            return bool(self._exclusive)
+        # Such a task must end before its successor has its data.
+        return any(map(image_volumes.awaits_saving, self.state.tasks_of(self.service.spec.name)))
 
     @cached_property
     def free(self) -> bool:

@@ -18,8 +18,10 @@ def find(state: ClusterState, now: datetime) -> Iterator[Problem]:
         subject = Subject(Kind.VOLUME, volume.spec.name)
         if volume.move is not None:
             yield from _move(subject, volume.move, now)
-        if view.trouble and not (volume.move is not None and volume.move.blocks_tasks):
-            severity = Severity.CRITICAL if view.services else Severity.WARNING
+        if volume.hold is not None and not view.data_missing:
+            yield subject.unfinished(view.trouble, volume.hold.since, now)
+        elif view.trouble and not (volume.move is not None and volume.move.blocks_tasks):
+            severity = Severity.CRITICAL if view.services or view.data_missing else Severity.WARNING
             yield subject.problem(severity, view.trouble)
 
 

@@ -155,6 +155,7 @@ class ProgramVolumes:
             "mode": spec.mode,
             "shared": spec.shared,
             "options": dict(spec.options),
+            **({"has_data": 1} if volume.has_held_data else {}),
         }
 
     def _create(self, *directories: Path) -> None:

@@ -40,9 +40,11 @@ from warren.model.host_runtimes import HostRuntime
 from warren.model.identity_ca import IdentityReport
 from warren.model.links import BorderReport
 from warren.model.nodes import HeldPort, Node, NodeDescription, NodeState
+from warren.model.reserved_ports import ReservedPort
 from warren.model.security import Allowances
 from warren.model.tasks import TaskStatus
 from warren.model.volume_drivers import NodeVolumeDrivers
+from warren.model.volumes import VolumeReport
 from warren.state.commands import (
     Batch,
     Command,
@@ -56,6 +58,7 @@ logger = logging.getLogger(__name__)
 
 HELLO_TIMEOUT = timedelta(seconds=10)
 _DOWNGRADES: tuple[Callable[[NodeDescription], NodeDescription], ...] = (
+    lambda node: replace(node, reserved_ports=()),
     lambda node: replace(
         node,
         allows=replace(node.allows, apparmor_profiles=(), host_network=False),
@@ -72,7 +75,7 @@ _DOWNGRADES: tuple[Callable[[NodeDescription], NodeDescription], ...] = (
 """The functions that strip node fields unknown to older managers, newest fields first."""
 _REPORT_KINDS = frozenset(
     {"conditions", "host_runtime", "devices", "features", "edge", "ca_followed", "identity_report"}
-    | {"volume_drivers"}
+    | {"reserved_ports", "volume_drivers", "volume_report"}
 )
 """The worker messages that are only recorded in the session."""
 _RESPONSE_KINDS = frozenset(
@@ -281,7 +284,7 @@ class Dispatcher:
                 case "held_ports":
                     await self._store_held_ports(session, message.held_ports)
                 case kind if kind in _REPORT_KINDS:
-                    _record_report(session, kind, message)
+                    _record_report(self._sessions, session, kind, message)
                 case "border":
                     self._record_border(session, convert.from_message(message.border, BorderReport))
                 case "identity_requests":
@@ -335,7 +338,9 @@ def _description(node: Node, hello: warren_pb2.Hello) -> NodeDescription:
     return replace(description, border_key=node.description.border_key)
 
 
-def _record_report(session: Session, kind: str, message: warren_pb2.WorkerMessage) -> None:
+def _record_report(
+    sessions: Sessions, session: Session, kind: str, message: warren_pb2.WorkerMessage
+) -> None:
     """Keeps a report in the session, where other tasks of the leader read it."""
     match kind:
         case "conditions":
@@ -353,6 +358,12 @@ def _record_report(session: Session, kind: str, message: warren_pb2.WorkerMessag
             features = tuple(message.features.features)
             session.description = replace(session.description, features=features)
             session.description_changed.set()
+        case "reserved_ports":
+            ports = tuple(
+                convert.from_message(p, ReservedPort) for p in message.reserved_ports.ports
+            )
+            session.description = replace(session.description, reserved_ports=ports)
+            session.description_changed.set()
         case "volume_drivers":
             drivers = convert.from_message(message.volume_drivers, NodeVolumeDrivers)
             session.description = replace(
@@ -361,6 +372,9 @@ def _record_report(session: Session, kind: str, message: warren_pb2.WorkerMessag
                 custom_volume_drivers=drivers.custom,
             )
             session.description_changed.set()
+        case "volume_report":
+            session.volume_report = convert.from_message(message.volume_report, VolumeReport)
+            sessions.volume_changes.set(session.node_id)
         case "edge":
             session.edge = convert.from_message(message.edge, EdgeReport)
         case "ca_followed":

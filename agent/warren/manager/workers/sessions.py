@@ -24,7 +24,7 @@ from warren.model.peerings import LinkReports, Peering
 from warren.model.pushed_images import HoldAction, HoldOrder, ImageSource
 from warren.model.services import PullPolicy, RegistryAuth, TaskTemplate
 from warren.model.volume_moves import TransferOrder, TransferStatus
-from warren.model.volumes import Volume
+from warren.model.volumes import Volume, VolumeReport
 from warren.store.watch import Watch
 
 logger = logging.getLogger(__name__)
@@ -105,6 +105,8 @@ class Session:
         """The latest report on the certificates of the node's tasks."""
         self.edge: EdgeReport | None = None
         """The latest report of an ingress node on its routes."""
+        self.volume_report: VolumeReport | None = None
+        """The latest report on the node's volumes. Older releases send none."""
         self.links: tuple[LinkReport, ...] = ()
         """The latest report of a border node on its links."""
         self.conditions: tuple[NodeCondition, ...] = ()
@@ -472,6 +474,8 @@ class Sessions:
         self._added = asyncio.Event()
         self.link_changes: Watch[str] = Watch("")
         """The watch that is set to a node's ID when it reports that a link is up or down."""
+        self.volume_changes: Watch[str] = Watch("")
+        """The watch that is set to a node's ID when it reports on its volumes."""
 
     def __len__(self) -> int:
         return len(self._sessions)
@@ -506,6 +510,10 @@ class Sessions:
         """Returns the sessions of the nodes that can inspect images, sorted by name."""
         found = (session for session in self._sessions.values() if session.examines_images)
         return iter(sorted(found, key=lambda session: session.node_name))
+
+    def volume_reports(self) -> dict[str, VolumeReport]:
+        """Returns the reports of the connected nodes on their volumes, by node ID."""
+        return {key: s.volume_report for key, s in self._sessions.items() if s.volume_report}
 
     def edge_reports(self) -> dict[str, EdgeReport]:
         """Returns the latest report of each connected ingress node, keyed by node name."""

@@ -13,7 +13,7 @@ import math
 import random
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import timedelta
 
 import grpc
@@ -31,8 +31,10 @@ from warren.model.host_runtimes import HostRuntime
 from warren.model.identity_ca import IdentityRequest, IdentityTrust, IssuedIdentity
 from warren.model.links import BorderReport
 from warren.model.nodes import HeldPort
+from warren.model.reserved_ports import ReservedPort
 from warren.model.tasks import TaskStatus
 from warren.model.volume_drivers import NodeVolumeDrivers
+from warren.model.volumes import VolumeReport
 from warren.shielding import shielded
 from warren.worker import failures
 from warren.worker.network.mesh import PendingKeys
@@ -84,8 +86,10 @@ class SessionContext:
     host_runtime: LatestValue[HostRuntime]
     devices: LatestValue[NodeDevices]
     features: LatestValue[tuple[str, ...]]
+    reserved_ports: LatestValue[tuple[ReservedPort, ...]]
     volume_drivers: LatestValue[NodeVolumeDrivers]
     requests: RequestServer
+    volume_reports: LatestValue[VolumeReport] = field(default_factory=LatestValue)
     several_starting: Callable[[], bool] = lambda: False
     """Returns True if several tasks are starting on this node."""
 
@@ -291,7 +295,9 @@ class ManagerSession:
                 group.create_task(self._send_host_runtime(sender)),
                 group.create_task(self._send_devices(sender)),
                 group.create_task(self._send_features(sender)),
+                group.create_task(self._send_reserved_ports(sender)),
                 group.create_task(self._send_volume_drivers(sender)),
+                group.create_task(self._send_volume_reports(sender)),
                 group.create_task(self._request_identities(sender)),
                 group.create_task(self._send_identity_report(sender)),
                 group.create_task(self._close_gracefully(sender)),
@@ -476,11 +482,24 @@ class ManagerSession:
             features = warren_pb2.NodeFeatures(features=await self._context.features.wait_update())
             await sender.send(warren_pb2.WorkerMessage(features=features))
 
+    async def _send_reserved_ports(self, sender: "_Sender") -> None:
+        """Sends changed ports. If they are lost with the session, the next Hello has them."""
+        while True:
+            ports = map(convert.to_message, await self._context.reserved_ports.wait_update())
+            message = warren_pb2.ReservedPorts(ports=ports)
+            await sender.send(warren_pb2.WorkerMessage(reserved_ports=message))
+
     async def _send_volume_drivers(self, sender: "_Sender") -> None:
         """Sends changed drivers. If they are lost with the session, the next Hello has them."""
         while True:
             drivers = convert.to_message(await self._context.volume_drivers.wait_update())
             await sender.send(warren_pb2.WorkerMessage(volume_drivers=drivers))
+
+    async def _send_volume_reports(self, sender: "_Sender") -> None:
+        self._context.volume_reports.begin_session()
+        while True:
+            report = convert.to_message(await self._context.volume_reports.wait_update())
+            await sender.send(warren_pb2.WorkerMessage(volume_report=report))
 
     async def _send_devices(self, sender: "_Sender") -> None:
         """Sends changed devices. If they are lost with the session, the next Hello has them."""

@@ -4,6 +4,9 @@ A task holds its volumes from before it starts until none of its containers runs
 on disk so that they survive an agent restart: a task that was declared lost may still run here, and
 the next writer to the same volume waits for it to exit. Volumes arrive with the assignment. The
 host paths that tasks may mount come only from the node's configuration.
+
+A volume that has held data is never mounted while it is missing, because its driver would create it
+again. Its task waits instead, and a copy or a move fails.
 """
 
 import asyncio
@@ -13,7 +16,7 @@ import os
 import time
 from collections import Counter
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequence
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
 from datetime import timedelta
 from functools import partial
@@ -21,7 +24,7 @@ from pathlib import Path
 from typing import TypeVar
 
 from warren.core.placement import volume_filters
-from warren.drivers import threads, volume_files
+from warren.drivers import threads, volume_files, volume_records
 from warren.drivers.ports import Mount, MountDrivers, VolumeDriver
 from warren.files import write_atomic
 from warren.model import containers
@@ -29,15 +32,28 @@ from warren.model.errors import DriverError, FailedPrecondition, WarrenError
 from warren.model.services import TaskTemplate
 from warren.model.tasks import Task
 from warren.model.volume_drivers import DriverStatus, NodeVolumeDrivers
-from warren.model.volumes import SHARED_MEMORY, MountKind, MountSpec, Volume, VolumeUsage
+from warren.model.volumes import (
+    LOCAL,
+    SHARED_MEMORY,
+    DataState,
+    MountKind,
+    MountSpec,
+    Volume,
+    VolumeReport,
+    VolumeUsage,
+    missing_message,
+)
 from warren.state import mounts
 from warren.worker.notify import LatestValue, Notifier
 from warren.worker.tasks.volume_calls import DEADLINE, VolumeCallQueue
+from warren.worker.tasks.volume_inventory import VolumeInventory
 
 log = logging.getLogger(__name__)
 
 MEASURE_TIMEOUT = timedelta(seconds=2)
 MEASURE_INTERVAL = timedelta(minutes=5)
+SCAN_INTERVAL = timedelta(seconds=2)
+"""The interval at which the disk is checked for volumes that have appeared or vanished."""
 _UNMOUNT_WAIT = timedelta(seconds=5)
 """The time that a task's removal waits for unmounts, which then continue in the background."""
 _PROGRAM_DEADLINE = 3 * DEADLINE
@@ -56,7 +72,14 @@ T = TypeVar("T")
 class VolumeManager:
     """Mounts, measures and deletes the volumes of one node."""
 
-    def __init__(self, drivers: MountDrivers, node_name: str, holds: Path) -> None:
+    def __init__(
+        self,
+        drivers: MountDrivers,
+        node_name: str,
+        holds: Path,
+        transferring: Callable[[], tuple[str, ...]] = tuple,
+    ) -> None:
+        """`transferring` returns the names of the volumes that are being backed up or restored."""
         self._drivers = drivers
         self._node_name = node_name
         self._known: dict[str, Volume] = {}
@@ -72,6 +95,12 @@ class VolumeManager:
         self._measuring: dict[str, asyncio.Task[VolumeUsage | None]] = {}
         self.driver_updates = LatestValue[NodeVolumeDrivers]()
         """The changes of `drivers` and `custom_drivers`."""
+        self._inventory = VolumeInventory(
+            drivers.volumes.get(LOCAL), holds.with_name(volume_records.FILE_NAME)
+        )
+        self._transferring = transferring
+        self._scan_due = asyncio.Event()
+        self.reports = LatestValue[VolumeReport]()
 
     @property
     def drivers(self) -> tuple[str, ...]:
@@ -92,11 +121,18 @@ class VolumeManager:
     def learn(self, volumes: Iterable[Volume]) -> None:
         """Sets the volumes that this node's tasks may use, and grows those with a new size."""
         before, self._known = self._known, {volume.spec.name: volume for volume in volumes}
+        if self._known != before:
+            self._scan_due.set()
         for name, volume in self._known.items():
             old = before.get(name, volume)
             if old is not volume and old.spec.options != volume.spec.options:
                 action = f"the resize to version {volume.version}"
                 self._calls.submit(volume.directory, action, partial(self._resize, volume))
+
+    def presume(self, tasks: Sequence[Task]) -> None:
+        """Records which of the learned volumes an agent of an older release has used."""
+        held = {each for task_id in self._holds.task_ids() for each in self._holds.of(task_id)}
+        self._inventory.presume(self._known.values(), tasks, held)
 
     def known(self, name: str) -> Volume | None:
         """Returns the volume, if this node's tasks may use it."""
@@ -203,7 +239,7 @@ class VolumeManager:
         if not self._holds.holders(volume.directory):
             return
         try:
-            await self._call_driver(volume, lambda driver: driver.mount(volume))
+            await self._mount_existing(volume)
         except WarrenError as error:
             log.warning("cannot resize volume %s: %s", volume.spec.name, error)
 
@@ -225,7 +261,7 @@ class VolumeManager:
                 if volume is None:
                     message = f"volume {mount.source} is not on {self._node_name}"
                     raise FailedPrecondition(message)
-                directory = await self._mount(volume, report)
+                directory = await self._wait_mount(volume, report)
                 return volume_files.pin(directory, mount.file) if mount.file else directory
             case MountKind.BIND:
                 path = mount.source
@@ -243,14 +279,35 @@ class VolumeManager:
                 await self._calls.run(task.id, f"the mount of {target}", call, report)
                 return target
 
+    async def _wait_mount(self, volume: Volume, report: Callable[[str], None]) -> Path:
+        """Mounts a task's volume, however long its data is missing."""
+        while True:
+            try:
+                return await self._mount(volume, report)
+            except _DataMissing as error:
+                report(error.message)
+            await asyncio.sleep(SCAN_INTERVAL.total_seconds())
+            volume = self._known.get(volume.spec.name, volume)
+
     async def _mount(self, volume: Volume, report: Callable[[str], None] = lambda _: None) -> Path:
         return await self._calls.run(
             volume.directory,
             f"the mount of volume {volume.spec.name}",
-            lambda: self._call_driver(volume, lambda driver: driver.mount(volume)),
+            partial(self._mount_existing, volume),
             report,
             deadline=_deadline(volume),
         )
+
+    async def _mount_existing(self, volume: Volume) -> Path:
+        """Has the driver mount the volume. Every mount goes through here."""
+        if self._inventory.is_missing(volume):
+            raise _DataMissing(missing_message(replace(volume, node_name=self._node_name)))
+        if self._inventory.has_held_data(volume) and not volume.has_held_data:
+            volume = replace(volume, data=DataState.PRESUMED)
+        path = await self._call_driver(volume, lambda driver: driver.mount(volume))
+        self._inventory.record_use(volume)
+        self._scan_due.set()
+        return path
 
     def _is_directory(self, mount: MountSpec) -> bool:
         volume = self._known.get(mount.source)
@@ -378,6 +435,7 @@ class VolumeManager:
             deadline=_deadline(volume),
         )
         self._usages.pop(volume.id, None)
+        self._inventory.forget(volume)
         log.info("deleted the data of volume %s (%s)", volume.spec.name, volume.id)
 
     async def measure(self, volumes: Sequence[Volume]) -> tuple[VolumeUsage, ...]:
@@ -392,11 +450,22 @@ class VolumeManager:
         return tuple(self._usages.values())
 
     async def run(self) -> None:
-        """Follows the custom drivers and measures the local volumes until canceled."""
+        """Follows the custom drivers, and reports and measures the volumes, until canceled."""
         async with asyncio.TaskGroup() as group:
             if self._drivers.custom is not None:
                 group.create_task(self._drivers.custom.run(self._report_drivers))
+            group.create_task(self._scan_periodically())
             await self._measure_periodically()
+
+    async def _scan_periodically(self) -> None:
+        while True:
+            self._scan_due.clear()
+            listed = await threads.run_detached(self._inventory.list_directories)
+            volumes = self._known.values()
+            self.reports.put(self._inventory.report(volumes, listed, self._transferring()))
+            with suppress(TimeoutError):
+                async with asyncio.timeout(SCAN_INTERVAL.total_seconds()):
+                    await self._scan_due.wait()
 
     def _report_drivers(self) -> None:
         self.driver_updates.put(NodeVolumeDrivers(names=self.drivers, custom=self.custom_drivers))
@@ -465,6 +534,10 @@ def _mounts(template: TaskTemplate) -> tuple[MountSpec, ...]:
     mode = next((each.mode for each in template.mounts if each.target == SHARED_MEMORY), "")
     size = template.shm_size
     return (*others, MountSpec(type=MountKind.TMPFS, target=SHARED_MEMORY, size=size, mode=mode))
+
+
+class _DataMissing(FailedPrecondition):
+    """Raised instead of mounting a volume that has held data and is gone."""
 
 
 class _Holds:
