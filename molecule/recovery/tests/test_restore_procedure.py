@@ -40,7 +40,13 @@ IMAGE = BLOBS.manifest(
 def application() -> Iterator[None]:
     """Deploys the application, writes a row to each volume, and backs everything up."""
     try:
-        CLUSTER.create_hosts({"warren_ingress": False, "warren_bundle": "bundle"})
+        CLUSTER.create_hosts(
+            {
+                "warren_ingress": False,
+                "warren_bundle": "bundle",
+                "warren_cluster_task_network": "10.200.0.0/14",  # The default overlaps the fleet.
+            }
+        )
         (HOME / "inventory/host_vars").mkdir()
         (HOME / "inventory/host_vars/w1.yml").write_text("warren_runtime: portable\n")
         (HOME / "bundle").symlink_to(ROOT / "bundle")

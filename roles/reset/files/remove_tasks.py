@@ -23,6 +23,10 @@ try:
     from warren.drivers.runtime import content_store
 except ImportError:  # Older agents store no pushed images.
     content_store = None
+try:
+    from warren.worker.tasks.image_volumes import save_pending
+except ImportError:  # Older agents move no data out of containers.
+    save_pending = None
 
 
 CGROUPS = Path("/sys/fs/cgroup")
@@ -37,8 +41,12 @@ async def main() -> None:
         config.runtime_endpoint, cluster_id=member.cluster_id, cgroup_parent=config.cgroup_parent
     )
     try:
-        for instance in await runtime.instances():
+        instances = await runtime.instances()
+        for instance in instances:
             await runtime.stop(instance, signal="", grace=timedelta(seconds=5))
+        if save_pending is not None:  # A container may still own data that belongs in a volume.
+            await save_pending(config.state_dir / "worker")
+        for instance in instances:
             await runtime.remove(instance)
     finally:
         await runtime.close()
