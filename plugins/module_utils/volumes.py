@@ -63,6 +63,8 @@ def moved(module: WarrenModule) -> dict[str, Any]:
         result = present(module, tuple(each for each in SPEC_OPTIONS if each != "node"))
         if plan.source == plan.target:
             return result
+        for warning in plan.warnings:
+            module.warn(warning)
         if not module.check_mode:
             plan = client.move_volume(name, node)
             if plan.id:
@@ -106,6 +108,7 @@ def released(module: WarrenModule) -> dict[str, Any]:
         before, after = client.release_volume(
             params["name"],
             params["node"] or "",
+            copy=params["copy"] or "",
             expected_version=params["expected_version"],
             dry_run=module.check_mode,
         )
@@ -113,6 +116,9 @@ def released(module: WarrenModule) -> dict[str, Any]:
             "before": f"node: {before.node_name or '(none)'}\n",
             "after": f"node: {after.node_name or '(none)'}\n",
         }
+        if params["copy"]:
+            diff["before"] += f"id: {before.id}\n"
+            diff["after"] += f"id: {after.id}\n"
         return _result(module, client, changed=before != after, changes=[], diff=diff)
 
 

@@ -52,6 +52,12 @@ class Hosts:
     """The images on each node."""
     image_findings: dict[str, ImageFindings] = field(default_factory=dict)
     """The registry's metadata for each image."""
+    image_errors: dict[str, str] = field(default_factory=dict)
+    """The error with which every pull and inspection of an image fails, by image."""
+    slow_images: set[str] = field(default_factory=set)
+    """The images whose pre-pull never ends."""
+    prepulled: list[tuple[str, str]] = field(default_factory=list)
+    """The node and the image of each request to pre-pull."""
     usages: dict[str, list[NodeUsage]] = field(default_factory=dict)
     """The next measurements, by node."""
     samples: dict[tuple[str, str], NodeSamples] = field(default_factory=dict)
@@ -169,6 +175,8 @@ class SimulatedWorker:
                     self._session.say(transfer=result)
             case "hold":
                 group.create_task(self._hold(message.hold))
+            case "fetch_image":
+                self._prepull(message.fetch_image)
             case "heard" | "files" | "cancel":
                 pass
             case _:
@@ -185,6 +193,13 @@ class SimulatedWorker:
         except WarrenError as error:
             answer.error = str(error)
         self._session.say(hold=answer)
+
+    def _prepull(self, command: warren_pb2.FetchImageCommand) -> None:
+        self._hosts.prepulled.append((self._node.id, command.image))
+        error = self._hosts.image_errors.get(command.image, "")
+        if command.image not in self._hosts.slow_images:
+            answer = warren_pb2.ImageFetched(request_id=command.request_id, error=error)
+            self._session.say(image_fetched=answer)
 
     def _follow(self, assignment: Assignment) -> None:
         self._assignment = assignment
@@ -263,8 +278,6 @@ class SimulatedWorker:
                 return "images", warren_pb2.ImagesAnswer(images=images)
             case "examine_image":
                 return "image_examined", self._examine(request.image)
-            case "fetch_image":
-                return "image_fetched", warren_pb2.ImageFetched()
             case "measure_usage":
                 scripted = self._hosts.usages.get(self._node.id)
                 usage = scripted.pop(0) if scripted else NodeUsage(node="")
@@ -303,7 +316,8 @@ class SimulatedWorker:
     def _examine(self, image: str) -> warren_pb2.ImageExamined:
         findings = self._hosts.image_findings.get(image)
         if findings is None:
-            return warren_pb2.ImageExamined(error="the registry does not respond")
+            error = self._hosts.image_errors.get(image, "the registry does not respond")
+            return warren_pb2.ImageExamined(error=error)
         return warren_pb2.ImageExamined(findings=convert.to_message(findings))
 
     def _links(self) -> list[warren_pb2.MeshLink]:

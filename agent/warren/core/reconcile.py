@@ -15,7 +15,15 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 
-from warren.core import decisions, dependencies, orchestrator, rankings, reaper
+from warren.core import (
+    decisions,
+    dependencies,
+    image_volumes,
+    orchestrator,
+    rankings,
+    reaper,
+    volume_holds,
+)
 from warren.core.cluster import mesh, nodes
 from warren.core.decisions import Decision, Steps, merge_decisions, truncate
 from warren.core.index import TasksByService
@@ -52,7 +60,7 @@ class Inputs:
     unreported: frozenset[str] = frozenset()
     """The nodes that this leader knows only from the log, because they have not reported yet."""
     prepulls: Mapping[str, PrepullStatus] = field(default_factory=dict)
-    """The rollouts that wait for their image, by ID."""
+    """The rollouts and volume moves that wait for their images, by ID."""
     commands_version: int = COMMANDS_VERSION
     """The newest version of the command set that all managers support."""
 
@@ -149,7 +157,10 @@ class _Pass:
             )
         )
         yield
-        self._apply(volume_moves.decide(self._state, now, inputs.new_id, inputs.unreported))
+        self._apply(
+            volume_moves.decide(self._state, now, inputs.new_id, inputs.unreported, inputs.prepulls)
+        )
+        self._apply(volume_holds.decide(self._state, now))
         yield from self._decide_services()
         self._apply(mesh.decide(self._state, now, inputs.applied))
         scheduled = queue.scheduled
@@ -211,6 +222,9 @@ class _Pass:
         inputs, limit = self._inputs, self._limit
         now, new_id, unreported = inputs.now, inputs.new_id, inputs.unreported
         return (
+            lambda state, among: image_volumes.decide(
+                state, now, new_id, among, inputs.commands_version
+            ),
             lambda state, among: rollout.decide(
                 state, now, inputs.applied, unreported, among, inputs.prepulls
             ),

@@ -38,6 +38,7 @@ from warren.manager.leader.prepuller import ImagePrepuller
 from warren.manager.leader.reconciler import Reconciler
 from warren.manager.leader.reencryptor import SecretReencryptor
 from warren.manager.leader.volume_mover import VolumeMover
+from warren.manager.leader.volume_recorder import VolumeRecorder
 from warren.manager.leader.volume_remover import VolumeRemover
 from warren.manager.lock_monitor import LockMonitor
 from warren.manager.log_discovery import follow_moves
@@ -115,7 +116,8 @@ class Manager:
             SecretReencryptor(context).run,
             FileImporter(context, context.peers.fetch_file).run,
             CertificateIssuer(context, liveness).run,
-            VolumeMover(context, sessions).run,
+            VolumeMover(context, sessions, prepuller).run,
+            VolumeRecorder(context, sessions).run,
             VolumeRemover(context, sessions).run,
             image_keeper.run,
             exchange.run,

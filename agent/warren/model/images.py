@@ -4,6 +4,8 @@ from dataclasses import dataclass
 
 NO_RESPONSE = "cannot inspect image"
 """The start of a worker's error if the registry sent no usable response, not even a refusal."""
+NOT_IN_REGISTRY = "does not exist in its registry"
+"""The end of a worker's error if the registry does not have the image."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

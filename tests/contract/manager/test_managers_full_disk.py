@@ -27,12 +27,15 @@ LARGE = ServiceSpec(name="large", image="example/web:1", env={"PADDING": os.uran
 
 
 @contextmanager
-def cluster_on_tmpfs(directory: Path, count: int) -> Iterator[list[Host]]:
-    """Yields managers with the service `before`, each with a 2 MiB file system for its state."""
+def cluster_on_tmpfs(directory: Path, count: int, size: str = "2M") -> Iterator[list[Host]]:
+    """Yields managers with the service `before`, each with its own file system for its state.
+
+    The default size is too small for a reserve.
+    """
     with ExitStack() as mounts, hosts(directory, count) as made:
         for host in made:
             host.config.state_dir.mkdir()
-            namespaces.run(f"mount -t tmpfs -o size=2M,mode=700 tmpfs {host.config.state_dir}")
+            namespaces.run(f"mount -t tmpfs -o size={size},mode=700 tmpfs {host.config.state_dir}")
             mounts.callback(namespaces.run, f"umount {host.config.state_dir}")
         first = form_cluster(made)
         wait_until(lambda: members(first.cluster()) == EVERYONE[:count], "all are members")
@@ -44,7 +47,7 @@ def cluster_on_tmpfs(directory: Path, count: int) -> Iterator[list[Host]]:
 def full_disks(*full: Host) -> Iterator[None]:
     for host in full:
         with pytest.raises(OSError, match=os.strerror(errno.ENOSPC)):
-            (host.config.state_dir / "filler").write_bytes(bytes(4 << 20))
+            (host.config.state_dir / "filler").write_bytes(bytes(64 << 20))
     yield
     for host in full:
         (host.config.state_dir / "filler").unlink()
@@ -72,6 +75,20 @@ def test_the_only_manager_refuses_the_write_keeps_its_log_and_resumes(tmp_path: 
 
         assert services(manager) == ["after", "before"]
         assert "manager stopped" not in manager.log
+
+
+def test_the_only_manager_commits_a_removal_from_its_reserve(tmp_path: Path) -> None:
+    with cluster_on_tmpfs(tmp_path, 1, size="64M") as (manager,):
+        reserve = node_files.raft_path(manager.config) / "reserve"
+        with full_disks(manager), manager.client(timeout=5.0) as client:
+            apply_large(manager, timeout=5.0)
+            client.delete_service("before")
+            wait_until(lambda: services(manager) == ["large"], "the service is gone")
+            drawn = reserve.stat().st_size
+
+        apply(manager, "after")
+
+        assert 0 < drawn < reserve.stat().st_size == 8 << 20
 
 
 def test_three_managers_survive_one_full_disk_and_then_three(tmp_path: Path) -> None:

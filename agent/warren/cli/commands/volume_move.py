@@ -39,6 +39,8 @@ def move(options: Options) -> int:
             return _cancel(client, name, dry_run=options.dry_run)
         plan = client.move_volume(name, options.node, dry_run=options.dry_run)
         print(f"{name}: {_description(plan)}{' (dry run)' if options.dry_run else ''}", flush=True)
+        for warning in plan.warnings:
+            common.print_stderr(f"warning: {warning}")
         if plan.id and not options.detach and not options.dry_run:
             _follow(client, plan)
     return 0

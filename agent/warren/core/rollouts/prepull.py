@@ -12,8 +12,10 @@ from dataclasses import dataclass
 from warren.core.placement.headroom import Headroom
 from warren.core.rollouts import desired_revisions
 from warren.model import containers
+from warren.model.image_names import full_name, repository_of
 from warren.model.rollouts import RolloutPhase, RolloutState, UpdateOrder
-from warren.model.services import PullPolicy, Service
+from warren.model.services import PullPolicy, Service, TaskTemplate
+from warren.model.views import NodeImages
 from warren.state.cluster import ClusterState
 
 WAITING_MESSAGE = "pulling the new image before stopping an old task"
@@ -21,7 +23,7 @@ WAITING_MESSAGE = "pulling the new image before stopping an old task"
 
 @dataclass(frozen=True, slots=True)
 class PrepullStatus:
-    """The status of a rollout whose image is not on its nodes yet."""
+    """The status of a rollout or a volume move whose images are not on its nodes yet."""
 
     failed: str = ""
     """The reason why the pull failed, or "" while it is in progress."""
@@ -43,3 +45,26 @@ def is_needed(state: ClusterState, service: Service) -> bool:
         return False
     stops_first = rollout.policy.order is UpdateOrder.STOP_FIRST
     return stops_first or Headroom(state=state, service=service).exclusive
+
+
+def forbids_pull(container: TaskTemplate) -> bool:
+    """Returns whether the image must be on the node already. A pushed image is always fetched."""
+    return container.pull is PullPolicy.NEVER and not container.pushed
+
+
+def policy_problem(container: TaskTemplate, present: NodeImages) -> str:
+    """Returns why the pull policy keeps a node with these images from running it, or ""."""
+    if not forbids_pull(container) or is_listed(container.image, present):
+        return ""
+    return f"{present.node} does not have image {container.image}, and the pull policy is never"
+
+
+def is_listed(image: str, present: NodeImages) -> bool:
+    """Returns whether the node may have the image.
+
+    A node does not list the digests of an image that has a tag, so any tag of the repository counts
+    for a name with a digest.
+    """
+    names = {name for each in present.images for name in each.names}
+    tagged = {repository_of(name) for name in names if "@" not in name}
+    return full_name(image) in names or ("@" in image and repository_of(image) in tagged)

@@ -69,6 +69,12 @@ def movable_groups(state: ClusterState, node: Node) -> Iterator[MoveGroup]:
             yield group
 
 
+def targets(group: MoveGroup, node: Node) -> Iterator[Node]:
+    """Yields the nodes that can take the group, in the order in which a new drain tries them."""
+    ranked = (each.node for each in _ranked_targets(group, node, ()))
+    return (each for each in ranked if not group.target_problem(each))
+
+
 def progress(group: MoveGroup, node: Node) -> str:
     """Describes the move of a group, or why it has not started."""
     volume = group.volumes[0]

@@ -14,7 +14,7 @@ from warren.model.features import Feature
 from warren.model.nodes import Node, NodeState
 from warren.model.services import Service, TaskTemplate
 from warren.model.tasks import Task
-from warren.model.volumes import HOLD_LABEL, MountSpec, Volume
+from warren.model.volumes import MountSpec, Volume
 from warren.state import mounts, references
 from warren.state.cluster import ClusterState
 
@@ -78,11 +78,10 @@ class MoveGroup:
                 return immovable_message(volume)
             if volume.removing:
                 return f"volume {volume.spec.name} is being removed"
-            if any(key.startswith(HOLD_LABEL) for key in volume.spec.labels):
-                return (
-                    f"volume {volume.spec.name} is held for a backup or restore: wait for it, or "
-                    "run it again if it was interrupted"
-                )
+            if reason := mounts.unavailable_reason(self.state, volume):
+                return reason
+            if volume.scaled_down:
+                return mounts.held_message(volume)
         for service in self.services:
             if service.spec.is_global:
                 name = service.spec.name

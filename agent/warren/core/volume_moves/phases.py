@@ -2,8 +2,9 @@
 
     any phase   a node of the move is down or gone         -> FAILED
     before STOPPING, the drain that started it has ended   -> CANCELED
+    before STOPPING, the target cannot get an image        -> FAILED
     WAITING     the target can no longer take the tasks    -> FAILED
-                a rollout, a job or min_healthy is in the way -> wait, and say why
+                a rollout, a job, min_healthy or a pull is in the way -> wait, and say why
                 otherwise                                  -> STOPPING, and stop the tasks
     STOPPING    no task has the volumes                    -> FINISHING
 
@@ -19,8 +20,9 @@ from warren.core import amounts
 from warren.core.decisions import Decision, merge_decisions
 from warren.core.placement import eligibility, slots
 from warren.core.rollouts import capacity
+from warren.core.rollouts.prepull import PrepullStatus
 from warren.core.traffic import drain
-from warren.core.volume_moves import drains, groups
+from warren.core.volume_moves import drains, groups, images
 from warren.core.volume_moves.groups import MoveGroup
 from warren.model.nodes import Node, NodeState
 from warren.model.services import Service
@@ -32,13 +34,20 @@ from warren.state.commands import Batch, Command, SetVolumeMove
 
 
 def decide(
-    state: ClusterState, now: datetime, new_id: Callable[[], str], unreported: Collection[str] = ()
+    state: ClusterState,
+    now: datetime,
+    new_id: Callable[[], str],
+    unreported: Collection[str] = (),
+    prepulls: Mapping[str, PrepullStatus] | None = None,
 ) -> Decision:
-    """Advances the live moves, and starts those that drains need."""
+    """Advances the live moves, and starts those that drains need.
+
+    `prepulls` holds the moves whose target does not have their images yet, by ID.
+    """
     index = _index(state)
     decisions = []
-    for volumes in index.moves.values():
-        commands = _advance(state, volumes, now, unreported)
+    for move_id, volumes in index.moves.items():
+        commands = _advance(state, volumes, now, unreported, (prepulls or {}).get(move_id))
         if commands:  # The next move must count the tasks that this one stops.
             state, _ = apply(state, Batch(commands=commands))
             decisions.append(Decision(commands=commands))
@@ -95,7 +104,11 @@ def _index(state: ClusterState) -> _Index:
 
 
 def _advance(
-    state: ClusterState, volumes: Sequence[Volume], now: datetime, unreported: Collection[str]
+    state: ClusterState,
+    volumes: Sequence[Volume],
+    now: datetime,
+    unreported: Collection[str],
+    prepull: PrepullStatus | None,
 ) -> tuple[Command, ...]:
     move = move_of(volumes[0])
 
@@ -109,6 +122,8 @@ def _advance(
     is_drained = state.nodes[volumes[0].node_id].moves_volumes
     if move.drain_version and not is_drained and not move.blocks_tasks:
         return enter(MovePhase.CANCELED)
+    if prepull is not None and prepull.failed:
+        return enter(MovePhase.FAILED, prepull.failed)
     if move.phase not in (MovePhase.WAITING, MovePhase.STOPPING):
         return ()
     group = groups.of_volume(state, volumes[0])
@@ -118,6 +133,8 @@ def _advance(
         return enter(MovePhase.WAITING, reason)
     if problem := _problem(group):
         return enter(MovePhase.FAILED, problem)
+    if prepull is not None:  # The images have changed since COPYING, or the leader has.
+        return enter(MovePhase.WAITING, images.WAITING_MESSAGE)
     return *enter(MovePhase.STOPPING), *_stops(group, now)
 
 

@@ -7,7 +7,6 @@ process exits as soon as its input is closed, so it never outlives the worker.
 
 import json
 import os
-import socket
 import sys
 import threading
 import time
@@ -50,7 +49,7 @@ def _transfer(request: TransferRequest, is_frozen: threading.Event) -> None:
 
 
 def _send(request: TransferRequest, is_frozen: threading.Event) -> None:
-    with socket.create_server((request.address, 0)) as listener:
+    with wire.listen(request.address) as listener:
         _report(port=listener.getsockname()[1])
         connection = wire.accept(listener, request.peer_address, request.token)
     sender = Sender(Path(request.directory), connection)

@@ -1,39 +1,23 @@
 """Starts the process that sends or receives a volume, and follows its status.
 
 A separate process keeps reading, hashing and syncing away from the worker's event loop. It runs as
-a transient systemd unit, because the worker's own unit may not create what a volume can contain:
-set-user-ID and set-group-ID bits, file capabilities, trusted attributes and devices. The sender's
-unit can write nowhere, and the receiver's only in the directory for volumes.
+a transient systemd unit (`drivers/transient_units.py`). The sender's unit can write nowhere, and
+the receiver's only in the directory for volumes.
 """
 
 import asyncio
 import json
-import os
 import sys
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 
+from warren.drivers import transient_units
 from warren.drivers.host_errors import as_driver_error
 from warren.model.errors import DriverError
 from warren.model.volume_moves import TransferEndpoint, TransferStage, TransferStatus
 
-_SYSTEMD = Path("/run/systemd/system")
-_PROPERTIES = (
-    "Description=Transfer of a Warren volume",
-    "ProtectSystem=strict",
-    "NoNewPrivileges=yes",
-    "RestrictAddressFamilies=AF_UNIX AF_INET",
-    "RestrictNamespaces=yes",
-    "SystemCallArchitectures=native",
-    "SystemCallFilter=@system-service",
-    "SystemCallErrorNumber=EPERM",
-    "CapabilityBoundingSet=CAP_CHOWN CAP_DAC_OVERRIDE CAP_FOWNER CAP_FSETID CAP_MKNOD CAP_SETFCAP "
-    "CAP_SYS_ADMIN",
-)
-_INHERITED_VARIABLES = ("PATH", "OPENSSL_CONF")
-"""The variables by which the worker's unit selects the portable runtime."""
 _EXIT_SECONDS = 10.0
 
 
@@ -59,7 +43,7 @@ class TransferProcess:
         """`changed` is called whenever `status` has changed."""
         self._request = request
         self._changed = changed
-        self._uses_systemd = _SYSTEMD.exists() if systemd is None else systemd
+        self._systemd = systemd
         self._input: asyncio.StreamWriter | None = None
         self.status = TransferStatus()
 
@@ -109,16 +93,6 @@ class TransferProcess:
         return last_message
 
     def _command(self) -> Sequence[str]:
-        command = (sys.executable, "-m", "warren.drivers.moving")
-        if not self._uses_systemd:
-            return command
-        properties = list(_PROPERTIES)
-        if self._request.port:
-            properties.append(f'ReadWritePaths="{Path(self._request.directory).parent}"')
-        return (
-            *("systemd-run", "--quiet", "--wait", "--collect", "--pipe"),
-            *(f"--property={each}" for each in properties),
-            *(f"--setenv={n}={os.environ[n]}" for n in _INHERITED_VARIABLES if n in os.environ),
-            "--",
-            *command,
-        )
+        program = (sys.executable, "-m", "warren.drivers.moving")
+        writable = Path(self._request.directory).parent if self._request.port else None
+        return transient_units.command(program, writable, systemd=self._systemd)

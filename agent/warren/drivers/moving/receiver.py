@@ -14,7 +14,7 @@ from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import Any
 
-from warren.drivers.moving import places, trees
+from warren.drivers.moving import extents, places, trees
 from warren.drivers.moving.trees import Metadata
 from warren.drivers.moving.wire import BLOCK_BYTES, Connection, Frame
 from warren.model.errors import DriverError
@@ -112,7 +112,9 @@ class Receiver:
 
     def _receive_file(self, parent: int, name: str, values: Any) -> None:
         metadata = Metadata(*values["metadata"])
-        with trees.opened(name, os.O_RDWR | os.O_CREAT, parent) as file:
+        # With fs.protected_regular, O_CREAT fails for another user's file in a sticky directory.
+        creates = os.O_CREAT | os.O_EXCL if values["is_new"] else 0
+        with trees.opened(name, os.O_RDWR | creates, parent) as file:
             inode = os.fstat(file).st_ino
             known = {} if values["is_new"] else self._blocks[inode]
             blocks = {n: each for n, each in known.items() if n * BLOCK_BYTES < metadata.size}
@@ -123,7 +125,17 @@ class Receiver:
                 keeps_holes = values["is_sparse"] and number not in blocks
                 blocks[number] = _write_block(file, number, data, keeps_holes=keeps_holes)
                 self._count(len(data))
+            ranges = values.get("extents", ())  # An older source sends none.
+            self._preallocate(file, ranges, is_sparse=values["is_sparse"])
         _set_metadata(parent, name, metadata)
+
+    def _preallocate(self, file: int, ranges: Sequence[extents.Extent], *, is_sparse: bool) -> None:
+        """Allocates what the source's file has allocated, unless writing it has done so."""
+        missing = sum(length for _, length in ranges) - extents.allocated_bytes(os.fstat(file))
+        if missing > 0:
+            places.require_space(self._directory, missing, 0)
+        if missing > 0 or is_sparse:  # The copy of a sparse file may have its holes elsewhere.
+            extents.allocate(file, ranges)
 
     def _link(self, parent: int, name: str, path: Sequence[str]) -> None:
         *directories, first_name = map(_checked, path[1:])

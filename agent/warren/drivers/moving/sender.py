@@ -17,7 +17,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from warren.drivers import volume_fills
-from warren.drivers.moving import trees
+from warren.drivers.moving import extents, trees
 from warren.drivers.moving.wire import BLOCK_BYTES, Connection, Frame
 from warren.model.errors import DriverError
 
@@ -146,9 +146,13 @@ class Sender:
                 self._connection.send(kind, name=name, metadata=metadata)
             else:
                 with _open_regular(parent, name, status) as file:
-                    is_sparse = _allocated(status) < status.st_size
                     self._connection.send(
-                        kind, name=name, metadata=metadata, is_new=is_new, is_sparse=is_sparse
+                        kind,
+                        name=name,
+                        metadata=metadata,
+                        is_new=is_new,
+                        is_sparse=extents.allocated_bytes(status) < status.st_size,
+                        extents=extents.of_file(file.fileno()),
                     )
                     self._send_blocks(file.fileno(), status.st_size, entry.blocks)
             entry.version = version if status.st_ctime_ns < self._settled_before else None
@@ -207,12 +211,10 @@ def _measure(directory: Path) -> tuple[int, int]:
         for name in names:
             with suppress(OSError):
                 status = os.stat(name, dir_fd=parent, follow_symlinks=False)
-                size += min(status.st_size, _allocated(status)) / max(1, status.st_nlink)
+                size += min(status.st_size, extents.allocated_bytes(status)) / max(
+                    1, status.st_nlink
+                )
     return round(size), entries
-
-
-def _allocated(status: os.stat_result) -> int:
-    return status.st_blocks * 512
 
 
 def _shown(path: tuple[str, ...]) -> str:

@@ -17,6 +17,8 @@ from warren.model.errors import DriverError
 
 BLOCK_BYTES = 1 << 20
 """The unit in which files are compared and sent."""
+_LISTEN_ATTEMPTS = 3
+_PROBE_SECONDS = 1.0
 _ACCEPT_SECONDS = 60.0
 _CONNECT_SECONDS = 15.0
 _HANDSHAKE_SECONDS = 5.0
@@ -114,6 +116,25 @@ class Connection:
         if len(data) < length:
             raise ConnectionLost("the source ended the transfer, or its agent was restarted")
         return data
+
+
+def listen(address: str) -> socket.socket:
+    """Returns a listener on a free port that no service publishes.
+
+    A published port is a NAT rule, so the kernel considers it free, and only a connection tells.
+    """
+    for _ in range(_LISTEN_ATTEMPTS):
+        listener = socket.create_server((address, 0))
+        listener.settimeout(_PROBE_SECONDS)
+        try:
+            with socket.create_connection(listener.getsockname(), _PROBE_SECONDS):
+                listener.accept()[0].close()
+        except OSError:
+            listener.close()
+        else:
+            return listener
+    # A firewall may block only the host's own connections.
+    return socket.create_server((address, 0))
 
 
 def accept(listener: socket.socket, peer: str, token: str) -> Connection:

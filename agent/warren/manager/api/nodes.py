@@ -20,6 +20,7 @@ from warren.core.specs.merging import SpecEdit
 from warren.manager import time_slices
 from warren.manager.api import pages
 from warren.manager.api.action_plans import execute_planned
+from warren.manager.api.move_images import MoveImageChecker
 from warren.manager.api.writes import (
     Decide,
     WriteIntent,
@@ -65,10 +66,17 @@ class NodesApi:
         if "roles" in request.fields and warren_pb2.NODE_ROLE_MANAGER not in request.spec.roles:
             await self._wait_other_managers(request.name)
         if self._changes_availability(request):
-            return await execute_planned(
+            response = await execute_planned(
                 self._context, options, decide, actions.of_node, request.name
             )
-        return await execute_write(self._context, options, decide)
+        else:
+            response = await execute_write(self._context, options, decide)
+        if request.dry_run and response.moving_volumes and self._sessions is not None:
+            state = self._context.store.state
+            drained = replace(_find(state, request.name), moves_volumes=True)
+            checker = MoveImageChecker(self._context, self._sessions, with_node(state, drained))
+            response.warnings.extend(await checker.drain_warnings(drained))
+        return response
 
     def decider(self, request: warren_pb2.ApplyNodeRequest) -> Decide[warren_pb2.ApplyNodeResponse]:
         """Returns the function that decides the request on a given state."""

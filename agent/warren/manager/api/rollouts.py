@@ -6,6 +6,7 @@ from datetime import datetime
 from functools import partial
 
 from warren.api import convert, warren_pb2
+from warren.core import left_volumes
 from warren.core.plans import rollouts, service_mesh, services
 from warren.core.rollouts import actions, contexts, prepull, starts, views
 from warren.core.rollouts.contexts import RolloutContext
@@ -254,7 +255,9 @@ class RolloutsApi:
     ) -> warren_pb2.RolloutActed:
         view = self._view(state, service, rollout)
         plan, warnings = service_mesh.of_rollback(before or state, state, service.spec.name)
-        changes = services.changes((before or state).services[service.spec.name].spec, service.spec)
+        old = (before or state).services[service.spec.name].spec
+        warnings += left_volumes.lines(state, old, service.spec)
+        changes = services.changes(old, service.spec)
         message: warren_pb2.RolloutActed = convert.to_message(
             RolloutActed(changed=changed, view=view, plan=plan, warnings=warnings, changes=changes)
         )

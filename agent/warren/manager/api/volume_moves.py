@@ -5,7 +5,8 @@ from dataclasses import replace
 from datetime import timedelta
 
 from warren.api import convert, warren_pb2
-from warren.core.volume_moves import requests
+from warren.core.volume_moves import groups, requests
+from warren.manager.api.move_images import MoveImageChecker
 from warren.manager.api.writes import WriteIntent, WriteOptions, execute_write
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
@@ -56,17 +57,26 @@ class VolumeMovesApi:
     async def _measured(
         self, state: ClusterState, plan: VolumeMovePlan, command: BeginVolumeMove
     ) -> VolumeMovePlan:
-        """Adds the size to the plan, and raises FailedPrecondition if the target has no room."""
+        """Adds the size and the warnings to the plan.
+
+        Raises FailedPrecondition if the target has no room, or cannot get an image.
+        """
         volumes = [state.volumes[name] for name in plan.volumes]
         try:
             source = await self._wait_session(command.source_id, plan.source)
             target = await self._wait_session(command.target_id, plan.target)
             space = await target.transfer(volumes[0], TransferOrder(), MEASURE_TIMEOUT)
-            usages = await source.measure_volumes(volumes, MEASURE_TIMEOUT)
+            checker = MoveImageChecker(self._context, self._sessions, state)
+            usages, images = await asyncio.gather(
+                source.measure_volumes(volumes, MEASURE_TIMEOUT),
+                checker.check(groups.of_volume(state, volumes[0]), state.nodes[command.target_id]),
+            )
+            if images.problem:
+                raise FailedPrecondition(images.problem)
         except WarrenError as error:
             message = f"cannot move volume {command.name} to {plan.target}: {error.message}"
             raise FailedPrecondition(message) from error
-        plan = replace(plan, size=sum(each.size for each in usages))
+        plan = replace(plan, size=sum(each.size for each in usages), warnings=images.warnings)
         requests.check_space(plan, space.available_bytes)
         return plan
 

@@ -14,8 +14,9 @@ from datetime import timedelta
 from functools import partial
 from typing import Any
 
-from warren.core.volume_moves import phases
+from warren.core.volume_moves import images, phases
 from warren.manager.context import ManagerContext
+from warren.manager.leader.prepuller import ImagePrepuller
 from warren.manager.workers.sessions import Session, Sessions
 from warren.model.backoff import Backoff
 from warren.model.errors import FailedPrecondition, Unavailable, WarrenError
@@ -48,9 +49,12 @@ Job = Callable[[], Coroutine[Any, Any, None]]
 class VolumeMover:
     """Runs one job for each live move, and one for each leftover."""
 
-    def __init__(self, context: ManagerContext, sessions: Sessions) -> None:
+    def __init__(
+        self, context: ManagerContext, sessions: Sessions, prepuller: ImagePrepuller
+    ) -> None:
         self._context = context
         self._sessions = sessions
+        self._prepuller = prepuller
 
     async def run(self) -> None:
         """Runs until canceled."""
@@ -122,7 +126,11 @@ class VolumeMover:
         elif move.phase is not MovePhase.COPYING:
             await self._wait_next_phase(move.id, move.phase)
         elif stages == {TransferStage.COPIED}:
-            await self._set(move.id, MovePhase.WAITING, copied_bytes=copied, total_bytes=total)
+            progress = {"copied_bytes": copied, "total_bytes": total}
+            if await self._prepuller.wait_pulled(move.id, _IDLE_INTERVAL):
+                await self._set(move.id, MovePhase.WAITING, **progress)
+            elif not move.message:
+                await self._set(move.id, move.phase, message=images.WAITING_MESSAGE, **progress)
         elif (copied, total) != (move.copied_bytes, move.total_bytes) and total:
             await self._set(move.id, MovePhase.COPYING, copied_bytes=copied, total_bytes=total)
 

@@ -18,6 +18,7 @@ from pathlib import Path
 from typing import Protocol
 
 from warren.model.errors import Unavailable
+from warren.store.raft import reserve
 from warren.store.raft.raft_state import FatalRaftError
 
 
@@ -99,9 +100,13 @@ def percentiles(seconds: deque[float]) -> tuple[timedelta, timedelta]:
 class RealDisk:
     """A host directory that this process keeps locked while it is open."""
 
-    def __init__(self, directory: Path) -> None:
-        """Raises Unavailable if another process uses the directory or it cannot be opened."""
+    def __init__(self, directory: Path, spare: reserve.DiskReserve | None = None) -> None:
+        """Raises Unavailable if another process uses the directory or it cannot be opened.
+
+        `spare` provides the space for all files but snapshots when the disk is full.
+        """
         self._directory = directory
+        self._spare = spare
         self._syncs: deque[float] = deque(maxlen=1000)
         try:
             directory.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -126,7 +131,7 @@ class RealDisk:
         return percentiles(self._syncs)
 
     def names(self) -> tuple[str, ...]:
-        return tuple(sorted(path.name for path in self._directory.iterdir() if path.name != _LOCK))
+        return tuple(sorted({path.name for path in self._directory.iterdir()} - _NOT_OF_THE_LOG))
 
     def read(self, name: str) -> bytes:
         return (self._directory / name).read_bytes()
@@ -177,21 +182,29 @@ class RealDisk:
             handle = os.open(name, os.O_WRONLY | os.O_CLOEXEC | flags, 0o600, dir_fd=self._handle)
         except OSError as error:
             raise _unwritable(error) from error
-        return _RealFile(handle, self._syncs)
+        is_small = name.startswith(("journal-", _PROBE))
+        return _RealFile(handle, self._syncs, self._spare if is_small else None)
 
 
 class _RealFile:
-    def __init__(self, handle: int, syncs: "deque[float]") -> None:
+    def __init__(
+        self, handle: int, syncs: "deque[float]", spare: reserve.DiskReserve | None
+    ) -> None:
+        self._spare = spare
         self._handle = handle
         self._syncs = syncs
 
     def write(self, data: bytes) -> None:
         view = memoryview(data)
-        try:
-            while view:
+        if self._spare is not None:
+            self._spare.fill()
+        while view:
+            try:
                 view = view[os.write(self._handle, view) :]
-        except OSError as error:
-            raise _unwritable(error) from error
+            except OSError as error:
+                is_full = error.errno in (errno.ENOSPC, errno.EDQUOT)
+                if not (is_full and self._spare is not None and self._spare.release(len(view))):
+                    raise _unwritable(error) from error
 
     def sync(self) -> None:
         began = time.perf_counter()
@@ -203,6 +216,7 @@ class _RealFile:
 
 
 _LOCK = "lock"
+_NOT_OF_THE_LOG = {_LOCK, reserve.NAME}
 _PROBE, _PROBE_BYTES = "probe.tmp", 16 << 10
 _RECOVERABLE_ERRNOS = {errno.ENOSPC, errno.EDQUOT, errno.EROFS, errno.EACCES, errno.EPERM}
 

@@ -41,6 +41,7 @@ from warren.store.raft.node import NodeSetup, RaftNode
 from warren.store.raft.pending import Done, Reply, RequestRejected, RequestResult, Unknown
 from warren.store.raft.raft_state import FatalRaftError, Leader, RejectedByPeers, Timing
 from warren.store.raft.reactor import Reactor
+from warren.store.raft.reserve import DiskReserve
 from warren.store.raft.scheduling_delay import TOLERATED_DELAY
 from warren.store.raft.tls import TlsFiles
 from warren.store.raft.transport import Contact
@@ -99,7 +100,8 @@ class RaftLog(BaseEngine):
         self._loop = asyncio.get_running_loop()
         gc_tuning.enable_short_collections()
         self._machine = IdempotentStateMachine(machine, self._config.commands_version)
-        self._disk = await asyncio.to_thread(RealDisk, self._config.directory)
+        self._reserve = DiskReserve(self._config.directory)
+        self._disk = await asyncio.to_thread(RealDisk, self._config.directory, self._reserve)
         try:
             self._reactor = await asyncio.to_thread(self._open)
         except BaseException as error:
@@ -250,6 +252,7 @@ class RaftLog(BaseEngine):
             machine=self._machine,
             background=ThreadJob,
             pace=throttled,
+            is_disk_full=lambda: self._reserve.is_in_use,
             rand=random.Random(rand.getrandbits(64)).random,
             new_disk_id=uuid.uuid4().hex,
             bootstrap=config.bootstrap,

@@ -78,6 +78,8 @@ class NodeSetup:
     new_disk_id: str
     pace: Callable[[Iterator[bytes]], Iterator[bytes]] = iter
     """Throttles the writing of a snapshot, so that ticks continue."""
+    is_disk_full: Callable[[], bool] = lambda: False
+    """Returns True to postpone snapshots, whose failure would suspend the member."""
     bootstrap: bool = False
     """True to bootstrap a single-member cluster if the disk is empty."""
     timing: Timing = field(default_factory=Timing)
@@ -603,7 +605,8 @@ class RaftNode:
             base = self._compaction.base(self.log, newest)
             self.log.compact(base, (newest.index, newest.configuration))
             self._journal.compact(base)
-        if self._compaction.is_due(self.log, self._files.newest, self.applied):
+        is_due = self._compaction.is_due(self.log, self._files.newest, self.applied)
+        if is_due and not self._setup.is_disk_full():
             self._journal.roll()
             state = self._setup.pace(self._setup.machine.snapshot())
             self._compaction.begin(self._files, self.log, self.applied, state)

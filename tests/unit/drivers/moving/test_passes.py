@@ -1,10 +1,12 @@
 """Tests the sender and the receiver of a volume against each other, on real directories."""
 
+import errno
 import hashlib
 import os
 import shutil
 import socket
 import stat
+import subprocess
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -198,6 +200,64 @@ def test_holes_unusual_names_and_pipes_are_preserved(pair: Pair) -> None:
 
     assert listing(pair.copy) == listing(pair.source)
     assert (pair.copy / "sparse").stat().st_blocks == (pair.source / "sparse").stat().st_blocks
+
+
+@pytest.mark.parametrize(
+    "options",
+    ["--length 8M", "--length 8M --keep-size", "--offset 5M --length 2M"],
+    ids=["the whole file", "beyond its end", "after a hole"],
+)
+@pytest.mark.parametrize("is_late", [False, True])
+def test_preallocated_space_is_preserved(pair: Pair, options: str, is_late: bool) -> None:
+    path = pair.source / "log"
+    path.write_bytes(b"x" * 8192)
+    if is_late:
+        pair.live()
+    subprocess.run(["fallocate", *options.split(), path], check=True)
+    if not is_late:
+        pair.live()
+
+    overwrite(path, 100, b"new row")
+    pair.final()
+
+    surplus = ((pair.copy / "log").stat().st_blocks - path.stat().st_blocks) * 512
+    assert 0 <= surplus <= BLOCK_BYTES  # A block that is sent again has no holes.
+    assert listing(pair.copy) == listing(pair.source)
+
+
+def test_preallocated_space_does_not_fill_the_disk(
+    pair: Pair, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    (pair.source / "log").touch()
+    subprocess.run(["fallocate", "--length=8M", "--keep-size", pair.source / "log"], check=True)
+    monkeypatch.setattr(places, "available_bytes", lambda _: BLOCK_BYTES)
+
+    with pytest.raises(DriverError, match="has room for 1 MiB, but the volume needs 8 MiB"):
+        pair.live()
+
+
+def test_a_file_of_another_user_in_a_sticky_directory_can_change(
+    pair: Pair, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Applies the rule of `fs.protected_regular`, which a test cannot set for itself alone."""
+    unprotected = os.open
+
+    def protected(name: str, flags: int, mode: int = 0o777, *, dir_fd: int | None = None) -> int:
+        may_exist = flags & (os.O_CREAT | os.O_EXCL) == os.O_CREAT
+        if may_exist and dir_fd is not None and os.access(name, os.F_OK, dir_fd=dir_fd):
+            raise OSError(errno.EACCES, os.strerror(errno.EACCES))
+        return unprotected(name, flags, mode, dir_fd=dir_fd)
+
+    monkeypatch.setattr(os, "open", protected)
+    pair.source.chmod(0o1733)
+    (pair.source / "session").write_text("before")
+    os.chown(pair.source / "session", 33, 33)
+    pair.live()
+
+    overwrite(pair.source / "session", 0, b"changed")
+    pair.final()
+
+    assert listing(pair.copy) == listing(pair.source)
 
 
 def test_a_link_that_becomes_a_directory_does_not_redirect_writes(
