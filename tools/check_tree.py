@@ -41,6 +41,7 @@ POLLING_MODULES = (
     "plain_mesh",
     "health_checks",
     "features",
+    "host_ports",
     "proxy_loop",
     "pruner",
     "publisher",

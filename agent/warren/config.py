@@ -15,6 +15,7 @@ from typing import Any
 
 from warren.model import capabilities, devices, sysctls
 from warren.model.errors import InvalidInput
+from warren.model.reserved_ports import METRICS_PORT
 from warren.model.security import APPARMOR_PROFILE, UNCONFINED, Allowances
 
 _METRICS = re.compile(r"unix|off|mesh:([1-9][0-9]{0,4})")
@@ -111,7 +112,7 @@ class Config:
     """The address of a manager's /metrics: `unix` (the root-only metrics.sock), `mesh:PORT` (its
     mesh address, which nodes and the node's own tasks can reach) or `off`.
     """
-    worker_metrics_address: str = "mesh:7446"
+    worker_metrics_address: str = f"mesh:{METRICS_PORT}"
     """The address of the worker's /metrics, in the same form. `unix` is worker-metrics.sock."""
     gateway_names: tuple[str, ...] = ()
     """The host names that browsers may use for the gateway, besides the host's addresses. `warren

@@ -66,6 +66,7 @@ from ansible_collections.warren.core.plugins.module_utils.etcd_modules import Op
 
 NODE_STATE = Path("/var/lib/warren")
 NODE_CONFIG = Path("/etc/warren")
+PROBE_SECONDS = 3
 
 
 def main() -> None:
@@ -107,12 +108,34 @@ def member(params: dict[str, Any]) -> dict[str, Any]:
 def port_problems(address: str, ports: tuple[int, ...]) -> Iterator[str]:
     for port in ports:
         try:
-            socket.create_server((address, port)).close()
+            listener = socket.create_server((address, port))
         except OSError as error:
             yield (
                 f"etcd cannot listen on {address}:{port} ({os.strerror(error.errno)}): set "
                 "warren_etcd_address, or warren_etcd_client_port and warren_etcd_peer_port"
             )
+            continue
+        with listener:
+            if not receives_connections(listener):
+                yield (
+                    f"connections to {address}:{port} would not reach etcd, probably because a "
+                    "service publishes that port: change the service's port, or set "
+                    "warren_etcd_client_port and warren_etcd_peer_port"
+                )
+
+
+def receives_connections(listener: socket.socket) -> bool:
+    """Returns whether the host can connect to its own listener.
+
+    A published port can be bound, because it is a NAT rule and has no socket.
+    """
+    listener.settimeout(PROBE_SECONDS)
+    try:
+        with socket.create_connection(listener.getsockname(), PROBE_SECONDS):
+            listener.accept()[0].close()
+    except OSError:
+        return False
+    return True
 
 
 def manager() -> dict[str, Any]:

@@ -113,9 +113,10 @@ def _newer_objects(message: Any, field: Any, version: int, parent: str) -> Itera
                 yield _Newer(found)
         elif field.message_type:
             yield from _newer_parts(item, version, path)
-    for name in getattr(message, "fields", ()) if kind and field.name == "spec" else ():
-        if versions.FIELDS_SINCE.get((kind, name), 1) > version:
-            yield _Newer(name, message.fields)
+    if kind is not None and field.name == "spec":
+        for name in getattr(message, "fields", ()):
+            if versions.FIELDS_SINCE.get((kind, name), 1) > version:
+                yield _Newer(name, message.fields)
 
 
 @cache

@@ -16,11 +16,12 @@ from pathlib import Path
 
 from warren.drivers.ports import ContentStore
 from warren.model.errors import DriverError, ImageUnavailable, WarrenError
+from warren.model.reserved_ports import IMAGE_PORT
 from warren.retrying import RetryBackoff
 
 log = logging.getLogger(__name__)
 
-PORT = 7449
+PORT = IMAGE_PORT
 _CONNECT_TIMEOUT = 5.0
 _TRANSFERS_MAX = 16
 """The number of blobs that a node sends at a time. Further readers are told to try again."""

@@ -37,6 +37,7 @@ from warren.model.nodes import HeldPort as HeldPort
 from warren.model.proxy_plans import DesiredProxy
 from warren.model.proxy_stats import ProxyStats
 from warren.model.pushed_images import ImageBlob
+from warren.model.reserved_ports import ReservedPort
 from warren.model.rollouts import Analysis
 from warren.model.secrets import FileKey, TaskFile
 from warren.model.services import (
@@ -472,6 +473,10 @@ class BalancerConfig:
     """The link network, if this host has links. Its addresses are virtual IPs for the packets that
     arrive from a link. Changing it disturbs no traffic.
     """
+    reserved_ports: tuple[ReservedPort, ...] = field(default=(), compare=False)
+    """The ports that are never published, even if they were before or nothing listens on them.
+    They are not compared, because they affect only the frontends, which every call updates.
+    """
 
     @property
     def task_networks(self) -> tuple[str, ...]:
@@ -495,7 +500,7 @@ class Balancer(Protocol):
         continue, including those to draining tasks.
 
         Call this every few seconds as well, to restore rules that another program removed. A
-        published port that a host process is using is left to that process, and is returned.
+        published port that is reserved, or that a host process is using, is left out and returned.
         """
 
     async def close(self) -> None:

@@ -19,6 +19,7 @@ from warren.model.constraints import (
 from warren.model.devices import NodeDevices
 from warren.model.host_runtimes import HostRuntime
 from warren.model.provenance import Provenance
+from warren.model.reserved_ports import ReservedPort
 from warren.model.security import Allowances
 from warren.model.services import Bytes, Protocol
 from warren.model.volume_drivers import DriverStatus
@@ -109,6 +110,10 @@ class NodeDescription:
     """The public WireGuard key for links. The worker reports it once the node is a border node."""
     custom_volume_drivers: tuple[DriverStatus, ...] = ()
     """The state of each custom driver. The worker also reports changes during a session."""
+    reserved_ports: tuple[ReservedPort, ...] = ()
+    """The ports of Warren's components that only the host's configuration knows, such as etcd's.
+    The worker also reports changes during a session.
+    """
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -257,6 +257,7 @@ FIELDS_SINCE: dict[tuple[type, str], int] = {
     **{(kind, "imported"): 6 for kind in (VersionedSecret, VersionedConfig)},
     **{(ServiceSpec, name): 7 for name in ("keep_image_volumes", "disposable_paths")},
     (TaskStatus, "image_volumes"): 7,
+    (NodeDescription, "reserved_ports"): 7,
 }
 """The version of each field added after its type. It applies only to non-default values."""
 VALUES_SINCE: Mapping[Enum, int] = {
@@ -317,9 +318,9 @@ def _parts(value: object, path: str) -> Iterator[tuple[str, object]]:
     if isinstance(value, tuple):
         yield from ((path and f"{path}[{index}]", item) for index, item in enumerate(value))
     elif is_dataclass(value):
-        for name in _fields_of(type(value))[0]:
-            part = getattr(value, name)
-            yield path if name == "commands" else path_of(path, name, part), part
+        for each in fields(value):
+            part = getattr(value, each.name)
+            yield path if each.name == "commands" else path_of(path, each.name, part), part
 
 
 _PLAIN_TYPES = frozenset((str, int, float, bool, bytes, type(None), datetime, timedelta))

@@ -46,7 +46,7 @@ class FakeBalancer:
             )
             for name, service in sorted(services.items())
             for port in (*service.ports, *service.scoped_ports)
-            for (number, protocol), holder in self.held.items()
+            for (number, protocol), holder in self._all_held().items()
             if port_spans.is_published([port], number, protocol)
             and self._answers_here(service, port)
         )
@@ -76,9 +76,13 @@ class FakeBalancer:
                     )
                 is_published = port_spans.is_published([each], port, protocol)
                 if is_published and self._is_on(each, address, source):
-                    is_held = (port, protocol) in self.held
+                    is_held = (port, protocol) in self._all_held()
                     return None if is_held else self._published(service, each, port, source)
         return None
+
+    def _all_held(self) -> dict[tuple[int, Protocol], str]:
+        reserved = self.config.reserved_ports if self.config is not None else ()
+        return self.held | {(each.port, each.protocol): each.holder for each in reserved}
 
     def _is_on(self, port: Port, address: str, source: str) -> bool:
         """Returns True if the client reaches the published port through this address."""

@@ -1,9 +1,19 @@
-"""Tests the timeout of a move between storage engines, and its warnings."""
+"""Tests the timeout of a move between storage engines, its warnings and its refusals."""
+
+from dataclasses import replace
 
 import pytest
 from warren.client import store_moves
 from warren.client.attempts import Attempts
+from warren.client.client import Client
+from warren.model.errors import FailedPrecondition
+from warren.model.reserved_ports import ReservedPort
+from warren.model.services import Port
 from warren.model.stores import StoreEngine, StoreMoved
+from warren.state.commands import SetNodeDescription
+from warren.testing.builders import a_node, a_spec
+
+from tests.in_memory.manager import InMemoryManager
 
 RAFT, ETCD = StoreEngine
 
@@ -29,3 +39,20 @@ def test_only_a_move_to_raft_warns_about_an_even_number_of_managers(
     )
 
     assert store_moves.warnings(moved) == expected
+
+
+@pytest.mark.parametrize("dry_run", [True, False])
+def test_a_cluster_does_not_move_to_an_etcd_whose_port_a_service_publishes(
+    manager: InMemoryManager, client: Client, dry_run: bool
+) -> None:
+    manager.put(a_spec("team", ports=(Port(target=2379, published=2379),)))
+    node = a_node("w9")
+    reserved = (ReservedPort(port=2379, component="etcd"),)
+    manager.add_node(node)
+    description = replace(node.description, reserved_ports=reserved)
+    manager.commit(SetNodeDescription(node_id=node.id, description=description))
+
+    with pytest.raises(FailedPrecondition, match="service team uses port 2379/tcp"):
+        client.move_store(ETCD, dry_run=dry_run)
+
+    assert client.get_store().engine is RAFT

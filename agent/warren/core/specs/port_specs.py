@@ -6,6 +6,7 @@ taken only where their tasks run are no conflict, because the scheduler keeps th
 
 from ipaddress import IPv4Address, IPv4Network
 
+from warren.core.traffic import reserved_ports
 from warren.model import containers, port_spans
 from warren.model.errors import FailedPrecondition, InvalidInput
 from warren.model.port_spans import EVERY_ADDRESS, EXPANDED_MAX, PortSpan
@@ -38,29 +39,34 @@ def check(spec: ServiceSpec) -> None:
 
 def check_reserved(spec: ServiceSpec, state: ClusterState) -> None:
     """Raises InvalidInput if the service uses a port or an address of the cluster itself."""
-    if state.cluster is None:
+    spans = port_spans.of_service(spec)
+    if state.cluster is None or not spans:
         return
-    settings = state.cluster.spec
-    own = {
-        (settings.api_port, Protocol.TCP): "api_port",
-        (settings.join_port, Protocol.TCP): "join_port",
-        (settings.raft_port, Protocol.TCP): "raft_port",
-        (settings.mesh_port, Protocol.UDP): "mesh_port",
-        (settings.gateway_port, Protocol.TCP): "gateway_port",
-    }
-    if state.border_nodes():
-        own[settings.effective_border_port, Protocol.UDP] = "border_port"
+    settings, own = state.cluster.spec, reserved_ports.of_cluster(state)
     networks = (settings.vip_network, settings.task_network, *settings.extra_task_networks)
-    for index, span in port_spans.of_service(spec).items():
-        for (number, protocol), name in own.items():
-            if span.covers(number, protocol):
-                message = f"{number}/{protocol.value} is reserved for the cluster's {name}"
+    for index, span in spans.items():
+        for each in own:
+            if span.covers(each.port, each.protocol):
+                message = f"{each.port}/{each.protocol.value} is reserved for {each.holder}"
                 advice = "change this port, and the port that the service's clients connect to"
                 raise InvalidInput(f"{message}: {advice}", path=_path(spec, index))
         for network in networks if spec.ports[index].address else ():
             if IPv4Address(span.address) in IPv4Network(network):
                 message = f"{span.address} is in the cluster's network {network}: use a node's"
                 raise InvalidInput(f"{message} address", path=f"{spec.name}.ports[{index}].address")
+
+
+def check_unused(state: ClusterState, component: str) -> None:
+    """Raises FailedPrecondition if a service is older than the reservation of one of its ports."""
+    for each in reserved_ports.of_cluster(state):
+        users = state.port_users(each.port, each.port) if each.component == component else ()
+        for name in sorted(users):
+            spans = port_spans.of_service(state.services[name].spec).values()
+            if any(span.covers(each.port, each.protocol) for span in spans):
+                raise FailedPrecondition(
+                    f"service {name} uses port {each.port}/{each.protocol.value}, which "
+                    f"{each.holder} needs: change the service's port first"
+                )
 
 
 def check_conflicts(spec: ServiceSpec, state: ClusterState) -> None:

@@ -172,18 +172,21 @@ class Nftables:
     async def _find_port_conflicts(
         self, config: BalancerConfig, services: Mapping[str, ServiceTraffic]
     ) -> None:
-        """Finds published ports that a host process is using, so that they are left to it.
+        """Finds the published ports that are reserved, or that a host process is using.
 
-        Ports that are already in the kernel's table are not checked: the first user keeps a port,
-        and each check makes the kernel walk all connections.
+        A port that is already in the kernel's table is not checked for processes: the first user
+        keeps it, and each check makes the kernel walk all connections.
         """
-        missing = self._plan.published(services) - self._installed
+        published = self._plan.published(services)
+        reserved = {Frontend("", p.protocol, p.port): p.holder for p in config.reserved_ports}
+        missing = published - self._installed - reserved.keys()
         found: Mapping[ProtocolPort, str] = {}
         if missing:
             ports = {(frontend.protocol, frontend.port) for frontend in missing}
             found = await self._listeners.held(ports, excluding=config.gateway)
         known = self._held
         self._held = {Frontend("", *port): holder for port, holder in found.items()}
+        self._held |= {each: reserved[each] for each in published & reserved.keys()}
         for frontend in self._held.keys() - known.keys():
             port = f"{frontend.port}/{frontend.protocol.value}"
             log.warning("not publishing port %s: in use by %s", port, self._held[frontend])

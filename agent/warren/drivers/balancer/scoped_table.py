@@ -32,7 +32,7 @@ class ScopedTable:
         self._listeners = Listeners()
         self._plan: ScopedPlan | None = None
         self._held: Mapping[PortSpan, Mapping[int, str]] = {}
-        """The ports of each published span that host processes are using, with the process."""
+        """The ports of each published span that are reserved or in use, each with its holder."""
         self._has_table: bool | None = None
         """True if the table exists, or None if unknown: an earlier process may have left one."""
         self.frontends: tuple[ScopedFrontend, ...] = ()
@@ -82,9 +82,11 @@ class ScopedTable:
             }
             for span, ports in unchecked.items()
         }
-        for span in spans - self._held.keys():
-            for port, holder in held[span].items():
-                log.warning("not publishing port %d of %s: in use by %s", port, span, holder)
+        for span, ports in held.items():
+            reserved = config.reserved_ports
+            ports.update({p.port: p.holder for p in reserved if span.covers(p.port, p.protocol)})
+            for port in ports.keys() - self._held.get(span, {}).keys():
+                log.warning("not publishing port %d of %s: in use by %s", port, span, ports[port])
         self._held = held
 
     async def _load(

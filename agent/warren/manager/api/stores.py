@@ -13,6 +13,7 @@ from typing import Any
 
 from warren.api import convert, warren_pb2
 from warren.core.cluster import stores
+from warren.core.specs import port_specs
 from warren.manager.api import writes
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext, cluster_of
@@ -24,6 +25,7 @@ from warren.model.errors import (
     Unsupported,
     WarrenError,
 )
+from warren.model.reserved_ports import ETCD
 from warren.model.stores import StoreEngine, StoreMoved, StoreView
 from warren.state.commands import BeginStoreMove
 from warren.store.movable import MovableLog
@@ -139,6 +141,8 @@ class StoresApi:
         await context.wait_managers_reachable("")
         stores.check_managers(context.store.state, context.manager_set())
         context.store.require_support(BeginStoreMove)
+        if _engine(request.engine) is StoreEngine.ETCD:
+            port_specs.check_unused(context.store.state, ETCD)
         if trouble := context.store.status.trouble:
             raise FailedPrecondition(trouble)
         check = warren_pb2.CheckMoveRequest(engine=request.engine)

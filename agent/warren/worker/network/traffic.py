@@ -13,7 +13,7 @@ from dataclasses import dataclass, replace
 
 from warren.core.federation import border_reach, export_frontends, import_callers
 from warren.core.tasks import endpoints
-from warren.core.traffic import dns, ipv6_ports, network_policy
+from warren.core.traffic import dns, ipv6_ports, network_policy, reserved_ports
 from warren.drivers.ports import (
     Balancer,
     BalancerConfig,
@@ -30,6 +30,7 @@ from warren.model.conditions import Subsystem
 from warren.model.errors import DriverError, WarrenError
 from warren.model.nodes import HeldPort
 from warren.model.proxies import MtlsMode
+from warren.model.reserved_ports import ReservedPort
 from warren.model.tasks import Task
 from warren.worker.conditions import CheckFactory, ignore, unchecked
 from warren.worker.network.border_probe import BorderProbe
@@ -66,6 +67,7 @@ class _DesiredTraffic:
 
     assignment: Assignment
     services: Mapping[str, ServiceTraffic]
+    reserved_ports: tuple[ReservedPort, ...]
 
     def is_equivalent(self, other: "_DesiredTraffic") -> bool:
         """Returns True if the rules are unaffected. Most assignments change only tasks or peers."""
@@ -73,6 +75,7 @@ class _DesiredTraffic:
         return (
             old.spec == new.spec
             and old.mesh == new.mesh
+            and self.reserved_ports == other.reserved_ports
             and _export_network(old) == _export_network(new)
             and old.tells_draining == new.tells_draining
             and endpoints.are_equal(self.services, other.services)
@@ -111,6 +114,7 @@ class TrafficController:
         reporter: StatusReporter,
         on_applied: Callable[[int], None],
         held: Callable[[tuple[HeldPort, ...]], None],
+        host_ports: Callable[[], tuple[ReservedPort, ...]] = tuple,
         edge: IngressController | None = None,
         proxies: ProxyController | None = None,
         new_check: CheckFactory = unchecked,
@@ -125,6 +129,7 @@ class TrafficController:
         self._reporter = reporter
         self._on_applied = on_applied
         self._held = held
+        self._host_ports = host_ports
         self._assignment: Assignment | None = None
         self._services: Mapping[str, ServiceTraffic] = {}
         self._changed = asyncio.Event()
@@ -169,7 +174,7 @@ class TrafficController:
         self._changed.set()
 
     def refresh(self) -> None:
-        """Recomputes the desired state because the status of a local task changed."""
+        """Recomputes the desired state because a local task or the host's ports changed."""
         self._changed.set()
 
     def resync(self) -> None:
@@ -231,7 +236,11 @@ class TrafficController:
         self._services = border_reach.avoid(local, self._imports.imports, self._borders.unreachable)
         self._guard.set_desired(self._desired_firewall(assignment))
         self._exports = export_frontends.update(self._exports, assignment.border, self._services)
-        desired = _DesiredTraffic(assignment=assignment, services=self._exports.balanced)
+        desired = _DesiredTraffic(
+            assignment=assignment,
+            services=self._exports.balanced,
+            reserved_ports=reserved_ports.of_node(assignment, self._host_ports()),
+        )
         self._balancer.set_desired(desired)
         for each in self._followers:
             each.set_desired(assignment, self._services)
@@ -296,6 +305,7 @@ class TrafficController:
             gateway=dns.gateway(desired.assignment.mesh.subnet),
             ends_connections=desired.assignment.tells_draining,
             export_network=_export_network(desired.assignment),
+            reserved_ports=desired.reserved_ports,
         )
         try:
             self._held_on_ipv4 = await self._drivers.balancer.apply(config, desired.services)

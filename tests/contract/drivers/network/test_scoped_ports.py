@@ -1,14 +1,18 @@
 """Tests port ranges and ports on one address with the fake `Balancer`, nft and the oldest nft."""
 
+import socket
 from collections.abc import AsyncIterator, Iterator
 from dataclasses import replace
 from pathlib import Path
 
 import pytest
+from ansible_collections.warren.core.plugins.modules import warren_etcd_info
 from warren.core.traffic import port_lists
 from warren.drivers.balancer.nftables import Nftables
+from warren.drivers.moving import wire
 from warren.drivers.ports import HeldPort
 from warren.model.assignments import ServiceTraffic
+from warren.model.reserved_ports import ETCD, ReservedPort
 from warren.model.services import Affinity, Port, PortMode, Protocol
 from warren.testing.builders import a_service as a_stored_service
 from warren.testing.fake_balancer import FakeBalancer
@@ -191,6 +195,49 @@ async def test_a_host_process_keeps_its_port_in_a_range(balanced: Balanced) -> N
     ]
     assert balanced.answering(NODE, 2222) <= {NODE}
     assert balanced.answering(NODE, 8080) == {FIRST, REMOTE}
+
+
+SINGLE = Port(target=8080, published=8080)
+WITH_ETCD = replace(CONFIG, reserved_ports=(ReservedPort(port=8080, component=ETCD),))
+
+
+@pytest.mark.parametrize(("port", "restarts"), [(SINGLE, False), (SINGLE, True), (RANGE, False)])
+async def test_a_reserved_port_is_withdrawn_although_nothing_listens_on_it(
+    balanced: Balanced, port: Port, restarts: bool
+) -> None:
+    web = with_ports(port, tasks=(FIRST,))
+    await apply(balanced.balancer, web)
+    assert balanced.answering(NODE, 8080) == {FIRST}
+    if restarts:
+        await balanced.balancer.close()
+        balanced.balancer = type(balanced.balancer)()
+
+    held = await balanced.balancer.apply(WITH_ETCD, {"web": web})
+
+    holder = "the cluster's etcd"
+    assert held == (HeldPort(service="web", port=8080, protocol=Protocol.TCP, holder=holder),)
+    assert (balanced.answering(NODE, 8080), balanced.answering(VIP, 8080)) == (set(), {FIRST})
+    assert await apply(balanced.balancer, web) == ()
+    assert balanced.answering(NODE, 8080) == {FIRST}
+
+
+async def test_etcd_is_not_installed_on_a_published_port(network: Network) -> None:
+    await apply(Nftables(), with_ports(SINGLE, tasks=()))
+
+    (problem,) = warren_etcd_info.port_problems(NODE, (8080, 2380))
+
+    assert problem.startswith(f"connections to {NODE}:8080 would not reach etcd")
+
+
+async def test_a_volume_is_not_offered_on_a_published_port(
+    network: Network, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    await apply(Nftables(), with_ports(SINGLE, tasks=()))
+    chosen, create = iter((8080, 8081)), socket.create_server
+    monkeypatch.setattr(socket, "create_server", lambda at: create((at[0], next(chosen))))
+
+    with wire.listen(NODE) as listener:
+        assert listener.getsockname() == (NODE, 8081)
 
 
 async def test_an_older_agent_publishes_no_scoped_port(balanced: Balanced) -> None:

@@ -52,7 +52,7 @@ EXEMPT = {
     ),
     "it acts on what was admitted, or changes no spec": (
         *("PromoteRollout", "ResumeRollout", "Rebalance", "MoveVolume", "ReleaseVolume"),
-        "RestartService",
+        *("RestartService", "HoldVolume", "ResumeVolume"),
         *("SetCustomResourceStatus", "FinishCustomResourceDeletion", "OrderCertificates"),
         *("Exec", "ExecStream", "ExecAsUser", "ExecStreamAsUser", "Copy", "FillVolume"),
     ),

@@ -26,6 +26,7 @@ from warren.model.errors import (
 )
 from warren.model.host_runtimes import HostRuntime
 from warren.model.nodes import HeldPort, NodeDescription, NodeState
+from warren.model.reserved_ports import ETCD, ReservedPort
 from warren.model.secrets import (
     ConfigReference,
     FileKey,
@@ -215,6 +216,32 @@ async def test_newer_fields_are_stored_once_all_managers_are_upgraded_and_on_eac
 
     assert while_mixed == replace(description, host_runtime=HostRuntime(), features=())
     assert last == replace(description, host_runtime=refreshed, features=("sidecar proxies",))
+
+
+async def test_reserved_ports_wait_for_upgraded_managers_without_holding_back_other_fields(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    soon = timedelta(milliseconds=10)
+    monkeypatch.setattr(descriptions, "BACKOFF", Backoff(first=soon, longest=soon))
+    first, second = (ReservedPort(port=port, component=ETCD) for port in (2379, 12379))
+    description = NodeDescription(address="127.0.0.1", features=("a",), reserved_ports=(first,))
+    async with running_manager() as manager:
+        manager.log.known_version = 6
+        worker = ScriptedWorker(manager, node_id(manager))
+        worker.say(hello=warren_pb2.Hello(description=convert.to_message(description)))
+        await worker.hears_assignment()
+        while_mixed = manager.context.store.state.nodes[node_id(manager)].description
+
+        manager.log.known_version = 7
+        worker.say(reserved_ports=warren_pb2.ReservedPorts(ports=[convert.to_message(second)]))
+        worker.say(host_runtime=convert.to_message(a_portable_runtime()))
+        await wait_runtime(manager, a_portable_runtime())
+        last = manager.context.store.state.nodes[node_id(manager)].description
+        worker.leave()
+        await worker.session
+
+    assert while_mixed == replace(description, reserved_ports=())
+    assert last.reserved_ports == (second,)
 
 
 async def test_a_new_session_replaces_the_old_one() -> None:

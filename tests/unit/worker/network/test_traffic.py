@@ -13,6 +13,7 @@ from warren.model.errors import DriverError
 from warren.model.links import BorderLink, BorderTable, PeeringRole
 from warren.model.nodes import HeldPort
 from warren.model.proxies import MtlsMode
+from warren.model.reserved_ports import ETCD, ReservedPort
 from warren.model.services import Port, Protocol
 from warren.model.tasks import Health, TaskState, TaskStatus
 from warren.testing.fake_balancer import FakeBalancer
@@ -67,6 +68,7 @@ class Host:
         self.resolver = FakeResolver()
         self.guard = FakeGuard()
         self.carried: list[int] = []
+        self.ports: tuple[ReservedPort, ...] = ()
         self.reporter = StatusReporter(changed=lambda: self.traffic.refresh())
         self.traffic = TrafficController(
             TrafficDrivers(balancer=self.balancer, resolver=self.resolver, guard=self.guard),
@@ -75,6 +77,7 @@ class Host:
             reporter=self.reporter,
             on_applied=self.carried.append,
             held=lambda _: None,
+            host_ports=lambda: self.ports,
             edge=edge,
         )
 
@@ -103,6 +106,21 @@ async def test_an_assignment_is_applied_and_then_its_index_is_reported() -> None
             )
         ]
         assert host.carried == [7]
+
+
+@in_virtual_time
+async def test_a_port_is_withdrawn_without_a_manager_when_etcd_is_installed() -> None:
+    web = replace(WEB, ports=(Port(target=80, published=2379), Port(target=80, published=7443)))
+    async with a_host() as host:
+        host.traffic.assign(replace(assigned(), services={"web": web}))
+        await asyncio.sleep(0.001)
+        before = [host.balancer.answering(port) for port in (2379, 7443)]
+
+        host.ports = (ReservedPort(port=2379, component=ETCD),)
+        host.traffic.refresh()
+        await asyncio.sleep(0.001)
+
+        assert (before, host.balancer.answering(2379)) == ([(ENDPOINT,), None], None)
 
 
 @in_virtual_time
