@@ -97,6 +97,16 @@ def test_the_recap_counts_a_deployment_that_was_rolled_back(
     assert (played.code, changed(played.output)) == (2, 1), played.output
 
 
+def test_a_module_that_fails_after_a_change_reports_the_change(call: Call, tmp_path: Path) -> None:
+    (tmp_path / "compose.yaml").write_text(
+        "name: shop\nservices: {db: {image: fails}, web: {image: web, depends_on: [db]}}"
+    )
+
+    result = call(task("warren_compose", {"src": [str(tmp_path / "compose.yaml")]})).result
+
+    assert (result["failed"], result.get("changed")) == (True, True)
+
+
 def test_a_canary_from_a_compose_file_is_reported_as_finished(
     call: Call, playbook: Play, manager: InMemoryManager, tmp_path: Path
 ) -> None:

@@ -43,8 +43,9 @@ def wait_rotated(
     *,
     timeout: timedelta,
     on_progress: Progress = lambda _: None,
+    on_removed: Progress | None = None,
 ) -> None:
-    """Waits until these nodes have rotated their mesh keys.
+    """Waits until these nodes have rotated their mesh keys, or have been removed.
 
     Raises WaitFailed with the remaining nodes and what each is waiting for.
     """
@@ -59,8 +60,8 @@ def wait_rotated(
         else:
             left = [name for name in waiting if name in nodes and nodes[name].mesh.rotating]
             for name in waiting:
-                if name in nodes and name not in left:
-                    on_progress(name)
+                if name not in left:
+                    (on_progress if name in nodes else on_removed or on_progress)(name)
             if not left:
                 return
             waiting, reason = left, "; ".join(_mesh_key_wait_reasons(nodes[name] for name in left))

@@ -11,7 +11,7 @@ As in Docker, services that have exited are started again, except one-off tasks 
 other services wait for.
 """
 
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from datetime import timedelta
 from functools import partial
@@ -19,7 +19,7 @@ from itertools import pairwise
 from typing import Any
 
 from warren.client import Client, declaration_files, restarts, rollouts, runs, waits, watching
-from warren.client.answers import DeclarationApplied
+from warren.client.answers import DeclarationApplied, ServiceRestarted
 from warren.compose import handovers, populate
 from warren.compose.converting import ConvertedProject, builds, convert, folders, snapshots, waves
 from warren.compose.converting.names import label, stack
@@ -31,15 +31,17 @@ from warren.model.declarations import Declaration, Declared, Ownership
 from warren.model.dependencies import DependencyCondition
 from warren.model.errors import FailedPrecondition, InvalidInput, NotFound, WaitFailed
 from warren.model.records import replace
+from warren.model.routes import Route
 from warren.model.services import MountSpec, ServiceSpec
 from warren.model.tasks import DesiredState, TaskState
 from warren.model.units import format_duration
 from warren.model.views import Change, ServiceApplied, ServiceView, VolumeApplied
+from warren.state import versions
 
-_ROUTE_OPTIONS_SINCE = 6
+_ROUTE_OPTIONS_SINCE = versions.FIELDS_SINCE[Route, "forward_auth"]
 """The command version from which managers know all route keys that the converter writes."""
+_IMAGE_VOLUMES_SINCE = versions.FIELDS_SINCE[ServiceSpec, "keep_image_volumes"]
 _STARTED = Change(path="state", before="exited", after="running")
-_IMAGE_VOLUMES_SINCE = 7
 
 
 def convert_for(
@@ -51,14 +53,18 @@ def convert_for(
     """
     ingress = _ingress(client, project) if proxies.needs_ingress(project) else None
     deployed = _deployed(client, (owner, stack(project))) if any(folders.binds(project)) else None
-    return convert(
+    convert_project = partial(
+        convert,
         project,
         deployed=deployed,
         ingress=ingress,
         without_docker_socket=without_docker_socket,
-        # Once the last manager is upgraded, the leader sets the key itself.
-        keeps_image_volumes=client.get_cluster().commands_version >= _IMAGE_VOLUMES_SINCE,
     )
+    converted = convert_project(keeps_image_volumes=True)
+    if converted.refusals or client.get_cluster().commands_version >= _IMAGE_VOLUMES_SINCE:
+        return converted
+    # Once the last manager is upgraded, the leader sets the key itself.
+    return convert_project(keeps_image_volumes=False)
 
 
 def _deployed(client: Client, owners: Collection[str]) -> folders.DeployedState:
@@ -203,10 +209,11 @@ def start_exited(
         view = client.get_service(spec.name)
         is_one_off = awaited.get(spec.name) is DependencyCondition.SERVICE_COMPLETED_SUCCESSFULLY
         exited = (t for t in restarts.exited_tasks(view) if not (is_one_off and t.done))
+        # After a dry run, the view still has the slots that the change removes.
         if not any(spec.is_global or task.slot <= spec.replicas for task in exited):
             return each
         # Managers of an older release do not know `exited_only`, so it is set only if it matters.
-        request = partial(restarts.request, client)
+        request: Callable[..., ServiceRestarted] = partial(restarts.request, client)
         if any(task.wanted for task in view.tasks):
             request = partial(client.restart_service, exited_only=True)
         started = request(spec.name, dry_run=True)

@@ -331,6 +331,7 @@ def rotate_key(options: Options) -> int:
             names,
             timeout=options.wait_timeout,
             on_progress=lambda name: print(f"{name}: key rotated", flush=True),
+            on_removed=lambda name: print(f"{name}: removed from the cluster", flush=True),
         )
     return 0
 

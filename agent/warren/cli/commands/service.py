@@ -19,6 +19,8 @@ from warren.model.tasks import Health, Task, TaskState
 from warren.model.views import RevisionView, ServiceView
 
 MESSAGE_WIDTH = 100
+_WAITING = (TaskState.PENDING, TaskState.PREPARING, TaskState.STARTING)
+"""The states whose message is shown in full, because it ends with what to do."""
 
 
 def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
@@ -169,7 +171,9 @@ def show_tasks(options: Options, views: Sequence[ServiceView]) -> int:
             f"{task.status.state.value} {common.age(task.status.since)}",
             "-" if task.status.health is Health.NONE else task.status.health.value,
             *([view.service.spec.mtls.value if task.template.proxy else ""] if proxies else ()),
-            truncate(_message(task)),
+            " ".join(_message(task).split())
+            if task.status.state in _WAITING
+            else truncate(_message(task)),
         )
         for view in views
         for task, node in zip(view.tasks, view.node_names, strict=True)

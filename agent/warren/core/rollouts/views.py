@@ -65,8 +65,8 @@ def _failed_tasks(context: RolloutContext) -> list[Task]:
     rollout = context.rollout
     if rollout.state in (RolloutState.COMPLETE, RolloutState.SUPERSEDED):
         return []
-    predicate = failures.has_failed if rollout.backwards and rollout.failed else failures.is_failing
-    predicate = failures.or_exited(context, predicate)
+    own = failures.has_failed if rollout.backwards and rollout.failed else failures.is_failing
+    predicate = failures.or_exited(context, own)
     return failures.failed_tasks(rollout, context.tasks, context.by_number, predicate=predicate)
 
 

@@ -7,7 +7,7 @@ from warren.manager.api.action_plans import execute_planned
 from warren.manager.api.writes import WriteIntent, WriteOptions
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
-from warren.model.errors import FailedPrecondition, InvalidInput, Unsupported
+from warren.model.errors import FailedPrecondition, InvalidInput, Unsupported, upgrade_needed
 from warren.state import versions
 from warren.state.apply.tasks import is_restartable
 from warren.state.cluster import ClusterState
@@ -25,7 +25,7 @@ class RestartsApi:
     ) -> warren_pb2.ServiceRestarted:
         context, name = self._context, request.service
         if not context.store.knows(versions.SINCE[QueueRestart]):
-            raise Unsupported("this restart requires that all managers are upgraded")
+            raise Unsupported(upgrade_needed().message)
 
         def decide(
             state: ClusterState, options: WriteOptions

@@ -88,14 +88,21 @@ def test_a_route_that_the_ingress_has_not_applied_is_reported(
 
 def test_what_has_disappeared_is_not_reported_as_renewed_or_rotated(endpoint: str) -> None:
     reported: list[str] = []
+    removed: list[str] = []
     timeout = timedelta(seconds=5)
 
     with connect(endpoints=[endpoint]) as client:
         with pytest.raises(WaitFailed, match="certificate gone was removed"):
             rotations.wait_issued(client, ["gone"], timeout=timeout, on_progress=reported.append)
-        rotations.wait_rotated(client, ["gone"], timeout=timeout, on_progress=reported.append)
+        rotations.wait_rotated(
+            client,
+            ["gone"],
+            timeout=timeout,
+            on_progress=reported.append,
+            on_removed=removed.append,
+        )
 
-    assert reported == []
+    assert (reported, removed) == ([], ["gone"])
 
 
 def test_a_task_on_a_silent_node_is_not_counted_as_running(manager: InMemoryManager) -> None:
