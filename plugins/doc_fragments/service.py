@@ -899,4 +899,16 @@ options:
     type: list
     elements: str
     version_added: 0.3.0
+  keep_image_volumes:
+    description:
+      - Give each slot a volume for every unmounted path that the image declares
+        as a volume.
+    type: bool
+    version_added: 0.4.0
+  disposable_paths:
+    description:
+      - The image's volumes whose data may be discarded when a task is replaced.
+    type: list
+    elements: str
+    version_added: 0.4.0
 """

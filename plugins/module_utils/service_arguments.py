@@ -63,4 +63,6 @@ SERVICE_ARGUMENTS: dict[str, dict[str, Any]] = {
     "mtls": {"type": "str", "choices": ["permissive", "strict"]},
     "traffic_policy": {"type": "dict"},
     "export_to": {"type": "list", "elements": "str"},
+    "keep_image_volumes": {"type": "bool"},
+    "disposable_paths": {"type": "list", "elements": "str"},
 }

@@ -491,12 +491,12 @@ class ServiceSpec(TaskTemplate):
         FieldDoc("the peered clusters that may call the service, by peering name", since="0.3.0"),
     ] = ()
     keep_image_volumes: Annotated[
-        bool,
+        bool | None,
         FieldDoc(
             "give each slot a volume for every unmounted path that the image declares as a volume",
             since="0.4.0",
         ),
-    ] = False
+    ] = None
     """None means false, except for a Compose service of an earlier release, where the leader sets
     it.
     """

@@ -27,7 +27,7 @@ from warren.drivers.runtime.registry_hosts import RegistryHost
 from warren.model import registries
 from warren.model.errors import CredentialsRefused, ImageUnavailable
 from warren.model.image_names import full_name, registry_of, repository_of
-from warren.model.images import NO_RESPONSE, ImageFindings
+from warren.model.images import NO_RESPONSE, NOT_IN_REGISTRY, ImageFindings
 from warren.model.services import RegistryAuth
 
 _TIMEOUT = 5.0
@@ -258,5 +258,5 @@ def _http_error(image: str, code: int, *, anonymous: bool) -> ImageUnavailable:
     if code in _AUTH_FAILURES:
         return CredentialsRefused(f"registry {registry} rejected the credentials for image {image}")
     if code == http.HTTPStatus.NOT_FOUND:
-        return ImageUnavailable(f"image {image} does not exist in its registry")
+        return ImageUnavailable(f"image {image} {NOT_IN_REGISTRY}")
     return ImageUnavailable(f"registry {registry} returned HTTP {code} for image {image}")

@@ -29,7 +29,7 @@ from warren.worker.network.proxies import ProxyController
 from warren.worker.tasks.admission import Admission
 from warren.worker.tasks.devices import DeviceManager
 from warren.worker.tasks.identities import IdentityStore
-from warren.worker.tasks.image_volumes import ImageVolumeSaver
+from warren.worker.tasks.image_volumes import FILE_NAME, ImageVolumeSaver
 from warren.worker.tasks.images import MAX_CONCURRENT_PULLS, ImagePuller
 from warren.worker.tasks.local_store import ProgressFile
 from warren.worker.tasks.observer import Observer
@@ -109,7 +109,7 @@ class Executor:
             image_volumes=ImageVolumeSaver(
                 context.volumes,
                 context.runtime,
-                context.progress_file.directory / "image-volumes.json",
+                context.progress_file.directory / FILE_NAME,
             ),
             admission=context.admission or Admission(context.node_name, Allowances()),
             devices=context.devices or DeviceManager(context.runtime),

@@ -30,6 +30,7 @@ from warren.worker.tasks.volumes import VolumeManager
 
 log = logging.getLogger(__name__)
 
+FILE_NAME = "image-volumes.json"
 _HOLD_SECONDS = 5.0
 
 
@@ -167,6 +168,29 @@ class ImageVolumeSaver:
             write_atomic(self._path, json.dumps(list(map(asdict, by_source.values()))).encode())
         self._transfers = by_source
         self._notifier.notify_all()
+
+
+async def save_pending(directory: Path) -> None:
+    """Saves what a stopped worker has recorded in its directory. The `reset` role calls this.
+
+    All containers must have ended. Raises DriverError if a destination is not there.
+    """
+    path = directory / FILE_NAME
+    transfers = (
+        [_Transfer(**each) for each in json.loads(path.read_text())] if path.exists() else []
+    )
+    filled = {(each.root, each.below) for each in transfers if each.is_done}
+    for each in (each for each in transfers if not each.is_done):
+        await directory_moves.move(
+            directory_moves.DirectoryMove(
+                source=each.source,
+                root=each.root,
+                below=each.below,
+                replaces=(each.root, each.below) not in filled,
+                suffix=each.task_id,
+            )
+        )
+        filled.add((each.root, each.below))
 
 
 def _iter_stored(

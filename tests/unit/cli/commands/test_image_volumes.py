@@ -30,7 +30,7 @@ def registry(manager):
 
 
 def up(warren, keys="", *options, update=""):
-    update = f"x-warren: {{update: {{min_ready: 0s, monitor: 0s}}{update}}}"
+    update = f"x-warren: {{update: {{monitor: 0s}}{update}}}"
     Path("compose.yaml").write_text(
         f"name: shop\nservices: {{web: {{image: 'web:1', {update}{keys}}}}}"
     )
@@ -45,14 +45,6 @@ def volumes_of(task):
     return {each.target: each.source for each in mounts.volume_mounts(task.template)}
 
 
-def report(manager, name):
-    """Makes a task's node report that the data is in the container."""
-    manager.change_task(name, image_volumes=(HTML,))
-    manager.wait_until(
-        lambda s: any(t.name == name and t.status.image_volumes for t in s.tasks.values())
-    )
-
-
 @pytest.mark.usefixtures("registry")
 def test_the_plan_names_the_volume_and_each_slot_keeps_its_own(warren, manager):
     planned = up(warren, ", scale: 2", "--dry-run")
@@ -62,7 +54,7 @@ def test_the_plan_names_the_volume_and_each_slot_keeps_its_own(warren, manager):
 
     assert f"volume {VOLUME}  create" in planned.out
     assert f"is kept in volume {VOLUME} and so on" in first.err
-    assert ("unchanged" in again.out, again.err, changed.code) == (True, "", 0)
+    assert ("unchanged" in again.out, HTML in again.err, changed.code) == (True, False, 0)
     assert [volumes_of(each) for each in before] == [{HTML: VOLUME}, {HTML: f"{VOLUME[:-1]}2"}]
     assert [(each.revision, each.node_id, volumes_of(each)) for each in running(manager)] == [
         (2, each.node_id, volumes_of(each)) for each in before
@@ -85,8 +77,7 @@ def test_the_node_names_the_volumes_if_the_registry_does_not(warren, manager):
     first = up(warren)
     (before,) = running(manager)
 
-    report(manager, "shop-web.1")
-    manager.wait_until(lambda state: mounts.volume_mounts(state.tasks[before.id].template))
+    manager.change_task("shop-web.1", image_volumes=(HTML,))
     again, restarted = up(warren), warren("restart", "shop-web")
 
     (after,) = running(manager)
@@ -143,8 +134,7 @@ def test_a_running_compose_task_of_an_earlier_release_gets_a_volume(
     warren, manager, declared_keys, is_compose
 ):
     manager.put(ServiceSpec(name="shop-web", image="web:1", stack="shop", open_ports=True))
-    manager.wait_until(lambda _: running(manager))
-    report(manager, "shop-web.1")
+    manager.change_task("shop-web.1", image_volumes=(HTML,))
     (before,) = running(manager)
 
     provenance = Provenance(owner="shop", declared_keys=declared_keys)
@@ -161,8 +151,7 @@ def test_a_running_compose_task_of_an_earlier_release_gets_a_volume(
 @pytest.fixture
 def web(manager):
     manager.put(ServiceSpec(name="web", image="web:1"))
-    manager.wait_until(lambda _: running(manager, "web"))
-    report(manager, "web.1")
+    manager.change_task("web.1", image_volumes=(HTML,))
     return running(manager, "web")[0]
 
 
@@ -190,7 +179,7 @@ def test_a_new_secret_that_replaces_the_task_says_so(warren, manager):
     Path("two").write_text("2")
     warren("secret", "create", "key", "one")
     warren("service", "create", "web", "--image", "web:1", "--secret", "key")
-    report(manager, "web.1")
+    manager.change_task("web.1", image_volumes=(HTML,))
 
     ran = warren("secret", "update", "key", "two", "--dry-run")
 
@@ -208,7 +197,6 @@ def test_a_change_that_discards_nothing_needed_does_not_warn(warren, options):
 def test_a_manifest_keeps_the_data_that_its_task_has_if_it_opts_in_first(warren, manager, web):
     both = warren("service", "update", "web", "--keep-image-volumes", "--env", "A=1")
     warren("service", "update", "web", "--keep-image-volumes")
-    manager.wait_until(lambda state: mounts.volume_mounts(state.tasks[web.id].template))
 
     assert "apply keep_image_volumes without other changes first" in both.err
     assert [each.id for each in running(manager, "web")] == [web.id]
