@@ -9,3 +9,4 @@ bugfixes:
   - A volume move no longer fails when a file in a sticky directory changes on a host with ``fs.protected_regular``.
   - A volume move preserves preallocated space.
   - A rollout no longer pre-pulls the image of a sidecar with the pull policy ``never``. It checks that the node has it.
+  - A rollout pre-pulls a pushed image also if the pull policy is ``never``.

@@ -303,6 +303,7 @@ class RaftLog(BaseEngine):
                 self._publish_tick(reactor.node)
         except DiskUnwritable as error:
             logger.error("this manager is suspended from Raft until it can write: %s", error)
+            self._reserve.release(0)  # If a snapshot has failed, this postpones the next one.
             reactor.node.reject_unwritten(str(error))
             self._shut_down(str(error))
             self._reopen()

@@ -57,6 +57,6 @@ class DiskReserve:
         except OSError:
             return False
         if not self.is_in_use:
-            logger.warning("the disk of the log is full: writing to its reserve until that ends")
+            logger.warning("the disk of the log is full: the journal is using its reserve")
         self._size = left
         return True

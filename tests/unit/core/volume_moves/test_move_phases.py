@@ -240,8 +240,8 @@ def test_a_target_that_is_drained_meanwhile_fails_the_move_before_a_task_stops()
         (
             (a_volume(node="w1", labels={f"{HOLD_LABEL}db": "1"}),),
             NODES,
-            "volume data is held for a backup or restore: wait for it, or run it again if it was "
-            "interrupted",
+            "volume data is held for a backup or restore: wait for it, or if it was interrupted, "
+            "run warren volume resume data",
         ),
         (
             (DATA, a_service("db", mounts=(a_mount(),), update=UpdatePolicy(min_healthy="1"))),
