@@ -67,7 +67,7 @@ async def test_a_snapshot_that_does_not_fit_is_not_repeated(engines: Engines, di
     for _ in range(200):
         await log.propose(b"small", TIMEOUT)
 
-    assert not list(disk.glob("*.tmp"))
+    assert not log.status().trouble
 
 
 async def test_a_used_up_reserve_suspends_the_member(engines: Engines, disk: Path) -> None:
