@@ -13,8 +13,9 @@ from pathlib import Path
 PAGE = "docs/design/deletion.md"
 _DELETES = re.compile(r"(rmtree|unlink|(os|disk)\.(remove|f?truncate))\b|DELETE FROM")
 _TASK_DELETES = re.compile(
-    r"^\s*(state: (absent|left)|(absent|swept|restored):|RuntimeDirectory=)"
-    r"|^[^#\n]*(\b(rm|rmtree|unlink|runtime\.remove|tmpfiles|autoremove)\b| -delete\b)",
+    r"^\s*((absent|swept|restored):|RuntimeDirectory=)"
+    r"|^[^#\n]*(\b(state: (absent|left)|rm|rmtree|unlink|runtime\.remove|"
+    r"tmpfiles|autoremove)\b| -delete\b)",
     re.MULTILINE,
 )
 

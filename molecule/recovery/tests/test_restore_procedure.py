@@ -9,6 +9,7 @@ import shlex
 import shutil
 import subprocess
 from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -19,7 +20,17 @@ from support.fleet_cluster import PASSPHRASE, FleetCluster
 from tests.contract.support.image_blobs import Blobs
 from tests.fleet import fleets
 
-CLUSTER = FleetCluster(name="restore", subnet="10.91.0", managers=("m1",), workers=("w1",))
+
+class MixedCluster(FleetCluster):
+    """Has Debian on the manager, and a system that needs the portable runtime on the worker."""
+
+    def boot(self, *hosts: str) -> None:
+        for host in hosts:
+            release = "foreign" if host in self.workers else self.release
+            FleetCluster.boot(replace(self, release=release), host)
+
+
+CLUSTER = MixedCluster(name="restore", subnet="10.91.0", managers=("m1",), workers=("w1",))
 HOME = CLUSTER.directory
 CONTENT = {"m1": "/var/lib/containerd", "w1": "/var/lib/warren-containerd"}
 VOLUMES = "/var/lib/warren-volumes"
@@ -47,8 +58,6 @@ def application() -> Iterator[None]:
                 "warren_cluster_task_network": "10.200.0.0/14",  # The default overlaps the fleet.
             }
         )
-        (HOME / "inventory/host_vars").mkdir()
-        (HOME / "inventory/host_vars/w1.yml").write_text("warren_runtime: portable\n")
         (HOME / "bundle").symlink_to(ROOT / "bundle")
         (HOME / "backups").mkdir()
         CLUSTER.play("bundle.yml")
