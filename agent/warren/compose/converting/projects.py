@@ -113,11 +113,12 @@ def convert(
     from_swarm: bool = False,
     ingress: Ingress | None = None,
     without_docker_socket: bool = False,
-    keeps_image_volumes: bool = True,
+    keeps_image_volumes: bool = False,
 ) -> ConvertedProject:
     """Converts a project, collecting all errors instead of stopping at the first.
 
     With `deployed`, each folder keeps the volume that it already has in the cluster.
+    `keeps_image_volumes` is off for Swarm's stacks, and for managers that lack the key.
     """
     diagnostics = Diagnostics(project.locations)
     ingress = ingress or Ingress()
@@ -170,9 +171,10 @@ def convert(
     result = _with_volume_affinity(
         volumes.with_stop_first(result, stored), stored, dependencies, diagnostics
     )
-    if not from_swarm:  # Swarm ignores depends_on, and gives each task new anonymous volumes.
+    if not from_swarm:  # Swarm ignores depends_on.
         result = start_order.with_depends_on(result, dependencies)
-        result = list(map(volumes.with_image_volumes, result)) if keeps_image_volumes else result
+    if keeps_image_volumes:
+        result = list(map(volumes.with_image_volumes, result))
     superseded = snapshots.superseded(stored, deployed)
     for name in superseded:
         diagnostics.converted("volumes", f"{name} is an outdated copy, and is removed")

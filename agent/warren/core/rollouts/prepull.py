@@ -41,8 +41,6 @@ def is_needed(state: ClusterState, service: Service) -> bool:
     before = desired_revisions.template_for(service, rollout.from_revision)
     if before is None or containers.all_images(before) == containers.all_images(service.spec):
         return False
-    if all(map(forbids_pull, containers.containers_of(service.spec))):
-        return False
     stops_first = rollout.policy.order is UpdateOrder.STOP_FIRST
     return stops_first or Headroom(state=state, service=service).exclusive
 

@@ -58,7 +58,7 @@ class ImageVolumeSaver:
         self._volumes = volumes
         self._runtime = runtime
         self._path = path
-        self._transfers = self._load()
+        self._transfers = _load(path)
         """The transfers by source."""
         self._notifier = Notifier()
         self._saving = asyncio.Lock()
@@ -130,36 +130,13 @@ class ImageVolumeSaver:
                 log.warning("%s", error)
 
     async def _move(self, transfer: _Transfer) -> None:
-        """Moves a directory. Of the replicas that share a volume, the first one's data is used."""
-        is_filled = any(
-            each.is_done and (each.root, each.below) == (transfer.root, transfer.below)
-            for each in self._transfers.values()
-        )
         async with AsyncExitStack() as stack:
-            root = transfer.root
+            order = _order(transfer, self._transfers.values())
             if transfer.volume:
                 message = warren_pb2.Volume.FromString(bytes.fromhex(transfer.volume))
-                volume = convert.from_message(message, Volume)
-                root = str(await stack.enter_async_context(self._volumes.mounted(volume)))
-            await directory_moves.move(
-                directory_moves.DirectoryMove(
-                    source=transfer.source,
-                    root=root,
-                    below=transfer.below,
-                    replaces=not is_filled,
-                    suffix=transfer.task_id,
-                )
-            )
-
-    def _load(self) -> dict[str, _Transfer]:
-        """Treats an unreadable file as empty. The tasks that are still assigned record it again."""
-        try:
-            return {e["source"]: _Transfer(**e) for e in json.loads(self._path.read_text())}
-        except FileNotFoundError:
-            return {}
-        except (OSError, ValueError, KeyError, TypeError) as error:
-            log.warning("cannot read %s: %s", self._path, error)
-            return {}
+                mounted = self._volumes.mounted(convert.from_message(message, Volume))
+                order = replace(order, root=str(await stack.enter_async_context(mounted)))
+            await directory_moves.move(order)
 
     def _store(self, transfers: Iterable[_Transfer]) -> None:
         by_source = {each.source: each for each in transfers}
@@ -175,22 +152,33 @@ async def save_pending(directory: Path) -> None:
 
     All containers must have ended. Raises DriverError if a destination is not there.
     """
-    path = directory / FILE_NAME
-    transfers = (
-        [_Transfer(**each) for each in json.loads(path.read_text())] if path.exists() else []
+    transfers = _load(directory / FILE_NAME)
+    for each in [each for each in transfers.values() if not each.is_done]:
+        await directory_moves.move(_order(each, transfers.values()))
+        transfers[each.source] = replace(each, is_done=True)
+
+
+def _order(transfer: _Transfer, known: Iterable[_Transfer]) -> directory_moves.DirectoryMove:
+    """Returns the move. Of the replicas that share a volume, the first one's data is used."""
+    filled = ((each.root, each.below) for each in known if each.is_done)
+    return directory_moves.DirectoryMove(
+        source=transfer.source,
+        root=transfer.root,
+        below=transfer.below,
+        replaces=(transfer.root, transfer.below) not in filled,
+        suffix=transfer.task_id,
     )
-    filled = {(each.root, each.below) for each in transfers if each.is_done}
-    for each in (each for each in transfers if not each.is_done):
-        await directory_moves.move(
-            directory_moves.DirectoryMove(
-                source=each.source,
-                root=each.root,
-                below=each.below,
-                replaces=(each.root, each.below) not in filled,
-                suffix=each.task_id,
-            )
-        )
-        filled.add((each.root, each.below))
+
+
+def _load(path: Path) -> dict[str, _Transfer]:
+    """Treats an unreadable file as empty. The tasks that are still assigned record it again."""
+    try:
+        return {each["source"]: _Transfer(**each) for each in json.loads(path.read_text())}
+    except FileNotFoundError:
+        return {}
+    except (OSError, ValueError, KeyError, TypeError) as error:
+        log.warning("cannot read %s: %s", path, error)
+        return {}
 
 
 def _iter_stored(

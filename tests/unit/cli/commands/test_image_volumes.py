@@ -10,6 +10,7 @@ from warren.model import image_volumes
 from warren.model.images import NO_RESPONSE, ImageFindings
 from warren.model.provenance import Provenance
 from warren.model.services import ServiceSpec
+from warren.model.volumes import MountSpec
 from warren.state import invariants, mounts
 
 VOLUME = "shop-web-html-21922d-1"
@@ -89,7 +90,7 @@ def test_the_node_names_the_volumes_if_the_registry_does_not(warren, manager):
     )
     assert (after.id != before.id, after.node_id) == (True, before.node_id)
     assert volumes_of(after) == {HTML: VOLUME}
-    assert list(invariants.violations(manager.state)) == []
+    assert invariants.check(manager.state) == ()
 
 
 @pytest.mark.usefixtures("registry")
@@ -175,13 +176,13 @@ def test_every_action_that_discards_a_manifests_data_says_so(warren, web, comman
 
 
 def test_a_new_secret_that_replaces_the_task_says_so(warren, manager):
-    Path("one").write_text("1")
-    Path("two").write_text("2")
-    warren("secret", "create", "key", "one")
-    warren("service", "create", "web", "--image", "web:1", "--secret", "key")
+    manifest = "services: {web: {image: 'web:1', secrets: [{name: key}]}}"
+    Path("web.yml").write_text(manifest)
+    warren("secret", "create", "key", "--from-literal", "one")
+    warren("apply", "-f", "web.yml")
     manager.change_task("web.1", image_volumes=(HTML,))
 
-    ran = warren("secret", "update", "key", "two", "--dry-run")
+    ran = warren("secret", "rotate", "key", "--from-literal", "two", "--dry-run")
 
     assert LOST in ran.out + ran.err
 
@@ -207,3 +208,18 @@ def test_the_name_of_a_volume_never_changes_and_fits_any_path():
 
     assert f"{image_volumes.mount_for('shop-web', '', HTML).source}-1" == VOLUME
     assert len(f"{long.source}-10000") <= 63
+
+
+def test_a_task_that_must_save_its_data_ends_before_its_successor_starts(warren, manager):
+    warren("volume", "create", "site", "--shared")
+    mount = MountSpec(source="site", target="/var/www")
+    manager.put(ServiceSpec(name="web", image="web:1", mounts=(mount,)))
+    manager.change_task("web.1", image_volumes=(HTML,))
+    (old,) = running(manager, "web")
+
+    planned = warren("restart", "web", "--dry-run")
+
+    assert planned.out.splitlines()[1:] == [
+        f"  web.1  -task on {old.node_id}",
+        f"  web.1  +task on {old.node_id}",
+    ]

@@ -39,7 +39,7 @@ def decided(known: PrepullStatus | None, **values: Any) -> Decision:
         (an_update(), False),
         (an_update(placement=Placement(max_per_node=1)), True),
         (an_update(update=policy(), image="registry.example/web:1"), False),
-        (an_update(update=policy(), pull=PullPolicy.NEVER), False),
+        (an_update(update=policy(), pull=PullPolicy.NEVER), True),
         (an_update(update=policy(), pull=PullPolicy.NEVER, pushed=True), True),
         (an_update(update=policy(), rollout={"batch": (1,), "batches": 1}), False),
         (an_update(update=policy(), rollout={"state": RolloutState.PAUSED}), False),

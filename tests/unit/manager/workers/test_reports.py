@@ -142,3 +142,19 @@ async def test_an_invalid_address_does_not_reach_the_firewall_of_other_nodes() -
             status, address="", message="its node reported an invalid address: '10.88.1.5 . 80 }'"
         )
         assert kit.state.tasks[TWO.id].status.address == "10.88.1.6"
+
+
+async def test_image_volumes_are_stored_once_all_managers_know_them() -> None:
+    status = replace(ONE.status, state=TaskState.RUNNING, image_volumes=("/data",))
+    async with a_kit(STATE) as kit, running(kit) as taken:
+        kit.log.known_version = 6
+        taken.add("w1", {ONE.id: status})
+        await taken.wait_written()
+        before = kit.state.tasks[ONE.id].status
+
+        kit.log.known_version = 7
+        async with asyncio.timeout(10):
+            while kit.state.tasks[ONE.id].status != status:
+                await kit.context.store.changes.wait_newer(kit.context.store.changes.count)
+
+    assert before == replace(status, image_volumes=())
