@@ -1,15 +1,20 @@
 """The `Client` methods for user credentials and the cluster CA."""
 
+from abc import abstractmethod
 from collections.abc import Sequence
 from datetime import timedelta
 
 from warren.client import answers
 from warren.client.rpc import RpcCalls
 from warren.model.accesses import Access, AccessRole, AccessToken, SignIn
+from warren.model.views import ClusterView
 
 
 class AccessCalls(RpcCalls):
     """Issues, renews and revokes credentials, and rotates the CA."""
+
+    @abstractmethod
+    def get_cluster(self) -> ClusterView: ...
 
     def issue_operator_certificate(
         self,

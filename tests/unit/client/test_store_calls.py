@@ -1,11 +1,12 @@
 """Tests the timeout of a move between storage engines, its warnings and its refusals."""
 
 from dataclasses import replace
+from pathlib import Path
 
 import pytest
 from warren.client import store_moves
 from warren.client.attempts import Attempts
-from warren.client.client import Client
+from warren.client.client import connect
 from warren.model.errors import FailedPrecondition
 from warren.model.reserved_ports import ReservedPort
 from warren.model.services import Port
@@ -43,7 +44,7 @@ def test_only_a_move_to_raft_warns_about_an_even_number_of_managers(
 
 @pytest.mark.parametrize("dry_run", [True, False])
 def test_a_cluster_does_not_move_to_an_etcd_whose_port_a_service_publishes(
-    manager: InMemoryManager, client: Client, dry_run: bool
+    manager: InMemoryManager, tmp_path: Path, dry_run: bool
 ) -> None:
     manager.put(a_spec("team", ports=(Port(target=2379, published=2379),)))
     node = a_node("w9")
@@ -52,7 +53,8 @@ def test_a_cluster_does_not_move_to_an_etcd_whose_port_a_service_publishes(
     description = replace(node.description, reserved_ports=reserved)
     manager.commit(SetNodeDescription(node_id=node.id, description=description))
 
-    with pytest.raises(FailedPrecondition, match="service team uses port 2379/tcp"):
-        client.move_store(ETCD, dry_run=dry_run)
+    with connect(endpoints=[manager.listen_unix(tmp_path / "socket")]) as client:
+        with pytest.raises(FailedPrecondition, match="service team uses port 2379/tcp"):
+            client.move_store(ETCD, dry_run=dry_run)
 
-    assert client.get_store().engine is RAFT
+        assert client.get_store().engine is RAFT

@@ -23,7 +23,7 @@ _PROGRAM = """
 import sys
 from pathlib import Path
 from warren.api import warren_pb2
-from warren.bootstrap import create
+from warren.bootstrap import create, host_routes
 from warren.config import Config
 from warren.drivers import mesh_key
 from warren.manager.main import main
@@ -38,6 +38,7 @@ settings |= {"advertise_address": "127.0.1.77", "listen_address": "127.0.1.77"}
 settings = {key: value for key, value in settings.items() if hasattr(Config, key)}
 (home / "warren.toml").write_text("".join(f'{k} = "{v}"\\n' for k, v in settings.items()))
 config = Config(**settings)
+host_routes.read = lambda _: ()  # The cluster runs no tasks, so its networks cannot conflict.
 create.create_cluster(
     config,
     ClusterSpec(mesh_network="127.0.77.0/29", api_port=api, join_port=join, raft_port=raft),

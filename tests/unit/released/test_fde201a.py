@@ -63,9 +63,10 @@ def test_services_are_reported_as_the_release_reported_them(backup, state):
     released = printed("service-ls")
     for service in released.values():
         del service["status"]["reason"]  # Messages are not part of the contract.
+    del released["newer-api"]["status"]["autoscale"]  # Only the leader has the measurements.
 
     current = {
-        name: reports.service(views.service_view(state, name, backup[0].created_at))
+        name: reports.service(views.service_view(state, name, backup[0].head.created_at))
         for name in state.services
     }
 
@@ -98,8 +99,7 @@ def test_the_backup_contains_what_the_release_added(state):
         "engine": "postgres",
         "version": "16.10",
     }
-    assert (state.volumes["keep-data"].spec.node, roles["dora"]) == ("m3", "deployer")
-    assert state.cluster.identity_ca is not None
+    assert (nodes[state.volumes["keep-data"].node_id], roles["dora"]) == ("m3", "deployer")
     assert versions.version_of(state) == 6
 
 
@@ -119,26 +119,33 @@ def test_replaying_the_journal_produces_the_state_in_the_backup(config, state):
     for entry in log.entries:
         if entry.kind == EntryKind.COMMAND and replica.state.index < state.index:
             machine.apply(entry.data)
-    # Only a backup made by root contains the CA's key.
-    cluster = replace(replica.state.cluster, ca_key=Secret(""))
+    # Only a backup made by root contains the CA's key and the identity CA.
+    assert replica.state.cluster.identity_ca is not None
+    cluster = replace(replica.state.cluster, ca_key=Secret(""), identity_ca=None)
     assert replace(replica.state, cluster=cluster) == state
 
 
-def test_a_worker_resumes_its_assignment_and_its_tasks(config, state):
+def test_a_worker_resumes_its_assignment(config, state):
     node_id = node_files.read_membership(config).node_id
     running = {
         task.id: task.template
         for task in state.tasks.values()
         if task.node_id == node_id and not task.status.state.terminal
     }
-    progress = config.state_dir / "worker/tasks.json"
-    stored = frozenset(json.loads(progress.read_text()))
 
     assignment = AssignmentStore(config.state_dir / "worker/assignment.db").load()
 
     assert running
     assert {task.id: task.template for task in assignment.tasks if task.id in running} == running
-    assert ProgressFile(progress).task_ids() >= stored
+
+
+def test_a_worker_reads_the_progress_of_its_tasks(tmp_path):
+    extract("m1-var-lib-warren.tar.gz", tmp_path)
+    path = tmp_path / "warren/worker/tasks.json"
+    stored = frozenset(json.loads(path.read_text()))
+
+    assert stored
+    assert ProgressFile(path).task_ids() >= stored
 
 
 def test_an_ingress_node_reads_its_certificates_and_users(config):
