@@ -234,6 +234,8 @@ def hold(
     """Quiesces the volume. Returns whether anything changed, and the command output by task."""
     params = module.params
     if quiesce is Quiesce.STOP:
+        for warning in () if holding.scales else client.hold_volume(params["name"], dry_run=True):
+            module.warn(warning)
         if not module.check_mode:
             timeout = timedelta(seconds=params["stop_timeout"])
             hold_timeout = timedelta(seconds=params["hold_timeout"])

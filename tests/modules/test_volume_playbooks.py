@@ -100,14 +100,17 @@ def content(directory: Path) -> dict[str, tuple[str, int]]:
 
 
 def stops(manager: InMemoryManager) -> int:
-    """Returns how many times a volume was held or resumed."""
-    return manager.calls.count("HoldVolume") + manager.calls.count("ResumeVolume")
+    """Returns how many times a hold has ended."""
+    return manager.calls.count("ResumeVolume")
 
 
 def test_a_volume_is_backed_up_and_restored_while_its_service_is_stopped(
     run: Run, manager: InMemoryManager, pg: Path, volumes: Path, tmp_path: Path
 ) -> None:
+    manager.change_task("pg.1", image_volumes=("/cache",))
     checked = run("backup", "--check")
+    assert "the data of pg.1 in /cache is discarded" in checked.output
+    assert manager.state.volumes["pg-data"].hold is None
     assert (checked.code, backups_in(tmp_path), stops(manager)) == (0, [], 0), checked.output
 
     saved = run("backup")
@@ -116,7 +119,7 @@ def test_a_volume_is_backed_up_and_restored_while_its_service_is_stopped(
     (archive,) = backups_in(tmp_path)
     assert b"committed" not in archive.read_bytes()
     assert (replicas(manager), labels(manager)) == (1, {"mine": "1"})
-    assert stops(manager) == 2
+    assert stops(manager) == 1
     assert SECRET not in saved.output
 
     (pg / "rows").write_text("spoiled")

@@ -71,13 +71,13 @@ class VolumeCalls(RpcCalls):
 
     def hold_volume(
         self, name: str, *, timeout: timedelta = timedelta(), dry_run: bool = False
-    ) -> bool:
+    ) -> tuple[str, ...]:
         """Stops the tasks that mount a volume, and keeps their replacements pending.
 
         The hold lasts until `resume_volume`. With a `timeout`, it also ends after that time, unless
-        a node is backing up or restoring the volume. Returns False if nothing changed.
+        a node is backing up or restoring the volume. Returns warnings about discarded data.
         """
-        return self._rpc_changed("HoldVolume", name=name, timeout=timeout, dry_run=dry_run)
+        return tuple(self._send("HoldVolume", name=name, timeout=timeout, dry_run=dry_run).warnings)
 
     def resume_volume(self, name: str, *, dry_run: bool = False) -> bool:
         """Ends the hold of a volume. Returns False if it has none."""

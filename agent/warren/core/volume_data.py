@@ -19,8 +19,13 @@ from warren.state.cluster import ClusterState
 from warren.state.commands import SetVolumeData
 
 
-def records(state: ClusterState, reports: Mapping[str, VolumeReport]) -> Iterator[SetVolumeData]:
-    """Yields the records that have changed. `reports` has those of connected nodes, by node ID."""
+def records(
+    state: ClusterState, reports: Mapping[str, VolumeReport], recorded_since: int
+) -> Iterator[SetVolumeData]:
+    """Yields the records that have changed. `reports` has those of connected nodes, by node ID.
+
+    A volume that was created or assigned after the log index `recorded_since` has no history.
+    """
     reported: dict[tuple[str, str], DataState] = {}
     copies = defaultdict[str, set[VolumeCopy]](set)
     names = {each: state.nodes[each].spec.name for each in reports if each in state.nodes}
@@ -37,7 +42,8 @@ def records(state: ClusterState, reports: Mapping[str, VolumeReport]) -> Iterato
             continue
         data = reported.get((volume.node_id, volume.directory), volume.data)
         if data is DataState.UNKNOWN:
-            data = DataState.PRESUMED if has_held_data(state, volume) else DataState.NEW
+            is_used = volume.version <= recorded_since and has_held_data(state, volume)
+            data = DataState.PRESUMED if is_used else DataState.NEW
         found: tuple[VolumeCopy, ...] = ()
         if data is DataState.MISSING or mounts.has_left(state, volume):
             found = tuple(sorted({*copies[name], *(c for c in volume.copies if c.node in silent)}))
@@ -80,11 +86,12 @@ def was_used(volume: Volume, tasks: Iterable[Task]) -> bool:
 
 
 def _tasks_with(volume: Volume, tasks: Iterable[Task]) -> Iterator[Task]:
-    """Yields the tasks that mount the volume, except those that may predate its release."""
+    """Yields the tasks that mount the volume, except those that may have had an earlier one."""
+    since = volume.created_at if volume.spec.node else volume.updated_at
     for task in tasks if volume.is_local else ():
-        is_earlier = task.status.state.terminal and task.status.since < volume.updated_at
+        is_earlier = task.status.state.terminal and task.status.since < since
         sources = (mount.source for mount in mounts.volume_mounts(task.template))
-        if volume.spec.name in sources and (volume.spec.node or not is_earlier):
+        if volume.spec.name in sources and not is_earlier:
             yield task
 
 

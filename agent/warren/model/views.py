@@ -297,6 +297,7 @@ class Rebalanced:
     moves: tuple[MoveView, ...] = ()
     waiting: tuple[str, ...] = ()
     """The reasons why some nodes are not considered yet."""
+    warnings: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

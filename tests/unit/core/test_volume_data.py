@@ -12,6 +12,7 @@ from warren.state.cluster import ClusterState
 from warren.state.commands import Rejected, SetVolumeData
 from warren.testing.builders import a_mount, a_node, a_service, a_state, a_task, a_volume, at
 
+SINCE = 50
 BOUND = a_volume(node="w1")
 PINNED = replace(BOUND, spec=replace(BOUND.spec, node="w1"))
 
@@ -62,17 +63,25 @@ def state_with(volume: Volume, *statuses: dict[str, Any]) -> ClusterState:
 def test_a_volume_without_a_record_gets_one_from_its_history(
     state: ClusterState, is_used: bool
 ) -> None:
-    (record,) = volume_data.records(state, {})
+    (record,) = volume_data.records(state, {}, SINCE)
 
     assert record.data is (DataState.PRESUMED if is_used else DataState.NEW)
     assert volume_data.with_records(state).volumes["data"].has_held_data is is_used
-    assert list(volume_data.records(apply(state, record)[0], {})) == []
+    assert list(volume_data.records(apply(state, record)[0], {}, SINCE)) == []
+
+
+def test_a_volume_that_was_assigned_since_the_records_began_has_no_history() -> None:
+    state = state_with(replace(PINNED, version=SINCE + 1), {"state": TaskState.LOST})
+
+    (record,) = volume_data.records(state, {}, SINCE)
+
+    assert record.data is DataState.NEW
 
 
 def test_a_volume_without_a_node_is_new() -> None:
     state = state_with(a_volume())
 
-    assert list(volume_data.records(state, {})) == []
+    assert list(volume_data.records(state, {}, SINCE)) == []
     assert volume_data.with_records(state) == state
 
 
@@ -80,11 +89,13 @@ def test_only_its_own_node_can_find_a_volume_and_the_others_have_copies() -> Non
     state = state_with(replace(BOUND, data=DataState.PRESENT))
     own = VolumeReport(missing=("data.v1",), found=("data.v0",))
 
-    (record,) = volume_data.records(state, {"w1": own, "w2": VolumeReport(found=("data.v1",))})
+    (record,) = volume_data.records(
+        state, {"w1": own, "w2": VolumeReport(found=("data.v1",))}, SINCE
+    )
 
     assert record.data is DataState.MISSING
     assert record.copies == (VolumeCopy(node="w1", id="v0"), VolumeCopy(node="w2", id="v1"))
-    assert list(volume_data.records(apply(state, record)[0], {})) == []
+    assert list(volume_data.records(apply(state, record)[0], {}, SINCE)) == []
 
 
 @pytest.mark.parametrize("stale", [{"id": "v0"}, {"node_id": "w2"}, {"data": DataState.NEW}])

@@ -175,6 +175,7 @@ DECLARING = {
 BY_THE_CLUSTER = {
     "AddRunTasks",
     "AllowKeySwitch",
+    "AttachImageVolumes",
     "CreateCluster",
     "ExpireRanking",
     "FinishKeyRotation",

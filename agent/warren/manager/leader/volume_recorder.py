@@ -33,6 +33,8 @@ class VolumeRecorder:
     def __init__(self, context: ManagerContext, sessions: Sessions) -> None:
         self._context = context
         self._sessions = sessions
+        self._first_index: int | None = None
+        """The log index at which this leader was first able to record."""
 
     async def run(self) -> None:
         """Runs until canceled."""
@@ -53,7 +55,11 @@ class VolumeRecorder:
     def _decide(self) -> Decision:
         store = self._context.store
         state, reports = store.state, self._sessions.volume_reports()
-        if not state.volumes or not store.knows(versions.SINCE[SetVolumeData]):
+        if not store.knows(versions.SINCE[SetVolumeData]):
+            return Decision()
+        if self._first_index is None:
+            self._first_index = state.index
+        if not state.volumes:
             return Decision()
         unreported = {
             node.id
@@ -61,7 +67,7 @@ class VolumeRecorder:
             if node.id not in reports and node.status.state is NodeState.READY
         }
         holds = volume_holds.expire(state, reports, unreported, self._context.now())
-        commands = (*holds.commands, *volume_data.records(state, reports))
+        commands = (*holds.commands, *volume_data.records(state, reports, self._first_index))
         return Decision(commands=commands, wake_at=holds.wake_at)
 
     async def _wait(self, decision: Decision) -> None:
