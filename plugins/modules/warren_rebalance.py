@@ -111,6 +111,8 @@ def rebalance(module: WarrenModule) -> dict[str, Any]:
         else:
             timeout = timedelta(seconds=module.params["wait_timeout"])
             done = rebalances.rebalance(client, budget=budget or 0, timeout=timeout)
+    for warning in getattr(done, "warnings", ()):  # An older package lacks them.
+        module.warn(warning)
     return {
         "changed": bool(done.moves),
         **reports.rebalanced(done),

@@ -23,7 +23,9 @@ def rebalance(
     moves: list[MoveView] = []
     response = client.rebalance(budget=budget)
     total = response.budget
+    warnings: list[str] = []
     while response.moves:
+        warnings += response.warnings
         for move in response.moves:
             moves.append(move)
             if on_move is not None:
@@ -33,4 +35,6 @@ def rebalance(
         if len(moves) >= total:
             break
         response = client.rebalance(budget=total - len(moves))
-    return Rebalanced(budget=total, moves=tuple(moves), waiting=response.waiting)
+    return Rebalanced(
+        budget=total, moves=tuple(moves), waiting=response.waiting, warnings=tuple(warnings)
+    )

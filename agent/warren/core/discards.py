@@ -62,6 +62,15 @@ def _cause(after: ClusterState, command: Command, service: str) -> ObjectKey:
     return own
 
 
+def of_tasks(state: ClusterState, tasks: Iterable[Task]) -> tuple[str, ...]:
+    """Returns a warning for each service that loses data when these tasks end."""
+    by_service: dict[str, list[Task]] = {}
+    for task in tasks:
+        by_service.setdefault(task.service, []).append(task)
+    found = (warning(state.services[name], own) for name, own in sorted(by_service.items()))
+    return tuple(filter(None, found))
+
+
 def warning(service: Service, tasks: Iterable[Task]) -> str:
     """Returns what is lost when these tasks of the service end, or an empty string."""
     spec = service.spec

@@ -49,6 +49,8 @@ def rebalance(options: Options) -> int:
                 timeout=options.wait_timeout,
                 on_move=_print if shows else None,
             )
+    for warning in done.warnings:
+        common.print_stderr(warning)
     if not shows:
         return common.show_data(options, reports.rebalanced(done))
     for text in done.waiting:

@@ -6,7 +6,7 @@ The client waits for each batch and calls again, so nothing keeps moving after i
 import logging
 
 from warren.api import convert, warren_pb2
-from warren.core import moves
+from warren.core import discards, moves
 from warren.core.placement import rebalancing
 from warren.manager import planning
 from warren.manager.api import writes
@@ -46,6 +46,7 @@ class RebalancingApi:
             await writes.commit(self._context, caller, Batch(commands=commands))
             logger.info("%s tasks moved by %s", len(found), caller.name)
         response = Rebalanced(
+            warnings=discards.of_tasks(state, (move.task for move in found)),
             budget=budget,
             moves=tuple(
                 MoveView(

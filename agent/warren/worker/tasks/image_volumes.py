@@ -31,7 +31,7 @@ from warren.worker.tasks.volumes import VolumeManager
 log = logging.getLogger(__name__)
 
 FILE_NAME = "image-volumes.json"
-_HOLD_SECONDS = 5.0
+_MOUNT_SECONDS = 5.0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -84,11 +84,11 @@ class ImageVolumeSaver:
             if source in self._transfers:
                 continue
             try:
-                async with asyncio.timeout(_HOLD_SECONDS):
+                async with asyncio.timeout(_MOUNT_SECONDS):
                     await self._volumes.wait(task)
+                    root = await self._volumes.source_of(task, mount)
             except TimeoutError:
-                raise DriverError(f"cannot save {path}: {self._volumes.missing(task)}") from None
-            root = await self._volumes.source_of(task, mount)
+                raise DriverError(f"cannot save {path}: {mount.source} is not available") from None
             volume = self._volumes.known(mount.source) if mount.type is MountKind.VOLUME else None
             transfer = _Transfer(
                 task_id=task.id,

@@ -223,3 +223,15 @@ def test_a_task_that_must_save_its_data_ends_before_its_successor_starts(warren,
         f"  web.1  -task on {old.node_id}",
         f"  web.1  +task on {old.node_id}",
     ]
+
+
+def test_a_rebalance_names_the_data_that_its_moves_discard(warren, manager):
+    warren("node", "drain", "m3")
+    manager.put(ServiceSpec(name="web", image="web:1", replicas=6))
+    for slot in range(1, 7):
+        manager.change_task(f"web.{slot}", image_volumes=(HTML,))
+    warren("node", "update", "m3", "--availability", "active")
+
+    ran = warren("cluster", "rebalance", "--dry-run")
+
+    assert f"in {HTML} is discarded" in ran.err, ran.out + ran.err
