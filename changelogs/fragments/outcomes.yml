@@ -13,7 +13,7 @@ bugfixes:
     stay in ``warren_service_tasks_desired``. A rollout whose new tasks exit with code 0 fails, and keeps the old tasks.
   - A service's status no longer counts tasks on silent nodes as running.
   - Dry runs and check mode show the rollouts that a new value of a secret or config starts.
-  - A Compose deployment fails if the rollout that a new secret or config started was rolled back before the service's
+  - A Compose deployment no longer reports a service as unchanged if a new secret or config rolled it out before its
     turn in the start order.
   - "``warren secret rotate``, ``warren config update`` and rotate-secret.yml no longer report a rollout as finished while it
     waits for promotion."

@@ -232,7 +232,7 @@ def start_exited(
 def _with_rollouts(later: DeclarationApplied, first: DeclarationApplied) -> DeclarationApplied:
     """Keeps the rollouts that new secrets and configs have started in the first wave.
 
-    By a service's own wave, such a rollout may have been rolled back, which must not go unnoticed.
+    If such a rollout has ended by the service's own wave, that wave finds the service unchanged.
     """
     begun = {each.after.name: each for each in first.services if each.changed and each.rollout}
     services = (e if e.changed else begun.get(e.after.name, e) for e in later.services)

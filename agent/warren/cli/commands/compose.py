@@ -7,6 +7,7 @@ import argparse
 import os
 import shlex
 from collections.abc import Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -120,7 +121,11 @@ def convert(options: Options) -> int:
     from warren.compose.converting.builds import without_secret_values
 
     converted = _report_notes(
-        converting.convert(_project(options), without_docker_socket=options.without_docker_socket)
+        converting.convert(
+            _project(options),
+            without_docker_socket=options.without_docker_socket,
+            keeps_image_volumes=True,
+        )
     )
     for volume, folder in converted.fills.items():
         source = folder if Path(folder).is_file() else f"{folder}/."
@@ -256,6 +261,10 @@ def up(options: Options) -> int:
         if options.dry_run:
             return apply.show_plan(options, plan)
         _print_plan(plan)
+        # Warnings about data must appear before anything changes, and even if a wave fails.
+        printed = [warning for each in plan.services for warning in each.warnings]
+        for warning in printed:
+            common.print_stderr(warning)
         with ProgressLine() as progress:
             applied = compose_deploying.apply(
                 client,
@@ -268,7 +277,11 @@ def up(options: Options) -> int:
                 on_rollout=progress.report_rollout,
                 on_fill=lambda volume, size: progress.report_bytes(f"populating {volume}", size),
             )
-        return apply.wait_and_report(options, client, applied)
+        services = tuple(
+            replace(each, warnings=tuple(line for line in each.warnings if line not in printed))
+            for each in applied.services
+        )
+        return apply.wait_and_report(options, client, replace(applied, services=services))
 
 
 def build(options: Options) -> int:

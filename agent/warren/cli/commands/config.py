@@ -107,6 +107,8 @@ def update(options: Options) -> int:
         applied = client.apply_config(
             spec, fields, value, expected_version=before.version, dry_run=options.dry_run
         )
+        for warning in applied.warnings:
+            common.print_stderr(warning)
         last = versioned_values.wait_for_rollouts(options, client, applied.rollouts)
     print(versioned_values.summary(name, applied, options, last))
     return 0

@@ -4,14 +4,14 @@ from warren.api import warren_pb2
 from warren.core import restarts
 from warren.core.plans import actions
 from warren.manager.api.action_plans import execute_planned
-from warren.manager.api.writes import WriteIntent, WriteOptions
+from warren.manager.api.writes import WriteIntent, WriteOptions, transaction
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
 from warren.model.errors import FailedPrecondition, InvalidInput, Unsupported, upgrade_needed
 from warren.state import versions
 from warren.state.apply.tasks import is_restartable
 from warren.state.cluster import ClusterState
-from warren.state.commands import Batch, QueueRestart
+from warren.state.commands import QueueRestart
 
 
 class RestartsApi:
@@ -41,7 +41,7 @@ class RestartsApi:
                 queue = QueueRestart(service=name, expected_version=options.expected_version)
                 commands = (queue, *commands)
             return WriteIntent(
-                command=Batch(commands=commands) if commands else None,
+                command=transaction(context, caller, commands) if commands else None,
                 version=state.index,
                 respond=lambda changed, _: warren_pb2.ServiceRestarted(changed=changed),
                 summary=f"service {name} restarted",

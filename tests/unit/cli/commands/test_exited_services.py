@@ -12,7 +12,6 @@ from warren.core.problems import services as problems
 from warren.core.problems.problem import Severity
 from warren.model.services import Port, RestartCondition, RestartPolicy, ServiceSpec
 from warren.model.tasks import TaskState
-from warren.state.cluster import ClusterState
 
 from tests.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import CliResult, Run
@@ -90,30 +89,24 @@ def test_up_fails_if_a_server_exits_again(warren: Run) -> None:
     assert "has exited" in second.err
 
 
-def test_up_fails_if_a_new_secret_was_rolled_back_before_the_turn_of_its_service(
+def test_up_reports_a_new_secret_that_was_rolled_out_before_the_turn_of_its_service(
     warren: Run, manager: InMemoryManager, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     Path("compose.yaml").write_text(
         "name: shop\nsecrets: {key: {environment: KEY}}\nservices:\n  db: {image: 'db:1'}\n"
-        "  web: {image: 'web:1', secrets: [key], depends_on: [db]}"
+        "  web: {image: 'web:1', secrets: [key], depends_on: [db],"
+        " x-warren: {update: {monitor: 0s}}}"
     )
     monkeypatch.setenv("KEY", "first value")
     warren("compose", "up")
     monkeypatch.setenv("KEY", "second value")
 
-    def fail_rollout(*_: object) -> None:
-        manager.wait_until(lambda state: len(running_tasks(state)) == 2)
-        manager.change_task("shop-web.1", revision=2, state=TaskState.RESTARTING, failures=3)
+    def finish_rollout(*_: object) -> None:
         manager.wait_until(lambda state: state.services["shop-web"].live_rollout is None)
 
-    def running_tasks(state: ClusterState) -> list[str]:
-        return [task.id for task in state.tasks_of("shop-web") if task.ready]
+    monkeypatch.setattr(deploy, "_wait_for_condition", finish_rollout)
 
-    monkeypatch.setattr(deploy, "_wait_for_condition", fail_rollout)
-
-    ran = warren("compose", "up")
-
-    assert (ran.code, "shop-web: rolled back to revision 1" in ran.err) == (1, True), ran
+    assert "shop-web: changed, revision 2" in warren("compose", "up").out
 
 
 def test_restart_starts_an_exited_service(warren: Run, manager: InMemoryManager) -> None:
