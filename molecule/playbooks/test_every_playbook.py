@@ -4,7 +4,6 @@ The tests share one cluster. upgrade.yml is in molecule/upgrade. With WARREN_KEE
 stay after the run, and the next run uses them.
 """
 
-import os
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -14,15 +13,13 @@ import pytest
 import yaml
 from conftest import wait_until
 from support import workload
-from support.fleet_cluster import PASSPHRASE, FleetCluster
+from support.fleet_cluster import KEEP_FLEET, PASSPHRASE, FleetCluster
 from support.packages import OFFER_UPGRADE
 from warren.client.client import Client
 from warren.model import manifest
 from warren.model.nodes import Availability, NodeSpec
 
 from tests.fleet import fleets
-
-KEEP_FLEET = bool(os.environ.get("WARREN_KEEP_FLEET"))
 
 
 @pytest.fixture(scope="module")

@@ -4,11 +4,13 @@ import json
 import os
 import shutil
 import subprocess
-import time
-from dataclasses import dataclass
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+from datetime import datetime
 from pathlib import Path
-from typing import Any
+from typing import Any, Self
 
+import pytest
 import yaml
 from conftest import ROOT, run
 from warren.client.client import Client, connect
@@ -18,6 +20,8 @@ from tests.fleet import fleets, ssh
 MANAGERS = ("m1", "m2", "m3")
 PASSPHRASE = "correct horse battery"
 PLAYBOOK_SECONDS = 1200
+KEEP_FLEET = bool(os.environ.get("WARREN_KEEP_FLEET"))
+"""Whether a suite leaves its hosts running, and uses those of an earlier run."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -31,9 +35,13 @@ class FleetCluster:
     managers: tuple[str, ...] = MANAGERS
     workers: tuple[str, ...] = ()
     release: str = "trixie"
+    other_releases: Mapping[str, str] = field(default_factory=dict)
+    """The release of each host that does not run `release`."""
     checkout: Path = ROOT
     """The source tree whose playbooks, Python package and bundle are used."""
     ansible_playbook: Path = Path("ansible-playbook")
+    existing_inventory: Path | None = None
+    """The inventory of hosts that `create_hosts` did not create."""
 
     @property
     def fleet_name(self) -> str:
@@ -51,6 +59,21 @@ class FleetCluster:
     def directory(self) -> Path:
         """Holds the inventory and the output of the playbooks, also after the hosts are gone."""
         return ROOT / "dist" / "fleets" / self.fleet_name
+
+    def at_commit(self, commit: str, directory: Path) -> Self:
+        """Returns this cluster as operated with an earlier commit, which it extracts."""
+        archive, checkout = directory / "release.tar", directory / commit
+        command = ["git", "archive", "--output", archive, commit]
+        done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True)
+        if done.returncode:
+            pytest.fail(
+                f"This test needs commit {commit} ({done.stderr.strip()}). "
+                "If the clone is shallow, run `git fetch --unshallow`.",
+                pytrace=False,
+            )
+        checkout.mkdir()
+        run("tar", "-xf", str(archive), "-C", str(checkout))
+        return replace(self, checkout=checkout, ansible_playbook=Path("ansible-playbook"))
 
     def create_hosts(self, variables: dict[str, Any]) -> None:
         """Replaces any earlier fleet of this name with bare hosts, a registry and an inventory."""
@@ -82,8 +105,11 @@ class FleetCluster:
         path.write_text(yaml.safe_dump(before | variables))
 
     def boot(self, *hosts: str) -> None:
-        options = ("--subnet", f"{self.subnet}.0/24", "--release", self.release, "--compile-once")
-        self.fleet("up", "--names", ",".join(hosts), *options)
+        releases = {host: self.other_releases.get(host, self.release) for host in hosts}
+        for release in dict.fromkeys(releases.values()):
+            names = ",".join(host for host in hosts if releases[host] == release)
+            options = ("--subnet", f"{self.subnet}.0/24", "--release", release, "--compile-once")
+            self.fleet("up", "--names", names, *options)
 
     def destroy_host(self, host: str) -> None:
         """Cuts the power and deletes the disk. `boot` then creates a bare host of that name."""
@@ -128,22 +154,34 @@ class FleetCluster:
         assert code != 0, output[-5000:]
         return output
 
+    def warren(self, *arguments: str, succeeds: bool = True) -> str:
+        """Runs the CLI, checks whether it succeeds, and returns its output."""
+        code, output = self._logged(arguments[0], "warren", "--context", self.name, *arguments)
+        assert (code == 0) == succeeds, output[-5000:]
+        return output
+
     def _run(
         self, playbook: str, options: tuple[str, ...], variables: dict[str, Any]
     ) -> tuple[int, str]:
         extra = json.dumps({"warren_bundle": self.checkout / "bundle", **variables}, default=str)
-        command = [self.ansible_playbook, "-i", self.directory / "inventory", playbook, "-e", extra]
+        inventory = self.existing_inventory or self.directory / "inventory"
+        command = [self.ansible_playbook, "-i", inventory, playbook, "-e", extra]
+        return self._logged(Path(playbook).stem, *command, *options)
+
+    def _logged(self, name: str, *command: str | Path) -> tuple[int, str]:
         environment = {
             **os.environ,
             "ANSIBLE_CONFIG": str(self.checkout / "ansible.cfg"),
+            "ANSIBLE_FORCE_COLOR": "0",
             "ANSIBLE_NOCOLOR": "1",
             "PYTHONPATH": f"{self.checkout / 'agent'}:{ROOT / 'tests/speed'}",
             "WARREN_BACKUP_PASSPHRASE": PASSPHRASE,
         }
-        log = self.directory / f"{time.strftime('%H%M%S')}-{Path(playbook).stem}.log"
+        self.directory.mkdir(parents=True, exist_ok=True)
+        log = self.directory / f"{datetime.now().astimezone():%H%M%S.%f}-{name}.log"
         with log.open("w") as output:
             done = subprocess.run(
-                [*command, *options],
+                command,
                 cwd=self.checkout,
                 env=environment,
                 stdin=subprocess.DEVNULL,

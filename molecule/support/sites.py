@@ -20,11 +20,10 @@ from conftest import run, wait_until
 from warren.model.peerings import PeeringState
 
 from support import service_mesh
-from support.fleet_cluster import FleetCluster
+from support.fleet_cluster import KEEP_FLEET, FleetCluster
 from tests.fleet import fleets
 from tests.fleet.router import Router
 
-KEEP_FLEET = bool(os.environ.get("WARREN_KEEP_FLEET"))
 USES_VM = bool(os.environ.get("WARREN_TEST_VM"))
 FLEET_PREFIX = "site"
 PATIENCE_SECONDS = 400 if USES_VM else 90

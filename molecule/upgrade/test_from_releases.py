@@ -5,7 +5,6 @@ playbooks and Python package.
 """
 
 import hashlib
-import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace
@@ -13,7 +12,7 @@ from functools import partial
 from pathlib import Path
 
 import pytest
-from conftest import ROOT, run, wait_until
+from conftest import ROOT, wait_until
 from support import proxied_pair, service_mesh, workload
 from support.fleet_cluster import MANAGERS, FleetCluster
 from warren.client.client import Client
@@ -170,7 +169,7 @@ def is_pending(client: Client, service: str, reason: str) -> bool:
 
 
 def install(cluster: FleetCluster, release: str, directory: Path) -> None:
-    old = replace(cluster, checkout=extract(release, directory))
+    old = cluster.at_commit(release, directory)
     old.create_hosts({})
     workload.push_images(old)
     cache = base.cache().with_name(f"bundle-{release}")
@@ -180,21 +179,6 @@ def install(cluster: FleetCluster, release: str, directory: Path) -> None:
         workload.deploy(old, [workload.web(old, route=False), workload.store(old)])
     else:
         workload.deploy(old, workload.manifests(old))
-
-
-def extract(release: str, directory: Path) -> Path:
-    archive, checkout = directory / "release.tar", directory / release
-    command = ["git", "archive", "--output", archive, release]
-    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True)
-    if done.returncode:
-        pytest.fail(
-            f"This test needs commit {release} ({done.stderr.strip()}). "
-            "If the clone is shallow, run `git fetch --unshallow`.",
-            pytrace=False,
-        )
-    checkout.mkdir()
-    run("tar", "-xf", str(archive), "-C", str(checkout))
-    return checkout
 
 
 def streams(cluster: FleetCluster, release: str) -> list[Stream]:

@@ -1,9 +1,10 @@
 #!/bin/sh
-# Build the image of PostgreSQL and push it: tests/postgres/build.sh REGISTRY
+# Build an image of PostgreSQL and push it: tests/postgres/build.sh REGISTRY [official]
 # The server and every library that it needs are taken out of their Debian packages, of this machine's
 # release, and not installed: installed, it would also run here. What they come to is kept in the cache.
 set -eu
 registry=$1
+tag=${2:-1}
 here=$(cd "$(dirname "$0")" && pwd)
 cache=${WARREN_CACHE:-/var/cache/warren}/postgres
 work=$(mktemp -d)
@@ -55,7 +56,7 @@ make_root() {
     cp --dereference "$library" "$target"
   done
   cp "$(command -v busybox)" "$root/bin/busybox"
-  for name in sh cat cp grep ls mkdir mv rm sleep stat; do ln -s busybox "$root/bin/$name"; done
+  for name in sh cat chown cp grep id ls mkdir mv rm sleep stat; do ln -s busybox "$root/bin/$name"; done
   printf 'root:x:0:0::/:/bin/sh\npostgres:x:70:70::/data:/bin/sh\n' > "$root/etc/passwd"
   printf 'root:x:0:\npostgres:x:70:\n' > "$root/etc/group"
   chmod 1777 "$root/tmp"
@@ -74,7 +75,7 @@ chmod 0755 "$work" "$work/start.sh"
 storage="--root $work/storage --runroot $work/run --storage-driver vfs"
 # shellcheck disable=SC2086 # the storage options are several words
 buildah $storage build --quiet --isolation chroot --timestamp 0 --build-arg "MAJOR=$major" \
-  --tag "$registry/postgres:1" "$work" > /dev/null
+  --target "postgres-$tag" --tag "$registry/postgres:$tag" "$work" > /dev/null
 # shellcheck disable=SC2086
-buildah $storage push --quiet --tls-verify=false "$registry/postgres:1"
-echo "$registry/postgres:1"
+buildah $storage push --quiet --tls-verify=false "$registry/postgres:$tag"
+echo "$registry/postgres:$tag"

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Build the images of examples/compose and push them: molecule/compose/images/build.sh REGISTRY [IMAGE…]
+# Build the images of examples/compose and molecule/lifecycle, and push them: build.sh REGISTRY [IMAGE…]
 # Debian's packages are installed into a directory of their own. It stays in the cache, and is one layer of
 # all images.
 set -eu
