@@ -138,10 +138,6 @@ class Client(
         """The number of open streams and of calls that wait for their response. Switching to the
         leader closes the connection, which would end them.
         """
-        self._version = request_versions.FIRST_RELEASE
-        """The command set version that all managers are known to support."""
-        self.has_changed = False
-        """True once a response to a call that was no dry run has reported a change."""
         self.mark = ""
         """The most recent mark that a response carried. See `api/context_fingerprint.py`."""
 
@@ -163,7 +159,6 @@ class Client(
         if self._channel is not None:
             self._channel.close()
         self._channel = self._stub = None
-        self._version = request_versions.FIRST_RELEASE  # The managers may be downgraded.
 
     # ------------------------------------------------------------ services
 
@@ -454,11 +449,9 @@ class Client(
 
     def _fit(self, request: Any) -> None:
         """Raises FailedPrecondition if an older leader would drop a part of the request."""
-        if not request_versions.fits(request, self._version):
-            cluster = self.get_cluster()
-            # A leader that reports no version says nothing about the manager that leads next.
-            self._version = max(self._version, cluster.commands_version)
-            request_versions.fit(request, request_versions.supported_by(cluster))
+        if not request_versions.fits(request, request_versions.FIRST_RELEASE):
+            # The answer is not cached, because a client can outlive a downgrade of the managers.
+            request_versions.fit(request, request_versions.supported_by(self.get_cluster()))
 
     def _record_forwarding(self, leader: str) -> None:
         """Records that a call was forwarded to `leader` (empty if it was not), and may switch.

@@ -41,6 +41,7 @@ class LeasesApi:
         _require_permission(requested.name, caller)
         requested = replace(requested, taken_at=now, expires_at=now + requested.valid)
         state = await self._context.store.barrier()
+        self._context.store.require_support(TakeLease)
         held = self._view(state, requested.name)
         # An earlier attempt of this call may hold the lease, and only the log can determine that.
         is_held = held is not None and not leases.is_free(held) and not request.break_because

@@ -110,7 +110,7 @@ async def test_an_older_leader_gets_no_request_that_it_would_misread(site: Site)
     for path, status in (("web/restart?dry_run=true", 501), ("report/run?expected_version=1", 412)):
         answer = await site.ask("POST", f"/services/{path}", {})
         assert answer.status == status
-        assert answer.body["message"].startswith("expected_version: not all managers")
+        assert "not all managers have been upgraded yet" in answer.body["message"]
 
 
 async def test_a_service_says_who_changed_it_last(site: Site) -> None:
