@@ -112,8 +112,12 @@ def test_a_canary_from_a_compose_file_is_reported_as_finished(
 ) -> None:
     call(task("warren_apply", {"compose": [compose_file(tmp_path, "web:1")], "wait": False}))
 
-    played = playbook("canary-service.yml", "-e", f"compose={compose_file(tmp_path, 'web:2')}")
+    given = "-e", f"compose={compose_file(tmp_path, 'web:2')}"
 
+    planned = playbook("canary-service.yml", *given, "--check")
+    played = playbook("canary-service.yml", *given)
+
+    assert (planned.code, "shop-web: would change (image)" in planned.output) == (0, True)
     done = manager.state.services["shop-web"].rollout
     assert done is not None, played.output
     assert (played.code, done.policy.strategy, done.state) == (

@@ -10,6 +10,7 @@ from warren.compose import deploy
 from warren.core import restarts
 from warren.core.problems import services as problems
 from warren.core.problems.problem import Severity
+from warren.manager.metrics import service_metrics
 from warren.model.services import Port, RestartCondition, RestartPolicy, ServiceSpec
 from warren.model.tasks import TaskState
 
@@ -173,6 +174,8 @@ def test_a_server_without_a_running_task_is_a_problem(
     (problem,) = problems.find(manager.state, datetime.now(UTC))
     assert (ran.code, status["converged"], problem.severity) == (1, False, Severity.CRITICAL)
     assert problem.message.endswith("start it with warren restart web")
+    (desired,) = (m for m in service_metrics(manager.state) if m.name.endswith("tasks_desired"))
+    assert [sample.value for sample in desired.samples] == [1]
 
 
 def test_an_update_of_a_server_that_exits_cleanly_is_rolled_back(
