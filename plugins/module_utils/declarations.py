@@ -195,7 +195,8 @@ def _object_line(module: WarrenModule, each: Outcome) -> str:
 
 
 def _pruned_line(module: WarrenModule, each: PrunedObject) -> str:
-    verb = "would be removed" if module.check_mode else "removed"
+    done = ends.removal_word(each, waited=module.params.get("wait", True))
+    verb = "would be removed" if module.check_mode else done
     if each.removing:
         verb = ends.deletion_start(dry_run=module.check_mode)
     outcome = f"kept: {each.stays}" if each.stays else verb

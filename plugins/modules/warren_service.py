@@ -699,7 +699,7 @@ def restarted(module: WarrenModule) -> dict[str, Any]:
         result = planned = restarts.request(client, name, expected_version=version, dry_run=True)
         if not module.check_mode:
             result = restarts.request(client, name, expected_version=version)
-        for warning in dry_run.plan_warnings(name, planned.plan):
+        for warning in dry_run.plan_warnings(planned.plan):
             module.warn(warning)
         if result.changed and module.params["wait"] and not module.check_mode:
             _wait(module, client, waits.wait_service)
@@ -726,7 +726,7 @@ def absent(module: WarrenModule) -> dict[str, Any]:
             expected_version=module.params["expected_version"],
             dry_run=module.check_mode,
         )
-        for warning in dry_run.plan_warnings(name, deleted.plan):
+        for warning in dry_run.plan_warnings(deleted.plan):
             module.warn(warning)
         if module.params["wait"] and not module.check_mode:
             _wait(module, client, waits.wait_service_gone)

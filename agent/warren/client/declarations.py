@@ -155,7 +155,7 @@ def last_change(found: Provenance | None) -> str:
     return f"last changed {known['changed_at']} by {known['changed_by']}{origin}"
 
 
-def pruned_line(each: PrunedObject, *, dry_run: bool = False) -> str:
+def pruned_line(each: PrunedObject, *, dry_run: bool = False, waited: bool = True) -> str:
     """Describes what happens to an object that is no longer declared."""
     if each.stays:
         return f"{each.key}: no longer declared, but kept: {each.stays}"
@@ -165,7 +165,13 @@ def pruned_line(each: PrunedObject, *, dry_run: bool = False) -> str:
         return f"{each.key}: would be removed"
     if each.later:
         return f"{each.key}: will be removed by the next apply, once it is no longer in use"
-    return f"{each.key}: removed"
+    return f"{each.key}: {removal_word(each, waited=waited)}"
+
+
+def removal_word(each: PrunedObject, *, waited: bool) -> str:
+    """Returns `removed`, unless the object's tasks or data may still be on a node."""
+    is_gradual = each.key.kind in (ObjectKind.SERVICE, ObjectKind.VOLUME)
+    return "being removed" if is_gradual and not waited else "removed"
 
 
 def deletion_start(*, dry_run: bool) -> str:

@@ -38,9 +38,9 @@ def planned_services(applied: Iterable[ServiceApplied]) -> tuple[ServiceSpec, ..
     )
 
 
-def plan_warnings(name: str, plan: Iterable[str]) -> list[str]:
+def plan_warnings(plan: Iterable[str]) -> list[str]:
     """Returns the warnings in the plan of an action, which a real run reports too."""
-    return [f"{name}: {line.removeprefix(_WARNING)}" for line in plan if line.startswith(_WARNING)]
+    return [line.removeprefix(_WARNING) for line in plan if line.startswith(_WARNING)]
 
 
 def _movable(spec: ServiceSpec) -> tuple[object, ...]:

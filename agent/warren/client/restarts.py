@@ -31,7 +31,7 @@ def restart(
     """
     deadline = time.monotonic() + timeout.total_seconds()
     try:
-        for warning in plan_warnings(name, request(client, name).plan):
+        for warning in plan_warnings(request(client, name).plan):
             on_warning(warning)
     except Unsupported:
         _replace_tasks(client, name, deadline, on_progress)

@@ -463,7 +463,9 @@ def _count_running(state: ClusterState) -> int:
     for _, old, new in maps.changes(known.tasks, state.tasks):
         count -= old is not None and old.status.state is TaskState.RUNNING
         count += new is not None and new.status.state is TaskState.RUNNING
-    return state.cache.keep(_RunningCount(state.tasks, count)).count
+    state.cache.keep(_RunningCount(state.tasks, count))
+    unheard = (task for node in eligibility.silent_nodes(state) for task in state.tasks_on(node))
+    return count - sum(task.status.state is TaskState.RUNNING for task in unheard)
 
 
 def _digest(pem: str) -> str:

@@ -296,8 +296,11 @@ def _runtimes(state: ClusterState) -> Metric:
 def service_metrics(state: ClusterState) -> tuple[Metric, ...]:
     """Returns per-service metrics. The resource usage of tasks is exported by their nodes."""
     services = [service for _, service in sorted(state.services.items())]
+    silent = eligibility.silent_nodes(state)
     running = Counter(
-        task.service for task in state.tasks.values() if task.status.state is TaskState.RUNNING
+        task.service
+        for task in state.tasks.values()
+        if task.status.state is TaskState.RUNNING and task.node_id not in silent
     )
     waiting = [
         task.status.since

@@ -155,7 +155,8 @@ def _print_ownership_changes(
     for what, before in declarations.adopted(applied, options.owner).items():
         print(f"{what}: owner {before or '(none)'} -> {options.owner}")
     for each in pruned:
-        print(declarations.pruned_line(each, dry_run=options.dry_run), *each.plan, sep="\n  ")
+        line = declarations.pruned_line(each, dry_run=options.dry_run, waited=not options.detach)
+        print(line, *each.plan, sep="\n  ")
 
 
 def _plan_data(each: "Outcome") -> dict[str, Any]:

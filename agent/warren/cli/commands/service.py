@@ -312,7 +312,7 @@ def rm(options: Options) -> int:
         for name in options.service:
             client.get_service(name)
         for name in options.service:
-            for warning in dry_run.plan_warnings(name, client.delete_service(name).plan):
+            for warning in dry_run.plan_warnings(client.delete_service(name).plan):
                 common.print_stderr(warning)
         for name in options.service if not options.detach else ():
             waits.wait_service_gone(client, name, timeout=options.wait_timeout)

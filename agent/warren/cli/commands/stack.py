@@ -142,4 +142,5 @@ def _line(each: "PrunedObject", options: Options) -> str:
         return f"{each.key}: retained: {_retention_reason(each, options)}"
     if each.later and not options.dry_run:
         return f"{each.key}: still in use; run the command again once it is unused"
-    return f"{each.key}: {'will be removed' if options.dry_run else 'removed'}"
+    done = declarations.removal_word(each, waited=not options.detach)
+    return f"{each.key}: {'will be removed' if options.dry_run else done}"

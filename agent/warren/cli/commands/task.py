@@ -35,6 +35,6 @@ def stop(options: Options) -> int:
                 common.print_plan(f"{stopped.task_id}: would be stopped", stopped.plan)
             else:
                 print(stopped.task_id)
-                for warning in dry_run.plan_warnings(name, stopped.plan):
+                for warning in dry_run.plan_warnings(stopped.plan):
                     common.print_stderr(warning)
     return 0

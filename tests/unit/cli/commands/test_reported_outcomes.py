@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 from warren.client import Client, connect, rotations, route_waits
 from warren.core import views
+from warren.manager import metrics
 from warren.model.errors import WaitFailed
 from warren.model.services import Port, RestartCondition, RestartPolicy, ServiceSpec
 from warren.model.tasks import TaskState
@@ -117,3 +118,25 @@ def test_a_task_on_a_silent_node_is_not_counted_as_running(manager: InMemoryMana
     assert (status.running, status.up_to_date, status.converged, status.reason) == (
         0, 0, False, "0 of 1 tasks are running; web.1 is on m1, which sends no heartbeats"
     )  # fmt: skip
+
+
+def test_a_removal_that_is_not_waited_for_is_not_reported_as_done(
+    warren: Run, manager: InMemoryManager
+) -> None:
+    apply(warren, "-d", "--owner", "shop", services={"web": {"image": "web:1"}})
+    manager.hosts.stop_tasks = False
+
+    ran = warren("stack", "rm", "shop", "--detach")
+
+    assert (ran.code, ran.out) == (0, "service web: being removed\n")
+
+
+def test_no_count_includes_the_tasks_of_a_silent_node(manager: InMemoryManager) -> None:
+    manager.put(ServiceSpec(name="web", image="web:1", replicas=3))
+    node = manager.state.nodes["m2"]
+    node = replace(node, status=replace(node.status, silent_since=datetime.now(UTC)))
+    state = replace(manager.state, nodes=maps.put(manager.state.nodes, "m2", node))
+
+    (running,) = (m for m in metrics.service_metrics(state) if m.name.endswith("tasks_running"))
+
+    assert (running.samples[0].value, views._count_running(state)) == (2, 2)
