@@ -180,12 +180,10 @@ lost_nodes:
   type: list
   elements: str
 missing:
-  description:
-    What the cluster lacks. The key C(missing) describes an item, and the other keys have the
-    commands that supply it.
+  description: A line for each item that the cluster lacks, and for each command that supplies it.
   returned: success with O(state=inspected)
   type: list
-  elements: dict
+  elements: str
   version_added: 0.4.0
 once:
   description: One-time passphrase of the copy. Treat it as a secret.
@@ -215,6 +213,7 @@ path:
   type: str
 """
 
+import os
 from pathlib import Path
 from typing import Any
 
@@ -378,11 +377,11 @@ def inspect(module: AnsibleModule) -> dict[str, Any]:
         is_checkout=Path("restore-volume.yml").exists(),
     )
     if params["files"] is not None:
-        gaps = restore_report.predict(state, params["files"])
+        gaps = restore_report.predict(state, params["files"], os.environ.get("USER", "operator"))
     else:
         with connect(context=commands.context) as client:
             gaps = restore_report.observe(client, state)
-    return {"changed": False, "missing": list(restore_report.steps(gaps, commands))}
+    return {"changed": False, "missing": list(restore_report.lines(gaps, commands))}
 
 
 def _passphrase(params: dict[str, Any]) -> Any:

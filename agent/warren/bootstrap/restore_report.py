@@ -76,10 +76,11 @@ def observe(client: Client, backup: ClusterState) -> Gaps:
     )
 
 
-def predict(backup: ClusterState, files: Mapping[str, Collection[str]]) -> Gaps:
+def predict(backup: ClusterState, files: Mapping[str, Collection[str]], user: str = "") -> Gaps:
     """Returns what a cluster would lack after a restore.
 
-    `files` has the names in the directories of volumes and of image blobs, by node name.
+    `files` has the names in the directories of volumes and of image blobs, by node name. `user` runs
+    the restore, and gets a new credential from it.
     """
     volumes = (_predict_volume(backup, each, files) for _, each in sorted(backup.volumes.items()))
     blobs = {f"sha256:{name}" for names in files.values() for name in names}
@@ -91,8 +92,15 @@ def predict(backup: ClusterState, files: Mapping[str, Collection[str]]) -> Gaps:
         images=image_views.views(backup, images, {}),
         secrets=tuple(name for name, _ in _corrupt(backup)),
         peerings=_active_peerings(backup),
-        accesses=_lost_accesses(backup),
+        accesses=tuple(each for each in _lost_accesses(backup) if each.name != user),
     )
+
+
+def lines(gaps: Gaps, commands: Commands) -> Iterator[str]:
+    """Yields a line for each item, followed by a line for each way to supply it."""
+    for step in steps(gaps, commands):
+        yield f"Missing: {step.pop('missing')}"
+        yield from (f"  {way}: {command}" for way, command in step.items())
 
 
 def steps(gaps: Gaps, commands: Commands) -> Iterator[dict[str, str]]:

@@ -196,8 +196,10 @@ def shell(command: str) -> str:
 def missing(output: str) -> dict[str, dict[str, str]]:
     """Returns the commands for each item of the list that restore.yml ends with."""
     last_task = output.rpartition("TASK [")[2].partition("PLAY RECAP")[0]
-    items = yaml.safe_load(last_task.partition("=>")[2])["msg"]
-    return {} if items == "Nothing is missing." else {item.pop("missing"): item for item in items}
+    text = yaml.safe_load(last_task.partition("=>")[2])["msg"]
+    assert text.startswith(("Missing: ", "Nothing is missing."))
+    items = (item.splitlines() for item in text.split("Missing: ")[1:])
+    return {item: dict(way.strip().split(": ", 1) for way in ways) for item, *ways in items}
 
 
 def wait_for_data(name: str) -> None:

@@ -40,9 +40,16 @@
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
   register: __cluster_remaining
 
+# The YAML format would wrap the commands of a list, and the JSON format would print a text on one line.
 - name: Show what is still missing, and the commands that supply it
   ansible.builtin.debug:
     msg: >-
-      {{ __cluster_remaining.missing
+      {{ (__cluster_remaining.missing | join(__cluster_newline) if __cluster_prints_yaml
+          else __cluster_remaining.missing)
          or ('Nothing is expected to be missing.' if ansible_check_mode else 'Nothing is missing.') }}
+  vars:
+    __cluster_newline: "\n"
+    __cluster_prints_yaml: >-
+      {{ lookup('ansible.builtin.config', 'result_format', plugin_type='callback', plugin_name='default',
+                errors='ignore') == 'yaml' }}
   run_once: true

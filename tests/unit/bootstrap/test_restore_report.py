@@ -86,6 +86,7 @@ def test_every_command_exists(is_checkout: bool) -> None:
     steps = list(restore_report.steps(gaps, Commands(context="demo", is_checkout=is_checkout)))
 
     assert (gaps.secrets, gaps.peerings, len(steps)) == (("db",), ("west",), 9)
+    assert restore_report.predict(backup, {}, user="anna").accesses == (token,)
     commands = [text for step in steps for key, text in step.items() if key != "missing"]
     for program, *words in map(shlex.split, commands):
         if program == "warren":
@@ -105,8 +106,8 @@ def test_the_cluster_is_asked_what_it_lacks(manager: InMemoryManager, endpoint: 
     with connect(endpoints=[endpoint]) as client:
         gaps = restore_report.observe(client, backup)
 
-    assert [step["missing"] for step in restore_report.steps(gaps, COMMANDS)] == [
-        "node w9",
-        "the data of volume files on w9, which is not in the cluster",
-        f"image app:1@{IMAGE.digest}",
+    assert [line for line in restore_report.lines(gaps, COMMANDS) if line[0] != " "] == [
+        "Missing: node w9",
+        "Missing: the data of volume files on w9, which is not in the cluster",
+        f"Missing: image app:1@{IMAGE.digest}",
     ]
