@@ -32,6 +32,7 @@ class PackageManager(abc.ABC):
 
     def __init__(self, lock_timeout: int) -> None:
         self._lock_timeout = lock_timeout
+        self.failed_downloads: list[str] = []
 
     @abc.abstractmethod
     def pending(self, *, refresh: bool) -> list[str]:
@@ -80,7 +81,9 @@ class PackageManager(abc.ABC):
 class Apt(PackageManager):
     def pending(self, *, refresh: bool) -> list[str]:
         if refresh:
-            self._run("apt-get", "-q", "update")
+            # apt-get exits with 0 if it cannot reach a repository.
+            output = self._run("apt-get", "-q", "update")
+            self.failed_downloads = re.findall(r"^W: (Failed to fetch .*)", output, re.MULTILINE)
         output = self._run("apt-get", "-q", "--simulate", "--with-new-pkgs", "upgrade")
         return re.findall(r"^Inst (\S+)", output, re.MULTILINE)
 

@@ -211,7 +211,8 @@ def present(module: AnsibleModule) -> dict[str, Any]:
         return {"changed": False, "file": "", "context": _summary(from_environment)}
     before = _existing(name)
     after = _new_context(params) if params["certificate"] else _with_endpoints(before, params)
-    use = params["use"] and contexts.current() != name
+    was_current = contexts.current() == name
+    use = params["use"] and not was_current
     if not module.check_mode:
         if after != before:
             contexts.save(name, after)
@@ -226,10 +227,8 @@ def present(module: AnsibleModule) -> dict[str, Any]:
         "diff": {
             "before_header": f"context {name}",
             "after_header": f"context {name}",
-            "before": to_yaml(
-                {**summary_before, "current": contexts.current() == name and not use}
-            ),
-            "after": to_yaml({**_summary(after), "current": params["use"]}),
+            "before": to_yaml({**summary_before, "current": was_current}),
+            "after": to_yaml({**_summary(after), "current": was_current or use}),
         },
     }
 

@@ -100,7 +100,12 @@ def main() -> None:
         module.exit_json(changed=True, imported=sorted(desired))
     listing = module.run_command([*ctr, "ls"], check_rc=True)[1]
     existing = {row[0]: row[2] for line in listing.splitlines()[1:] if len(row := line.split()) > 2}
-    names = {digest: name for name, digest in existing.items()}
+    # A name that moves to another image in this run cannot be the source of a tag.
+    names = {
+        digest: name
+        for name, digest in existing.items()
+        if full_name(name) not in desired or desired[full_name(name)][2] == digest
+    }
     missing = sorted(name for name in desired if existing.get(name) != desired[name][2])
     if not module.check_mode:
         for name in missing:

@@ -76,6 +76,8 @@ def main() -> None:
     manager = os_upgrades.BY_NAME[name](module.params["lock_timeout"])
     try:
         packages = manager.pending(refresh=module.params["refresh"])
+        for failure in manager.failed_downloads:
+            module.warn(f"upgrades may be missing, because a package list is outdated: {failure}")
         if packages and not module.check_mode:
             manager.upgrade()
         reboot = os_upgrades.has_new_kernel(platform.release()) or manager.requests_reboot()

@@ -128,7 +128,7 @@ def run_step(module: AnsibleModule) -> dict[str, Any]:
     found = recover.report(recover.inspect(config))
     changed = False
     if state == "alone":
-        changed = not found["alone"]
+        changed = not found["alone"] or not set(module.params["removed"]) <= set(found["removed"])
         if not module.check_mode:
             changed = recover.stand_alone(config, module.params["removed"], now)
     elif state == "set_aside":

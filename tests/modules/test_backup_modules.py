@@ -147,15 +147,19 @@ def test_a_log_is_inspected_replaced_and_set_aside(
         task("warren_restore", {**source, "state": "restored", "hosts": ["{{ result_0.host }}"]}),
     )
 
-    seen, alone, checked, aside, again = play(
+    removal = {"config": host, "state": "alone", "removed": ["id9"]}
+    seen, planned, alone, repeated, checked, aside, again = play(
         task("warren_recovery", {"config": host}),
-        task("warren_recovery", {"config": host, "state": "alone", "removed": ["id9"]}),
+        task("warren_recovery", removal, check=True),
+        task("warren_recovery", removal),
+        task("warren_recovery", removal, check=True),
         task("warren_recovery", {"config": host, "state": "set_aside"}, check=True),
         task("warren_recovery", {"config": host, "state": "set_aside"}),
         task("warren_recovery", {"config": host, "state": "set_aside"}),
     ).results
 
     assert (seen["changed"], seen["log"]["alone"], seen["log"]["last_index"]) == (False, True, 1)
+    assert (planned["changed"], repeated["changed"]) == (True, False)
     assert [each["changed"] for each in (alone, checked, aside, again)] == [True, True, True, False]
     found = recover.inspect(Config(state_dir=tmp_path / "lib"))
     assert (found.log, len(found.kept)) == (None, 2)

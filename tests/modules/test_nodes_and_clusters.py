@@ -225,15 +225,17 @@ def test_a_context_is_requested_signed_and_kept(
         task("warren_context", keep),
         task("warren_context", request),
         task("warren_context", {**request, "ca_digest": "00"}),
+        task("warren_context", {"name": "demo", "use": False}, check=True),
     )
 
     file = tmp_path / "config" / "contexts" / "demo.yml"
-    first, second, _, checked, kept, again, later, other = played.results
+    first, second, _, checked, kept, again, later, other, unused = played.results
     assert (first["changed"], first["needed"]) == (True, True)
     assert (second["changed"], second["needed"]) == (False, True)
     assert [each["changed"] for each in (checked, kept, again)] == [True, True, False]
     assert (later["needed"], later["csr"], later["changed"]) == (False, "", False)
     assert other["needed"]
+    assert unused["diff"]["after"] == unused["diff"]["before"]
     assert file.stat().st_mode & 0o777 == 0o600
     assert "PRIVATE KEY" in file.read_text()
     assert "PRIVATE KEY" not in played.output + json.dumps(played.results)

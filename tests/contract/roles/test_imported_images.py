@@ -21,15 +21,15 @@ from tests.contract.support.private_containerd import PrivateContainerd
 Import = Callable[[], dict[str, Any]]
 
 
-def archived(directory: Path, name: str) -> None:
-    """Writes an archive with one image of this name."""
+def archived(directory: Path, name: str, version: str = "") -> None:
+    """Writes an archive with one image of this name. Images of one version are identical."""
     program = shutil.which("catatonit")
     assert program is not None
     bundle_images.write_single_program(
         directory / f"{re.sub('[/:]', '-', name)}.tar",
         name=name,
         program=Path(program),
-        arguments=[name],  # This makes each image distinct.
+        arguments=[version or name],  # This makes each image distinct.
         architecture="amd64",
     )
 
@@ -85,3 +85,18 @@ async def test_tasks_find_imported_images_by_the_names_that_were_typed(
     assert "httpd:2.4" in images(containerd, "ls", "-q")
     for name in names:
         assert await real_runtime.ensure_image(name, PullPolicy.NEVER, None)
+
+
+def test_a_name_that_moves_is_not_the_source_of_another_tag(
+    containerd: PrivateContainerd, run_import: Import, tmp_path: Path
+) -> None:
+    # These names are listed after the alias sha256:ID, which never moves.
+    latest, previous = "warren.local/app:latest", "warren.local/app:previous"
+    archived(tmp_path, latest, version="1")
+    images(containerd, "import", str(next(tmp_path.glob("*.tar"))))
+    archived(tmp_path, latest, version="2")
+    archived(tmp_path, previous, version="1")
+
+    first, second = run_import(), run_import()
+
+    assert (first["imported"], second["imported"]) == ([latest, previous], [])
