@@ -458,11 +458,15 @@ class VolumeManager:
             await self._measure_periodically()
 
     async def _scan_periodically(self) -> None:
+        has_volumes = False  # Most nodes never have any, and need not wake the leader.
         while True:
             self._scan_due.clear()
             listed = await threads.run_detached(self._inventory.list_directories)
             volumes = self._known.values()
-            self.reports.put(self._inventory.report(volumes, listed, self._transferring()))
+            report = self._inventory.report(volumes, listed, self._transferring())
+            has_volumes = has_volumes or bool(volumes) or report != VolumeReport()
+            if has_volumes:
+                self.reports.put(report)
             with suppress(TimeoutError):
                 async with asyncio.timeout(SCAN_INTERVAL.total_seconds()):
                     await self._scan_due.wait()

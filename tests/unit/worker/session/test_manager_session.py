@@ -162,6 +162,18 @@ async def test_reports_the_ports_in_use_to_each_manager(tmp_path: Path) -> None:
     assert (told(first), told(second)) == (["nginx (pid 7)"], ["nginx (pid 7)"])
 
 
+async def test_reports_the_volumes_on_its_disk(tmp_path: Path) -> None:
+    manager = await a_manager()
+    worker = RunningWorker(tmp_path, manager.address)
+    (worker.directory / "volumes" / "data.v1").mkdir(parents=True)
+
+    async with worker:
+        await manager.wait(lambda m: any(each.volume_report.found for each in m.received))
+    await manager.stop()
+
+    assert [name for each in manager.received for name in each.volume_report.found] == ["data.v1"]
+
+
 async def test_connects_to_the_leader_that_a_manager_names(tmp_path: Path) -> None:
     follower, leader = await a_manager(), await a_manager()
     follower.leader = leader.address
