@@ -15,6 +15,7 @@ bugfixes:
     or release the volumes.
   - bundle.yml - refuse to replace a directory that contains files that are not part of a bundle. They were deleted.
   - Setting a corrupt secret to the value that it had repairs it. It was reported as unchanged.
+  - reset.yml - fail if a rule, route or address cannot be removed, instead of reporting it as removed.
   - Hosts no longer delete other files in ``warren_bundle_host_dir``.
   - reset.yml - keep volumes that a link or ``volumes_dir`` places inside one of Warren's other directories, and fail
     instead of emptying a file system that is mounted inside one.

@@ -79,8 +79,8 @@ def observe(client: Client, backup: ClusterState) -> Gaps:
 def predict(backup: ClusterState, files: Mapping[str, Collection[str]], user: str = "") -> Gaps:
     """Returns what a cluster would lack after a restore.
 
-    `files` has the names in the directories of volumes and of image blobs, by node name. `user` runs
-    the restore, and gets a new credential from it.
+    `files` has the names in the directories of volumes and of image blobs, by node name. `user`
+    runs the restore, and gets a new credential from it.
     """
     volumes = (_predict_volume(backup, each, files) for _, each in sorted(backup.volumes.items()))
     blobs = {f"sha256:{name}" for names in files.values() for name in names}

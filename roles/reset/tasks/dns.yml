@@ -18,7 +18,7 @@
       systemctl stop warren-resolver.service 2> /dev/null
       if grep -q "$@" /etc/resolv.conf; then
         others=$(grep -v "$@" /etc/resolv.conf; echo .)
-        printf %s "${others%.}" > /etc/resolv.conf
+        printf %s "${others%.}" > /etc/resolv.conf || exit
         echo changed
       fi
   register: __reset_resolver
@@ -28,7 +28,7 @@
   ansible.builtin.shell:
     cmd: |
       if [ -n "$(ip -4 address show dev lo to {{ __reset_dns_address }})" ]; then
-        ip address delete {{ __reset_dns_address }}/32 dev lo
+        ip address delete {{ __reset_dns_address }}/32 dev lo || exit
         echo removed
       fi
   environment: "{{ __reset_environment }}"

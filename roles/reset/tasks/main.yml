@@ -107,19 +107,19 @@
     cmd: |
       for table in "ip warren" "ip warren_guard" "ip warren_ports" "ip warren_border" "inet warren_ipv6"; do
         if nft list table $table > /dev/null 2>&1; then
-          nft delete table $table
+          nft delete table $table || exit
           echo removed
         fi
       done
       for protocol in 87 88; do
         if [ -n "$(ip -4 route show proto $protocol)" ]; then
-          ip -4 route flush proto $protocol
+          ip -4 route flush proto $protocol || exit
           echo removed
         fi
       done
       for label in lo:warren lo:warren6; do
         if [ -n "$(ip -4 addr show dev lo label $label)" ]; then
-          ip -4 addr flush dev lo label $label
+          ip -4 addr flush dev lo label $label || exit
           echo removed
         fi
       done
