@@ -25,7 +25,7 @@ export WITHOUT_MANAGERS ?= 40
 SEEDS ?= 500
 START ?= 1
 
-.PHONY: help setup apt generate lock lint types contracts unit simulation modules sanity molecule applications \
+.PHONY: help setup apt history generate lock lint types contracts unit simulation modules sanity molecule applications \
         vm test test-quick test-full test-repeat dashboard bench bench-quick bench-components bench-dashboard bench-edge bench-federation bench-extensions bench-install bench-scale bench-service-mesh bench-store bench-workloads simulate simulate-rollouts simulate-jobs \
         chaos soak demo demo-down demo-federation demo-federation-down example example-bench example-down fleet fleet-down drill traffic rollouts bundle terraform-provider release release-bundles site test-release test-core format clean
 
@@ -36,6 +36,11 @@ setup: apt $(VENV)/.ready ## Install the dependencies (apt packages, virtual env
 
 apt:
 	@tools/apt-install requirements/apt.txt tests/fleet/apt-packages.txt tests/contract/apt-packages.txt
+
+# Some tests run the code of earlier releases. If the fetch fails, only those tests fail.
+history:
+	@[[ $$(git rev-parse --is-shallow-repository 2> /dev/null) != true ]] || git fetch --quiet --unshallow || \
+	  echo "history: cannot fetch the earlier releases; run git fetch --unshallow" >&2
 
 $(VENV)/.ready: requirements/dev.txt agent/pinned.txt agent/pyproject.toml
 	@echo "setup: virtual environment in $(VENV)"
@@ -72,16 +77,16 @@ example-bench: ## Measure the running example against its targets (three minutes
 example-down: ## Remove the example completely
 	@python3 -m tests.example down
 
-test: setup ## Run the CI suite: linters, types, unit, simulation, contract, modules, sanity, molecule, VMs
+test: setup history ## Run the CI suite: linters, types, unit, simulation, contract, modules, sanity, molecule, VMs
 	@tools/run-tests
 
-test-quick: setup ## Run the checks for every change (three minutes)
+test-quick: setup history ## Run the checks for every change (three minutes)
 	@tools/run-tests style+types+contracts unit
 
-test-full: setup ## Run the slow suites (hours); STAGES="vm_full upgrade" selects some
+test-full: setup history ## Run the slow suites (hours); STAGES="vm_full upgrade" selects some
 	@tools/run-tests $(or $(STAGES),--full)
 
-test-repeat: setup ## Run the nondeterministic suites TIMES=5 times; stops at the first failure
+test-repeat: setup history ## Run the nondeterministic suites TIMES=5 times; stops at the first failure
 	@tools/run-tests --fail-fast prepare $(foreach _,$(shell seq $(TIMES)),unit+contract modules+fleet molecule alone)
 
 bench: setup ## Benchmark Warren and Docker Swarm on the local fleet; writes the results to docs/benchmark.md
@@ -153,7 +158,7 @@ lint: setup ## Run ruff, yamllint, ansible-lint, shellcheck and the changelog li
 types: setup ## Run mypy --strict and the import contracts
 	@tools/run-tests types contracts
 
-unit: setup ## Run the unit, simulation and contract tests
+unit: setup history ## Run the unit, simulation and contract tests
 	@tools/run-tests unit simulation contract alone
 
 modules: setup ## Test the Ansible modules against an in-memory manager
