@@ -190,7 +190,9 @@ once:
   returned: success with O(state=prepared)
   type: str
 host:
-  description: Identity of this host, for use in O(hosts).
+  description:
+    Identity of this host, for use in O(hosts). In check mode, a host without a mesh key has an
+    empty C(public_key).
   returned: success with O(state=identified)
   type: dict
 membership:
@@ -321,12 +323,13 @@ def identify_host(module: AnsibleModule) -> dict[str, Any]:
     from warren.drivers.mesh_key import public_key
 
     config = membership.read_config(module.params["config"])
+    is_new = not config.mesh_key_path.exists()
     return {
-        "changed": False,
+        "changed": is_new,
         "host": {
             "name": module.params["name"],
             "roles": module.params["roles"],
-            "public_key": public_key(config.mesh_key_path),
+            "public_key": "" if is_new and module.check_mode else public_key(config.mesh_key_path),
             "address": config.advertise_address,
         },
     }
