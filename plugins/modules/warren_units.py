@@ -78,6 +78,9 @@ def main() -> None:
     units = unit_states(module, names)
     enable = [name for name in names if units[name].get("UnitFileState") != "enabled"]
     start = [name for name in names if units[name].get("ActiveState") not in RUNNING]
+    for name in (name for name in names if units[name].get("SubState") == "auto-restart"):
+        # A later task may repair the unit, so this is no failure.
+        module.warn(f"{name} has failed and is waiting for a restart; see journalctl -u {name}")
     start = start if module.params["started"] else []
     if not module.check_mode:
         if enable:
@@ -91,7 +94,7 @@ def unit_states(module: AnsibleModule, names: list[str]) -> dict[str, dict[str, 
     """Returns the state of each unit. systemctl prints one paragraph per unit, in the given
     order.
     """
-    properties = "--property=LoadState,ActiveState,UnitFileState"
+    properties = "--property=LoadState,ActiveState,SubState,UnitFileState"
     _rc, output, _err = module.run_command(["systemctl", "show", properties, *names], check_rc=True)
     paragraphs = output.strip().split("\n\n")
     return {

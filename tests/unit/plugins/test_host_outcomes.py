@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from ansible.module_utils.basic import AnsibleModule
 from ansible.module_utils.testing import patch_module_args
-from ansible_collections.warren.core.plugins.modules import warren_os_upgrade
+from ansible_collections.warren.core.plugins.modules import warren_os_upgrade, warren_units
 
 FAILED_FETCH = "Failed to fetch http://127.0.0.1:1/./InRelease  Could not connect to 127.0.0.1:1"
 
@@ -42,3 +42,18 @@ def test_a_host_whose_repository_is_unreachable_does_not_pass_as_up_to_date(
 
     assert json.loads(capsys.readouterr().out)["packages"] == []
     assert warnings == expected
+
+
+def test_a_unit_that_keeps_failing_does_not_pass_as_running(tmp_path, monkeypatch):
+    warnings = []
+    systemctl = tmp_path / "systemctl"
+    shown = "ActiveState=activating\nSubState=auto-restart\nUnitFileState=enabled"
+    systemctl.write_text(f"#!/bin/sh\necho '{shown}'\n")
+    systemctl.chmod(0o755)
+    monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
+    monkeypatch.setattr(AnsibleModule, "warn", lambda _, text: warnings.append(text))
+
+    with patch_module_args({"names": ["dns"]}), pytest.raises(SystemExit):
+        warren_units.main()
+
+    assert warnings == ["dns has failed and is waiting for a restart; see journalctl -u dns"]
