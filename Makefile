@@ -182,7 +182,7 @@ applications: setup ## Deploy the applications of examples/compose on real hosts
 rollouts: setup ## Count lost requests on real hosts during successful and failing rollouts (minutes)
 	@tools/run-tests rollouts
 
-drill: setup ## Upgrade, remove, replace, recover and restore managers on real hosts (half an hour)
+drill: setup ## Upgrade, remove, replace, recover and restore managers on real hosts (over half an hour)
 	@tools/run-tests drill
 
 bundle: setup ## Build the offline bundle

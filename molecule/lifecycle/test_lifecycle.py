@@ -5,7 +5,6 @@ hosts have different versions of containerd. With WARREN_KEEP_FLEET=1 the hosts 
 and the next run uses them.
 """
 
-import tempfile
 from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
@@ -36,20 +35,11 @@ CLUSTER = FleetCluster(
     other_releases={"w1": "bookworm", "w2": "foreign"},
 )
 BEFORE_THE_UPGRADE = "before-the-upgrade"
-
-
-def backup(applications: Applications) -> None:
-    """Backs up the volumes, and restarts the tasks that had none to back up."""
-    with tempfile.TemporaryDirectory() as directory:
-        lifecycle.back_up_volumes(applications, Path(directory))
-    lifecycle.restart(applications)
-
-
 FIRST_REPLACEMENTS = {
     lifecycle.update: "w1",
     lifecycle.restart: "w2",
     lifecycle.down_and_up: "w2",
-    backup: "w1",
+    lifecycle.backup_and_restore: "w1",
     lifecycle.drain_with_a_move: "m1",
     lifecycle.reboot: "w1",
     lifecycle.power_cut: "w2",

@@ -1,7 +1,7 @@
 """The steps in the life of an application, all of which its data must survive.
 
-Each step replaces or restarts every task of the applications that it is given. A step that ends
-with a command asserts that the tasks are ready at once, because that command reported success.
+Each step replaces containers of every service of the applications that it is given. A step that
+ends with a deployment or a restart asserts that the tasks are ready, as that command has reported.
 """
 
 import tempfile
@@ -52,13 +52,14 @@ def read(applications: Applications) -> Records:
 
 
 def perform(step: Step, applications: Applications) -> None:
-    """Runs the step, and waits until every slot has a ready container that is new since then."""
+    """Runs the step, and waits until every service has a new container and all tasks are ready."""
     before = _starts(applications)
+    services = {service for service, _, _ in before}
     step(applications)
 
     def all_are_new() -> bool:
         with suppress(WarrenError):
-            return before.isdisjoint(_starts(applications))
+            return {service for service, _, _ in _starts(applications) - before} == services
         return False
 
     wait_until(all_are_new, seconds=SECONDS)
@@ -251,9 +252,10 @@ def _move_entries(source: Path, target: Path) -> None:
         path.rename(target / path.name)
 
 
-def _starts(applications: Applications) -> set[tuple[str, datetime]]:
+def _starts(applications: Applications) -> set[tuple[str, str, datetime]]:
+    """Returns the service, the ID and the time of the last state change of each task."""
     tasks = [task for each in applications for task, _ in each.tasks().values()]
-    return {(task.id, task.status.since) for task in tasks}
+    return {(task.name.rpartition(".")[0], task.id, task.status.since) for task in tasks}
 
 
 def _nodes(applications: Applications) -> set[str]:

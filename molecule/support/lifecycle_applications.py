@@ -192,8 +192,8 @@ class Application(ABC):
         volumes = [view.volume.spec.name for view in self.volumes()]
         self.down()
         self.wait_gone()
-        for volume in volumes:
-            self.cluster.warren("volume", "rm", volume)
+        if volumes:
+            self.cluster.warren("volume", "rm", *volumes)
         shutil.rmtree(self.file.parent)
 
     def _play(self, *, succeeds: bool = True, **variables: Any) -> str:
@@ -272,4 +272,4 @@ class Manifests(Application):
         self.cluster.warren("service", "rm", *self.services)
 
 
-_HEALTH = {"interval": "3s", "timeout": "30s", "retries": 20, "start_period": "5m"}
+_HEALTH = {"interval": "10s", "timeout": "30s", "retries": 10, "start_period": "5m"}
