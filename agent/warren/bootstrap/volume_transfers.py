@@ -89,7 +89,8 @@ def finish_unpacking(spool: Spool, directory: Path) -> None:
     spool.wait_end()
     _refuse_used(directory)
     new = beside(directory)
-    if volume_fills.is_empty(new):  # It would be taken for a mount point without its disk.
+    # An empty directory without the mark would be taken for a mount point without its disk.
+    if new.is_dir() and volume_fills.is_empty(new):
         volume_records.mark(new)
     if directory.exists():
         _exchange(new, directory)
