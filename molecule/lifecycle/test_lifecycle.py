@@ -182,7 +182,6 @@ def test_new_hosts_serve_nothing_until_the_volumes_are_restored(
 
     assert [name for name in volumes if f"volume_name={name}" not in output] == []
     lifecycle.wait_for_missing_data(applications)
-    assert {cluster.ssh(host, f"ls -A /{lifecycle.VOLUMES}") for host in cluster.hosts} == {""}
 
     lifecycle.restore_volumes(applications, tmp_path)
 

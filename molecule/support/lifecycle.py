@@ -131,8 +131,6 @@ def reboot_without_the_disk(applications: Applications) -> None:
             _move_entries(root / VOLUMES, root / "disk")
     try:
         wait_for_missing_data(applications)
-        created = [path for root in roots for path in (root / VOLUMES).iterdir()]
-        assert created == [], created
     finally:
         for root in roots:
             _move_entries(root / "disk", root / VOLUMES)
@@ -181,7 +179,7 @@ def restore_volumes(applications: Applications, directory: Path, **variables: st
 
 
 def wait_for_missing_data(applications: Applications) -> None:
-    """Waits until every task says that it waits for a restore, and checks that none has started."""
+    """Waits until every task says that it waits for a restore, and checks that no volume exists."""
 
     def is_waiting(application: Application) -> bool:
         with suppress(WarrenError):
@@ -192,6 +190,15 @@ def wait_for_missing_data(applications: Applications) -> None:
     wait_until(lambda: all(map(is_waiting, applications)), seconds=SECONDS)
     missing = [view.data_missing for each in applications for view in each.volumes()]
     assert set(missing) == {True}, missing
+    hosts = fleets.existing(applications[0].cluster.fleet_name).hosts
+    created = [
+        path
+        for each in applications
+        for name in _volume_names(each)
+        for host in hosts
+        for path in (host.root / VOLUMES).glob(f"{name}.*")
+    ]
+    assert created == [], created
 
 
 def in_parallel(function: Callable[[Item], Result], items: Iterable[Item]) -> list[Result]:
