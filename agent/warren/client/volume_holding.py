@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING
 
 from warren.api import request_versions
 from warren.client import waits
-from warren.model import containers, image_volumes
+from warren.model import image_volumes
 from warren.model.errors import FailedPrecondition, NotFound, WaitFailed, WarrenError
 from warren.model.services import ServiceSpec
 from warren.model.units import format_duration
@@ -121,10 +121,8 @@ def check_stored(holding: Holding) -> None:
     name = holding.view.volume.spec.name
     for service in holding.services:
         for task in service.tasks:
-            views = containers.by_name(task.template)
-            for container, path in map(image_volumes.split, task.status.image_volumes):
-                mount = image_volumes.storing_mount(views[container].mounts, path)
-                if mount is not None and mount.source == name and not task.status.state.terminal:
+            for path, mount in image_volumes.unsaved(task):
+                if mount.source == name and not task.status.state.terminal:
                     raise FailedPrecondition(
                         f"{task.name} still keeps {path} in its container, and not in volume "
                         f"{name}: use quiesce stop, or run warren restart {task.service}"

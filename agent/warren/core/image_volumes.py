@@ -54,11 +54,7 @@ def unmounted(spec: ServiceSpec, task: Task) -> tuple[str, ...]:
 
 def awaits_saving(task: Task) -> bool:
     """Returns whether the task must end before one of its mounts has the data of its container."""
-    for container, path in map(image_volumes.split, task.status.image_volumes):
-        view = containers.by_name(task.template).get(container)
-        if view is not None and image_volumes.storing_mount(view.mounts, path) is not None:
-            return True
-    return False
+    return any(image_volumes.unsaved(task))
 
 
 def has_work(service: Service, tasks: Iterable[Task]) -> bool:

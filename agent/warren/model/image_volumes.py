@@ -15,6 +15,7 @@ from typing import TypeVar
 from warren.model import containers
 from warren.model.instances import Instance
 from warren.model.services import TaskTemplate
+from warren.model.tasks import Task
 from warren.model.volumes import MountKind, MountSpec
 
 T = TypeVar("T", bound=TaskTemplate)
@@ -104,6 +105,14 @@ def held_by(running: Mapping[str, Instance]) -> tuple[str, ...]:
     """Returns the `qualified` paths whose data is in these containers, given by name."""
     found = ((name, path) for name, each in running.items() for path, _ in each.image_volumes)
     return tuple(sorted(qualified(name, path) for name, path in found))
+
+
+def unsaved(task: Task) -> Iterator[tuple[str, MountSpec]]:
+    """Yields each path whose data is still in a running container, and the mount that gets it."""
+    for container, path in map(split, task.status.image_volumes):
+        view = containers.by_name(task.template).get(container)
+        if view is not None and (mount := storing_mount(view.mounts, path)) is not None:
+            yield path, mount
 
 
 def split(name: str) -> tuple[str, str]:

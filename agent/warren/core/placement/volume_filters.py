@@ -10,6 +10,7 @@ from typing import Protocol as TypingProtocol
 
 from warren.core.placement.explanations import format_rejections
 from warren.model import containers
+from warren.model.image_volumes import is_within
 from warren.model.nodes import Node
 from warren.model.services import TaskTemplate
 from warren.model.volumes import LOCAL, MountKind
@@ -122,7 +123,7 @@ class Unavailable:
 
 def is_below(path: str, allowed: Iterable[str]) -> bool:
     """Returns whether the path is one of the allowed paths or is inside one."""
-    return any(f"{path}/".startswith(f"{each.rstrip('/')}/") for each in allowed)
+    return any(is_within(path, each) for each in allowed)
 
 
 def node_filters(
