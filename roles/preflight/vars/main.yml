@@ -29,5 +29,5 @@ __preflight_packages:
   - wireguard-tools
 __preflight_members: "{{ (ansible_play_hosts | warren.core.hosts_by_answer(hostvars)).members }}"
 __preflight_mesh_message: >-
-  {{ __preflight_mesh.problems | default([]) | join('; ') | default('the mesh is healthy', true)
+  {{ __preflight_mesh.problems | default(['the mesh was not tested']) | join('; ') | default('the mesh is healthy', true)
      ~ (' (a sample of the links was tested)' if __preflight_mesh.sampled | default(false) else '') }}

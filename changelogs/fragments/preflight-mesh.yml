@@ -1,0 +1,3 @@
+---
+bugfixes:
+  - preflight - no longer report the mesh as healthy if it could not be tested.
