@@ -25,15 +25,15 @@ from warren.model.errors import FailedPrecondition, NotFound, WaitFailed, Warren
 from warren.model.services import ServiceSpec
 from warren.model.units import format_duration
 from warren.model.views import ServiceView, VolumeView
-from warren.model.volumes import HOLD_LABEL, LOCAL
+from warren.model.volumes import HOLD_LABEL, LOCAL, Volume
+from warren.state import versions
 
 if TYPE_CHECKING:
     from warren.client import Client
 
 LABEL = HOLD_LABEL
 """The prefix of the volume labels that store each stopped service's original replica count."""
-_HOLDS_SINCE = 7
-"""The command set version of `HoldVolume`."""
+_HOLDS_SINCE = versions.FIELDS_SINCE[Volume, "hold"]
 _POLL_INTERVAL = 0.2
 _OUTPUT_MAX = 300
 
