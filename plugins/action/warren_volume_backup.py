@@ -14,6 +14,7 @@ import secrets
 import tempfile
 from collections.abc import Iterator
 from datetime import datetime, timezone
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -45,6 +46,8 @@ class ActionModule(VolumeAction):
         backups.require_directory(directory)
         passphrase, now = self.passphrase(arguments), datetime.now(timezone.utc)
         path = directory / volume_backups.name_for(volume["name"], now)
+        prunable = partial(volume_backups.prunable, directory, volume["cluster_id"], volume["name"])
+        old = backups.displaced(path, keep, prunable)
         self.step("check")
         metadata: dict[str, Any] = {}
         changed_while_read = False
@@ -68,13 +71,6 @@ class ActionModule(VolumeAction):
                 changed_while_read = self.step("end")["changed_while_read"]
             finally:
                 self.discard_transfer()
-        retained = keep - 1 if self._task.check_mode else keep
-        old = (
-            volume_backups.prunable(directory, volume["cluster_id"], volume["name"], retained)
-            if keep
-            else ()
-        )
-        if not self._task.check_mode:
             for each in old:
                 each.unlink(missing_ok=True)
         return {

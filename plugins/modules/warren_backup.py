@@ -98,6 +98,7 @@ path:
 """
 
 from datetime import datetime, timezone
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -140,20 +141,18 @@ def back_up(module: WarrenModule) -> dict[str, Any]:
         passphrase = backups.passphrase_from(params["passphrase_file"] or "")
     with module.client() as client:
         cluster = client.get_cluster()
-        name = backups.name_for(cluster.spec.name, datetime.now(timezone.utc))
+        path = directory / backups.name_for(cluster.spec.name, datetime.now(timezone.utc))
+        old = backups.displaced(path, keep, partial(backups.prunable, directory, cluster.id))
         metadata: dict[str, Any] = {}
         if not module.check_mode:
-            metadata = backups.described(backups.save(client, directory / name, passphrase))
-    retained = keep - 1 if module.check_mode else keep
-    old = backups.superfluous(directory, cluster.id, retained) if keep else ()
-    if not module.check_mode:
-        for path in old:
-            path.unlink(missing_ok=True)
+            metadata = backups.described(backups.save(client, path, passphrase))
+            for each in old:
+                each.unlink(missing_ok=True)
     return {
         "changed": True,
-        "file": str(directory / name),
+        "file": str(path),
         "backup": metadata,
-        "pruned": [str(path) for path in old],
+        "pruned": [str(each) for each in old],
     }
 
 
