@@ -128,13 +128,10 @@ def run_step(module: AnsibleModule) -> dict[str, Any]:
     found = recover.report(recover.inspect(config))
     changed = False
     if state == "alone":
-        changed = not found["alone"] or not set(module.params["removed"]) <= set(found["removed"])
-        if not module.check_mode:
-            changed = recover.stand_alone(config, module.params["removed"], now)
+        removed = module.params["removed"]
+        changed = recover.force_single_member(config, removed, now, dry_run=module.check_mode)
     elif state == "set_aside":
-        changed = bool(found["has_log"] or found["trouble"])
-        if not module.check_mode:
-            changed = recover.set_aside(config, now)
+        changed = recover.set_aside(config, now, dry_run=module.check_mode)
     return {"changed": changed, "log": found}
 
 

@@ -1,13 +1,17 @@
 """Tests warren_backup, warren_restore and warren_recovery."""
 
+from dataclasses import replace
+from datetime import timedelta
 from pathlib import Path
 from typing import Any
 
 import pytest
 from warren.bootstrap import backups, node_files, recover
+from warren.client import connect
 from warren.config import Config
 from warren.drivers import mesh_key
 from warren.model.services import Secret
+from warren.store import archives, backup
 from warren.testing.builders import a_spec
 
 from tests.in_memory.manager import InMemoryManager
@@ -47,6 +51,24 @@ def test_backups_are_created_and_old_ones_pruned(
     assert left == sorted([Path(later["file"]).name, "old.backup"])
     assert later["pruned"] == ([] if first["file"] == later["file"] else [first["file"]])
     assert backups.read(Path(later["file"]), Secret(SECRET))[1] == manager.state
+
+
+def test_the_new_backup_is_kept_although_an_older_one_has_a_later_time(
+    call: Call, tmp_path: Path, manager: InMemoryManager, environment: dict[str, str]
+) -> None:
+    with connect(endpoints=[environment["WARREN_ENDPOINTS"]]) as client:
+        head, pieces = client.backup(timeout=60)
+        head = replace(head, created_at=head.created_at + timedelta(days=365))
+        parts = backup.write(head, pieces, Secret(SECRET), chance=bytes(archives.CHANCE_BYTES))
+        backups.write(tmp_path / "wrong-clock.backup", parts)
+    wanted = {"dest": str(tmp_path), "passphrase": SECRET, "keep": 1}
+
+    checked, done = call(
+        task("warren_backup", wanted, check=True), task("warren_backup", wanted)
+    ).results
+
+    assert list(tmp_path.glob("*.backup")) == [Path(done["file"])]
+    assert checked["pruned"] == done["pruned"] == [str(tmp_path / "wrong-clock.backup")]
 
 
 def test_the_passphrase_is_not_shown(play: Play, tmp_path: Path) -> None:
@@ -148,7 +170,7 @@ def test_a_log_is_inspected_replaced_and_set_aside(
     )
 
     removal = {"config": host, "state": "alone", "removed": ["id9"]}
-    seen, planned, alone, repeated, checked, aside, again = play(
+    seen, planned, alone, repeated, checked, aside, again, *without_log = play(
         task("warren_recovery", {"config": host}),
         task("warren_recovery", removal, check=True),
         task("warren_recovery", removal),
@@ -156,11 +178,14 @@ def test_a_log_is_inspected_replaced_and_set_aside(
         task("warren_recovery", {"config": host, "state": "set_aside"}, check=True),
         task("warren_recovery", {"config": host, "state": "set_aside"}),
         task("warren_recovery", {"config": host, "state": "set_aside"}),
+        task("warren_recovery", removal, check=True),
+        task("warren_recovery", removal),
     ).results
 
     assert (seen["changed"], seen["log"]["alone"], seen["log"]["last_index"]) == (False, True, 1)
     assert (planned["changed"], repeated["changed"]) == (True, False)
     assert [each["changed"] for each in (alone, checked, aside, again)] == [True, True, True, False]
+    assert [each.get("msg") for each in without_log] == ["m1 has no log to recover from"] * 2
     found = recover.inspect(Config(state_dir=tmp_path / "lib"))
     assert (found.log, len(found.kept)) == (None, 2)
 

@@ -117,27 +117,32 @@ def report(found: LogInspection) -> dict[str, object]:
     }
 
 
-def force_single_member(config: Config, removed: Sequence[str], now: datetime) -> bool:
+def force_single_member(
+    config: Config, removed: Sequence[str], now: datetime, *, dry_run: bool = False
+) -> bool:
     """Makes this manager the only member of its log, and returns True if anything changed.
 
     `removed` lists the IDs of nodes that must never rejoin. After a crash, call this again to
     finish.
     """
     membership, directory = _manager(config), node_files.raft_path(config)
-    if _uses_etcd(config):
+    if _uses_etcd(config) and not dry_run:
         etcd_recovery.continue_on_raft(config, membership, removed)
         return True
     new = config.state_dir / _NEW
     if new.exists() and not directory.exists():
-        _rename(new, directory)
+        if not dry_run:
+            _rename(new, directory)
         return True
-    shutil.rmtree(new, ignore_errors=True)
     found = inspect(config)
     if found.log is None:
         raise FailedPrecondition(found.trouble or f"{membership.name} has no log to recover from")
     if found.is_alone and set(removed) <= set(found.log.configuration.removed):
         return False
+    if dry_run:
+        return True
     unfinished = config.state_dir / _UNFINISHED
+    shutil.rmtree(new, ignore_errors=True)
     shutil.rmtree(unfinished, ignore_errors=True)
     source = RealDisk(directory)
     try:
@@ -150,11 +155,12 @@ def force_single_member(config: Config, removed: Sequence[str], now: datetime) -
     return True
 
 
-def set_aside(config: Config, now: datetime) -> bool:
+def set_aside(config: Config, now: datetime, *, dry_run: bool = False) -> bool:
     """Renames this manager's log, so that the manager replicates a new copy when it starts."""
     membership = _manager(config)
     if _uses_etcd(config):
-        etcd_recovery.set_aside(config, membership, now)
+        if not dry_run:
+            etcd_recovery.set_aside(config, membership, now)
         return True
     directory = node_files.raft_path(config)
     if not directory.is_dir():
@@ -163,7 +169,8 @@ def set_aside(config: Config, now: datetime) -> bool:
     try:
         if not inspection.has_log(disk):
             return False
-        _rename(directory, node_files.archive_path(directory, now))
+        if not dry_run:
+            _rename(directory, node_files.archive_path(directory, now))
     finally:
         disk.close()
     return True
