@@ -54,7 +54,8 @@ EXAMPLES = r"""
 RETURN = r"""
 imported:
   description:
-    Fully qualified names of the images that were imported or tagged, or would be in check mode.
+    Fully qualified names of the images that were imported, tagged or pinned, or would be in check
+    mode.
   returned: success
   type: list
   elements: str
@@ -99,21 +100,27 @@ def main() -> None:
     if module.check_mode and not is_running:
         module.exit_json(changed=True, imported=sorted(desired))
     listing = module.run_command([*ctr, "ls"], check_rc=True)[1]
-    existing = {row[0]: row[2] for line in listing.splitlines()[1:] if len(row := line.split()) > 2}
+    rows = [row for line in listing.splitlines()[1:] if len(row := line.split()) > 2]
+    existing = {row[0]: row[2] for row in rows}
+    # Only an image that was pulled can be pruned. A pull also names it by its digest.
+    pulled = {digest for name, digest in existing.items() if "@" in name}
+    prunable = {row[0] for row in rows if row[2] in pulled and PIN not in row[-1].split(",")}
     # A name that moves to another image in this run cannot be the source of a tag.
     names = {
         digest: name
         for name, digest in existing.items()
         if full_name(name) not in desired or desired[full_name(name)][2] == digest
     }
-    missing = sorted(name for name in desired if existing.get(name) != desired[name][2])
+    missing = sorted(
+        name for name in desired if existing.get(name) != desired[name][2] or name in prunable
+    )
     if not module.check_mode:
         for name in missing:
             archive, archive_name, digest = desired[name]
             if digest not in names:
                 module.run_command([*ctr, "import", str(archive)], check_rc=True)
             source = names.get(digest, archive_name)
-            if source != name:
+            if source != name and existing.get(name) != digest:
                 module.run_command([*ctr, "tag", "--force", source, name], check_rc=True)
             module.run_command([*ctr, "label", name, PIN], check_rc=True)
     module.exit_json(changed=bool(missing), imported=missing)

@@ -100,3 +100,18 @@ def test_a_name_that_moves_is_not_the_source_of_another_tag(
     first, second = run_import(), run_import()
 
     assert (first["imported"], second["imported"]) == ([latest, previous], [])
+
+
+def test_an_image_that_was_pulled_before_is_pinned(
+    containerd: PrivateContainerd, run_import: Import, tmp_path: Path
+) -> None:
+    name = "registry.example/app:1"
+    archived(tmp_path, name)
+    (archive,) = tmp_path.glob("*.tar")
+    # Like a pull, this also names the image by its digest.
+    images(containerd, "import", "--digests", "--base-name", "registry.example/app", str(archive))
+
+    first, second = run_import(), run_import()
+
+    assert (first["imported"], second["imported"]) == ([name], [])
+    assert name in images(containerd, "ls", "-q", 'labels."io.cri-containerd.pinned"==pinned')
