@@ -86,8 +86,7 @@ options:
         default: ""
 attributes:
   check_mode:
-    description:
-      Compares the configuration file with the desired content. Does not inspect the interface.
+    description: Compares the configuration file and the interface with the desired state.
     support: full
   diff_mode:
     description: Will return details on what has changed.
@@ -173,6 +172,7 @@ def configure(module: AnsibleModule) -> dict[str, Any]:
     mesh = plain_mesh.parse(values)
     before = CONFIG.read_text(encoding="utf-8") if CONFIG.exists() else ""
     after = json.dumps(values, indent=2, sort_keys=True) + "\n"
+    changed = before != after or not asyncio.run(mesh.driver().is_applied(mesh.config))
     key = ""
     if not module.check_mode:
         if before != after:
@@ -180,7 +180,7 @@ def configure(module: AnsibleModule) -> dict[str, Any]:
         key = asyncio.run(apply_config(mesh))
     header = {"before_header": str(CONFIG), "after_header": str(CONFIG)}
     return {
-        "changed": before != after,
+        "changed": changed,
         "public_key": key,
         "diff": {"before": before, "after": after, **header},
     }

@@ -149,6 +149,17 @@ def test_the_mesh_comes_back_when_wireguard_go_is_killed(mesh: Mesh) -> None:
     mesh.wait_reaches("m1", "10.86.0.2")
 
 
+def test_the_repair_of_an_interface_is_a_change(mesh: Mesh) -> None:
+    peers = mesh.peers("m1")
+    mesh.on("m1", "systemctl kill --signal STOP warren-mesh")
+    mesh.on("m1", f"wg set warren0 peer {min(peers)} remove")
+
+    changed = [mesh.play("--limit", "m1", *flags)["m1"] for flags in (["--check"], [], [])]
+    mesh.on("m1", "systemctl kill --signal CONT warren-mesh")
+
+    assert (changed, mesh.peers("m1")) == ([1, 1, 0], peers)
+
+
 def test_private_keys_are_nowhere_but_on_their_hosts(mesh: Mesh) -> None:
     keys = [mesh.on(host, "cat /var/lib/warren/mesh.key") for host in HOSTS]
 

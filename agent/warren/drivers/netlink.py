@@ -107,6 +107,17 @@ class NetlinkClient:
             raise DriverError(f"cannot delete {name}: {os.strerror(error.code)}") from error
 
 
+def is_configured(config: InterfaceConfig) -> bool:
+    """Returns True if `NetlinkClient.configure` would change nothing."""
+    link = netlink_dumps.link(config.name)
+    return (
+        link is not None
+        and (link.mtu, link.is_up) == (config.mtu, True)
+        and _addresses(link.index) == {config.address}
+        and set(netlink_dumps.routes_of(_ROUTE_PROTOCOL)) == _routes(link.index, config)
+    )
+
+
 def foreign_routes() -> list[Route]:
     """Returns the host's routes, other than those that `configure` has added."""
     return netlink_dumps.routes_except(_ROUTE_PROTOCOL)
@@ -120,8 +131,12 @@ async def _configure_link(link: Link, mtu: int) -> None:
         await ipr.link("set", index=link.index, state="up")
 
 
+def _addresses(index: int) -> set[str]:
+    return {f"{a.address}/{a.prefix_length}" for a in netlink_dumps.addresses(index)}
+
+
 async def _configure_addresses(index: int, addresses: Set[str]) -> None:
-    present = {f"{a.address}/{a.prefix_length}" for a in netlink_dumps.addresses(index)}
+    present = _addresses(index)
     if present == addresses:
         return
     async with AsyncIPRoute() as ipr:
@@ -136,11 +151,15 @@ async def _address(ipr: AsyncIPRoute, command: str, index: int, text: str) -> No
     await ipr.addr(command, index=index, address=host, prefixlen=int(prefix))
 
 
-async def _configure_routes(index: int, config: InterfaceConfig) -> None:
-    desired = {
+def _routes(index: int, config: InterfaceConfig) -> set[Route]:
+    return {
         *(Route(network=_normalize(r.network), source=r.source, link=index) for r in config.routes),
         *(Route(network=_normalize(network), source="", link=0) for network in config.unreachable),
     }
+
+
+async def _configure_routes(index: int, config: InterfaceConfig) -> None:
+    desired = _routes(index, config)
     present = set(netlink_dumps.routes_of(_ROUTE_PROTOCOL))
     if present == desired:
         return

@@ -18,7 +18,7 @@ from pathlib import Path
 from typing import Protocol
 
 from warren.drivers import mesh_key
-from warren.drivers.netlink import InterfaceConfig, NetlinkClient, RouteConfig
+from warren.drivers.netlink import InterfaceConfig, NetlinkClient, RouteConfig, is_configured
 from warren.drivers.ports import MeshConfig, PeerStatus
 from warren.drivers.wireguard import endpoints, link_routes, peers, updates
 from warren.drivers.wireguard.kernel import KernelDevice
@@ -131,6 +131,20 @@ class WireGuard:
                 )
         if errors := (*plan.errors, *conflicts):
             raise PartlyApplied("; ".join(errors))
+
+    async def is_applied(self, config: MeshConfig) -> bool:
+        """Returns True if nothing needs a repair. Endpoints and keepalives vary with traffic."""
+        blocks, _ = link_routes.select(config.peers, self._interface)
+        interface = self._interface_config(config, config.mtu or await self.mtu(), blocks)
+        if not (self._key_path.exists() and is_configured(interface)):
+            return False
+        device = await self._device.read()
+        return (
+            device.private_key == mesh_key.load_or_create(self._key_path)
+            and device.listen_port == config.listen_port
+            and {peer.status.public_key: peer.status.allowed_ips for peer in device.peers}
+            == {peer.public_key: peers.allowed_ips(peer) for peer in config.peers}
+        )
 
     async def peers(self) -> tuple[PeerStatus, ...]:
         device = await self._device.read()

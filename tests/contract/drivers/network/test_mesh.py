@@ -206,6 +206,30 @@ async def test_no_packet_is_lost_while_others_come_and_go(hosts: tuple[Host, Hos
     assert "150 received" in ping.communicate()[0]
 
 
+@pytest.mark.parametrize(
+    "damage",
+    [
+        "ip link set {} down",
+        "ip link set {} mtu 1300",
+        "ip address add 10.99.0.1/32 dev {}",
+        "ip route del 10.86.0.0/16 dev {}",
+        "wg set {} listen-port 9",
+        "wg set {} private-key /dev/null",
+        f"wg set {{}} peer {a_mesh_key('n2')} remove",
+        f"wg set {{}} peer {a_mesh_key('n2')} allowed-ips 10.99.0.0/16",
+    ],
+)
+async def test_a_needed_repair_is_detected(hosts: tuple[Host, Host], damage: str) -> None:
+    host, config = hosts[0], a_config(a_peer(2))
+    with namespaces.entered(host.netns):
+        await host.mesh.apply(config)
+        assert await host.mesh.is_applied(config)
+
+        run(damage.format(host.interface), netns=host.netns)
+
+        assert not await host.mesh.is_applied(config)
+
+
 async def test_all_comes_back_when_wireguard_go_was_restarted(hosts: tuple[Host, Host]) -> None:
     first, second = hosts
     await connect(first, second)
