@@ -109,6 +109,17 @@ def test_upgrades_that_would_not_be_installed_drain_no_node(cluster: FleetCluste
     assert drained(cluster.play("upgrade-os.yml")) == []
 
 
+def test_a_repository_that_dnf_skips_causes_a_warning(cluster: FleetCluster) -> None:
+    repository = "/etc/yum.repos.d/gone.repo"
+    settings = r"[gone]\nbaseurl=file:///srv/gone\nskip_if_unavailable=True\n"
+    cluster.ssh("w1", f"printf '{settings}' > {repository}")
+
+    output = cluster.play("upgrade-os.yml", "--check")
+    cluster.ssh("w1", f"rm {repository}")
+
+    assert "Failed to download metadata for repo 'gone'" in " ".join(output.split())
+
+
 def test_another_package_manager_is_refused_before_any_drain(cluster: FleetCluster) -> None:
     cluster.ssh("m1", "apt-mark unhold probe")
     cluster.ssh("w1", "mv /usr/bin/dnf /usr/bin/zypper")

@@ -20,6 +20,7 @@ from ansible_collections.warren.core.plugins.module_utils.host_files import read
 
 LOCK_RETRY_SECONDS = 2
 _LOCKED = re.compile(r"Could not get lock|(obtain rpm|create) transaction lock")
+_DNF_SKIPPED = re.compile(r"(?:Failed to download metadata|There are no enabled repositories).*")
 _DNF_SECTION = re.compile(r"^(?:Upgrading|Installing)[a-z /]*:\n((?: .*\n)+)", re.MULTILINE)
 
 
@@ -101,6 +102,8 @@ class Dnf(PackageManager):
     def pending(self, *, refresh: bool) -> list[str]:
         argv = ("dnf", "--assumeno", *(["--refresh"] if refresh else []), "upgrade")
         output = self._run(*argv, expected="Operation aborted|no enabled repositories")
+        # dnf continues without a repository that has `skip_if_unavailable`.
+        self.failed_downloads = _DNF_SKIPPED.findall(output)
         if "Operation aborted" not in output:
             return []
         # Further indented lines continue a long row, or name a package that is replaced.

@@ -74,6 +74,20 @@ def test_a_failure_of_dnf_is_not_mistaken_for_upgrades_or_a_reboot(programs: Pat
     assert not os_upgrades.Dnf(0).requests_reboot()
 
 
+@pytest.mark.parametrize(
+    "cause",
+    [
+        "Failed to download metadata for repo 'gone': Cannot download repomd.xml",
+        'There are no enabled repositories in "/etc/yum.repos.d".',
+    ],
+)
+def test_a_repository_that_dnf_skips_is_reported(programs: Path, cause: str) -> None:
+    fake(programs / "dnf", f"Error: {cause}\nNothing to do.", 0)
+    dnf = os_upgrades.Dnf(0)
+
+    assert (dnf.pending(refresh=True), dnf.failed_downloads) == ([], [cause])
+
+
 def test_a_lock_is_waited_for_until_the_timeout(programs: Path) -> None:
     locked = f"if rm {programs}/lock; then echo E: Could not get lock; exit 100; fi"
     fake(programs / "apt-get", "Inst curl [1] (2 Debian)\nConf curl (2 Debian)", 0, locked)
