@@ -111,9 +111,11 @@ def test_new_hosts_serve_nothing_until_the_printed_commands_have_run() -> None:
     for host in CLUSTER.hosts:
         CLUSTER.destroy_host(host)
     CLUSTER.boot(*CLUSTER.hosts)
+    (HOME / "passphrase").write_text(f"{PASSPHRASE}\n")
+    from_file = f"env -u WARREN_BACKUP_PASSPHRASE {RESTORE} -e warren_backup_passphrase_file="
 
     predicted = missing(shell(f"{RESTORE} --check"))
-    remaining = missing(shell(RESTORE))
+    remaining = missing(shell(f"{from_file}passphrase"))
 
     assert predicted == remaining
     db, files, image = remaining.values()
@@ -146,8 +148,15 @@ def test_the_volume_of_a_replaced_node_waits_for_its_backup() -> None:
     assert rows("files") == "row of files"
 
 
-def test_a_later_reset_deletes_the_images_on_request() -> None:
-    shell(RESET)
+def test_a_reset_says_that_an_unreachable_cluster_keeps_the_node() -> None:
+    CLUSTER.fleet("stop", "m1")
+    output = shell(f"{RESET} --limit w1")
+    CLUSTER.fleet("start", "m1")
+
+    assert "w1 may still be a node of the cluster" in " ".join(output.split())
+
+
+def test_a_reset_deletes_the_images_on_request_also_after_an_earlier_reset() -> None:
     kept = hosts_with_image()
 
     shell(f"{RESET} -e warren_reset_images=yes")

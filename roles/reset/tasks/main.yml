@@ -63,6 +63,13 @@
     - __reset_node_removal.error | default('') not in __reset_unreachable_errors
   when: __reset_staying | length > 0
 
+- name: Report that the cluster did not confirm the removal
+  ansible.builtin.debug:
+    msg: >-
+      {{ warren_node_name }} may still be a node of the cluster ({{ __reset_node_removal.msg }}); remove it
+      later with: warren node rm {{ warren_node_name }}
+  when: __reset_node_removal.error is defined
+
 - name: Revoke the manager's access to etcd
   ansible.builtin.include_role:
     name: warren.core.store

@@ -22,7 +22,7 @@
       while read -r setting value; do
         if [ "$value" = "$(cat /proc/sys/$setting)" ]; then continue; fi
         if [ $setting = net/ipv4/ip_forward ] && [ -n "$others" ]; then continue; fi
-        echo "$value" > /proc/sys/$setting && echo changed
+        echo "$value" > /proc/sys/$setting && echo changed || true
       done < /etc/warren/kernel-before
     removes: /etc/warren/kernel-before
   environment: "{{ __reset_environment }}"
@@ -35,9 +35,18 @@
     cmd: |
       tac /run/warren/raised-limits | while read -r setting before after; do
         if [ "$after" = "$(cat /proc/sys/$setting)" ]; then
-          echo "$before" > /proc/sys/$setting && echo changed
+          echo "$before" > /proc/sys/$setting && echo changed || true
         fi
       done
     removes: /run/warren/raised-limits
   register: __reset_limits
   changed_when: ansible_check_mode and __reset_limits.changed or 'changed' in __reset_limits.stdout
+
+# A failure here does not stop the reset, which would leave more behind.
+- name: Report the settings that could not be restored
+  ansible.builtin.debug:
+    msg: "{{ __reset_errors }}"
+  vars:
+    __reset_errors: >-
+      {{ [__reset_unit, __reset_kernel, __reset_limits] | map(attribute='stderr_lines', default=[]) | flatten }}
+  when: __reset_errors | length > 0
