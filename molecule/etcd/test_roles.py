@@ -5,6 +5,7 @@ The first members are a Debian 13 manager with firewalld (m1), a worker with the
 """
 
 import json
+import re
 import shutil
 import tomllib
 import uuid
@@ -133,6 +134,18 @@ def test_one_manager_is_enough_and_no_second_member_is_stopped(cluster: FleetClu
     for output in (restart, reboot):
         assert "cannot stop the etcd member w1 while etcd is unhealthy on m1" in one_line(output)
     assert process(cluster, "w1", "etcd") == before
+
+
+def test_no_service_can_publish_a_port_of_etcd(cluster: FleetCluster, tmp_path: Path) -> None:
+    manifest = tmp_path / "team-etcd.yml"
+    for port in (2379, 2380):
+        ports = [{"target": 2379, "published": port}]
+        spec = {"image": f"{cluster.registry}/hello:1", "ports": ports}
+        manifest.write_text(yaml.safe_dump({"services": {"team-etcd": spec}}))
+
+        refusal = cluster.warren("apply", "-f", str(manifest), succeeds=False)
+
+        assert re.search(f"{port}.*etcd", refusal), refusal
 
 
 def test_certificates_are_renewed_without_a_restart(cluster: FleetCluster) -> None:

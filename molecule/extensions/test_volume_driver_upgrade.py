@@ -106,6 +106,19 @@ def test_an_upgrade_keeps_python_drivers_and_data(cluster: Cluster) -> None:
     assert read(cluster) == "kept"
 
 
+def test_a_missing_image_file_is_not_created_again(cluster: Cluster) -> None:
+    cluster.fleet_command("stop", "m1")
+    (image,) = (cluster.fleet.host("m1").root / IMAGES[1:]).glob("db.*.ext4")
+    away = image.rename(image.parent.with_name("away"))
+    cluster.fleet_command("start", "m1")
+
+    wait_for(lambda: cluster.attempt("warren", "ps", "db").stdout, lambda text: "missing" in text)
+
+    assert not image.exists()
+    away.rename(image)
+    wait_for(lambda: read(cluster), lambda row: row == "kept")
+
+
 def test_data_survives_a_power_failure_and_a_reset(cluster: Cluster) -> None:
     cluster.fleet_command("kill", "m1")
     cluster.fleet_command("start", "m1")

@@ -1,8 +1,8 @@
 """Takes real applications through their life cycle, and reads all their data after each step.
 
 The tests share one cluster, which release 0.3.0 installs and this checkout upgrades. Its three
-hosts have different versions of containerd. With WARREN_KEEP_FLEET=1 the hosts stay after the run,
-and the next run uses them.
+hosts have different versions of containerd, and m1 has a separate mount for its volumes. With
+WARREN_KEEP_FLEET=1 the hosts stay after the run, and the next run uses them.
 """
 
 from collections.abc import Iterator
@@ -34,6 +34,7 @@ CLUSTER = FleetCluster(
     workers=("w1", "w2"),
     other_releases={"w1": "bookworm", "w2": "foreign"},
 )
+VOLUMES = "/var/lib/warren-volumes"
 BEFORE_THE_UPGRADE = "before-the-upgrade"
 FIRST_REPLACEMENTS = {
     lifecycle.update: "w1",
@@ -62,6 +63,8 @@ def install_release(old: FleetCluster) -> None:
     old.create_hosts({"warren_ingress": False})
     run("tests/postgres/build.sh", old.registry, "official")
     run("molecule/compose/images/build.sh", old.registry, "mariadb", "redis", "uploads")
+    old.ssh("m1", f"echo '/srv/disk {VOLUMES} none bind,nofail' >> /etc/fstab")
+    old.ssh("m1", f"mkdir /srv/disk {VOLUMES} && systemctl daemon-reload && mount {VOLUMES}")
     old.play("bundle.yml")
     old.play("site.yml")
 
@@ -121,6 +124,19 @@ def test_data_from_before_the_upgrade_survives_the_first_replacement(
     lifecycle.perform(lifecycle.update, [project])
     assert project.read() == records
     project.remove()
+
+
+def test_a_worker_needs_the_file_system_of_its_volumes(cluster: FleetCluster) -> None:
+    def worker_after_a_boot_with(file_system: str) -> str:
+        cluster.ssh("m1", f"sed -i '$c {file_system}' /etc/fstab")
+        cluster.fleet("stop", "m1")
+        cluster.fleet("start", "m1")
+        return cluster.ssh("m1", "systemctl start warren-worker; systemctl is-active $_ || true")
+
+    without = worker_after_a_boot_with(f"/dev/absent {VOLUMES} ext4 nofail")
+    mounted = worker_after_a_boot_with(f"/srv/disk {VOLUMES} none bind,nofail")
+
+    assert (without, mounted) == ("inactive", "active")
 
 
 @pytest.mark.parametrize(
