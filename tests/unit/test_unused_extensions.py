@@ -31,7 +31,8 @@ for name in sys.argv[1:]:
 
 def test_the_daemons_and_the_cli_load_no_library_of_an_unused_extension() -> None:
     root = Path(__file__).resolve().parents[2]
+    command = [sys.executable, "-c", PROGRAM, *LIBRARIES]
 
-    output = subprocess.check_output([sys.executable, "-c", PROGRAM, *LIBRARIES], cwd=root)
+    done = subprocess.run(command, cwd=root, capture_output=True, text=True, check=False)
 
-    assert output == b"[]\n"
+    assert (done.returncode, done.stdout) == (0, "[]\n"), done.stderr

@@ -33,6 +33,12 @@ from tests.in_memory.manager import InMemoryManager
 WEB = ServiceSpec(name="web", image="web:1", replicas=3)
 
 
+@pytest.fixture(autouse=True)
+def _no_early_retry(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Keeps a slow machine from causing retries, which would change the calls that tests count."""
+    monkeypatch.setattr("warren.client.attempts.FIRST_ATTEMPT_TIMEOUT", 60.0)
+
+
 @pytest.fixture
 def client(endpoint: str) -> Iterator[Client]:
     with connect(endpoints=[endpoint], timeout=5.0) as connected:
@@ -160,9 +166,8 @@ def test_waiting_for_a_leader_ends_with_the_timeout(
 
 
 def test_the_refusal_is_reported_when_the_timeout_cuts_the_next_attempt_short(
-    endpoint: str, manager: InMemoryManager, monkeypatch: pytest.MonkeyPatch
+    endpoint: str, manager: InMemoryManager
 ) -> None:
-    monkeypatch.setattr("warren.client.attempts.FIRST_ATTEMPT_TIMEOUT", 60.0)
     manager.faults.unavailable, manager.faults.hanging = 1, True
 
     with (
@@ -189,6 +194,7 @@ def test_a_slow_manager_is_tried_again_when_the_others_are_down(
         return note(attempts, error)
 
     monkeypatch.setattr(Attempts, "note", recover)
+    monkeypatch.setattr("warren.client.attempts.FIRST_ATTEMPT_TIMEOUT", 0.1)
     manager.faults.hanging = True
 
     with connect(endpoints=[endpoint, f"unix://{tmp_path}/away.sock"], timeout=20.0) as client:
