@@ -126,19 +126,6 @@ def test_data_from_before_the_upgrade_survives_the_first_replacement(
     project.remove()
 
 
-def test_a_worker_needs_the_file_system_of_its_volumes(cluster: FleetCluster) -> None:
-    def worker_after_a_boot_with(file_system: str) -> str:
-        cluster.ssh("m1", f"sed -i '$c {file_system}' /etc/fstab")
-        cluster.fleet("stop", "m1")
-        cluster.fleet("start", "m1")
-        return cluster.ssh("m1", "systemctl start warren-worker; systemctl is-active $_ || true")
-
-    without = worker_after_a_boot_with(f"/dev/absent {VOLUMES} ext4 nofail")
-    mounted = worker_after_a_boot_with(f"/srv/disk {VOLUMES} none bind,nofail")
-
-    assert (without, mounted) == ("inactive", "active")
-
-
 @pytest.mark.parametrize(
     "step",
     [

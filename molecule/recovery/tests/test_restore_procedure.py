@@ -84,6 +84,21 @@ def test_a_task_waits_while_its_disk_is_not_mounted() -> None:
     assert rows("files") == "row of files"
 
 
+def test_a_worker_does_not_start_if_the_mount_of_its_volumes_fails() -> None:
+    def worker_after_a_reboot() -> str:
+        CLUSTER.fleet("stop", "w1")
+        CLUSTER.fleet("start", "w1")
+        return CLUSTER.ssh("w1", "systemctl start warren-worker && echo started || echo refused")
+
+    # systemd in a container ignores an entry for a missing device.
+    CLUSTER.ssh("w1", f"echo 'tmpfs {VOLUMES} tmpfs nofail,size=invalid' >> /etc/fstab")
+    without = worker_after_a_reboot()
+    CLUSTER.ssh("w1", "sed -i '$d' /etc/fstab")
+
+    assert (without, worker_after_a_reboot()) == ("refused", "started")
+    assert rows("files") == "row of files"
+
+
 def test_reset_hosts_give_back_images_and_the_volumes_of_a_backup_older_than_a_move() -> None:
     shell(f"{WARREN} volume move db w1")
     shell(f"{WARREN} exec -n db -- /busybox sh -c 'echo row after the move >> /d/rows'")
