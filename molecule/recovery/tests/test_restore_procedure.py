@@ -16,6 +16,7 @@ import pytest
 import yaml
 from conftest import ROOT, changed_hosts, wait_until
 from support.fleet_cluster import PASSPHRASE, FleetCluster
+from warren.core.placement.condition_filters import is_starting
 
 from tests.contract.support.image_blobs import Blobs
 from tests.fleet import fleets
@@ -100,6 +101,8 @@ def test_a_worker_does_not_start_if_the_mount_of_its_volumes_fails() -> None:
 
 
 def test_reset_hosts_give_back_images_and_the_volumes_of_a_backup_older_than_a_move() -> None:
+    with CLUSTER.client() as client:  # The previous test has rebooted w1.
+        wait_until(lambda: not is_starting(client.get_node("w1").node), seconds=60)
     shell(f"{WARREN} volume move db w1")
     shell(f"{WARREN} exec -n db -- /busybox sh -c 'echo row after the move >> /d/rows'")
     wait_until(lambda: "db." not in CLUSTER.ssh("m1", f"ls {VOLUMES}"), seconds=120)
