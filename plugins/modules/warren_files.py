@@ -36,7 +36,8 @@ options:
   absent:
     description:
       - Files, links or directory trees to remove. A mount point is emptied instead of removed.
-      - If a file system is mounted below one of them, the module fails and removes nothing.
+      - If a file system is mounted below one of them, the module fails and removes nothing. Check
+        mode ignores mounts below C(/run), which a real run removes with their containers first.
     type: list
     elements: path
     default: []
@@ -232,7 +233,7 @@ def create_links(links: dict[str, str], *, act: bool) -> Iterator[Change]:
 
 
 def remove_paths(params: dict[str, Any], *, act: bool) -> Iterator[Change]:
-    for path in removable_paths(params):
+    for path in removable_paths(params, act=act):
         if os.path.lexists(path):  # It may have been inside an earlier one.
             yield str(path), "present\n", "absent\n"
             if act:
@@ -247,7 +248,7 @@ def remove_paths(params: dict[str, Any], *, act: bool) -> Iterator[Change]:
             remove_empty(path.parent, within=Path(swept["directory"]))
 
 
-def removable_paths(params: dict[str, Any]) -> list[Path]:
+def removable_paths(params: dict[str, Any], *, act: bool) -> list[Path]:
     """Returns the trees to remove. Raises OSError if one contains another file system."""
     mounts = [Path(name) for name in mount_points()] if params["absent"] else []
     wanted = [Path(name) for name in params.get("keep", ())]
@@ -261,7 +262,8 @@ def removable_paths(params: dict[str, Any]) -> list[Path]:
         for each in sorted(path.iterdir()) if is_emptied else [path]:
             paths.extend(without(each, kept))
     for path, mount in itertools.product(map(location, paths), mounts):
-        if mount.is_relative_to(path):
+        is_transient = not act and mount.is_relative_to("/run")
+        if mount.is_relative_to(path) and not is_transient:
             raise OSError(f"{mount} is a mount point, whose files would be deleted: unmount it")
     return paths
 
