@@ -36,13 +36,19 @@ options:
   absent:
     description:
       - Files, links or directory trees to remove. A mount point is emptied instead of removed.
-      - If a file system is mounted below one of them, the module fails and removes nothing. Check
-        mode ignores mounts below C(/run), which a real run removes with their containers first.
+      - If a file system is mounted below one of them, the module fails and removes nothing.
     type: list
     elements: path
     default: []
   keep:
     description: Directories that are not removed, even if they are below a path in O(absent).
+    type: list
+    elements: path
+    default: []
+    version_added: 0.4.0
+  assume_unmounted:
+    description:
+      - Directories whose mounts an earlier task removes. Check mode ignores the mounts below them.
     type: list
     elements: path
     default: []
@@ -142,6 +148,7 @@ def main() -> None:
             "links": {"type": "dict", "default": {}},
             "absent": {"type": "list", "elements": "path", "default": []},
             "keep": {"type": "list", "elements": "path", "default": []},
+            "assume_unmounted": {"type": "list", "elements": "path", "default": []},
             "follow": {"type": "bool", "default": False},
             "backup": {"type": "bool", "default": False},
             "restored": {"type": "list", "elements": "path", "default": []},
@@ -261,9 +268,9 @@ def removable_paths(params: dict[str, Any], *, act: bool) -> list[Path]:
             raise OSError(f"cannot empty {path}, because {path.resolve()} must be kept")
         for each in sorted(path.iterdir()) if is_emptied else [path]:
             paths.extend(without(each, kept))
+    gone = () if act else params.get("assume_unmounted", ())
     for path, mount in itertools.product(map(location, paths), mounts):
-        is_transient = not act and mount.is_relative_to("/run")
-        if mount.is_relative_to(path) and not is_transient:
+        if mount.is_relative_to(path) and not any(map(mount.is_relative_to, gone)):
             raise OSError(f"{mount} is a mount point, whose files would be deleted: unmount it")
     return paths
 

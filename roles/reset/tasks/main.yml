@@ -158,6 +158,7 @@
   warren.core.warren_files:
     absent: "{{ __reset_paths }}"
     keep: "{{ __reset_volume_dirs + [__reset_portable_root] }}"
+    assume_unmounted: [/run]  # Removing the tasks removes their mounts.
     follow: true
   notify: Reload systemd after removing the units
 

@@ -45,6 +45,7 @@
       - /etc/systemd/system/{{ __reset_runtime.containerd_unit }}.d
       - "{{ __reset_runtime.containerd_state }}"
       - "{{ __reset_runtime.dns_dir }}"
+    assume_unmounted: [/run]  # Removing the tasks removes their mounts.
     follow: true
   notify: Reload systemd after removing the units
 

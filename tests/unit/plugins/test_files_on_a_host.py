@@ -143,3 +143,16 @@ def test_nothing_is_removed_from_a_tree_with_another_file_system_in_it(
         list(warren_files.remove_paths(wanted, act=True))
 
     assert sorted(each.name for each in disk.rglob("*")) == ["key", "share", "theirs"]
+
+
+@pytest.mark.parametrize(("act", "is_assumed"), [(False, False), (True, True)])
+def test_only_check_mode_ignores_a_mount_and_only_on_request(
+    tmp_path, monkeypatch, act, is_assumed
+):
+    monkeypatch.setattr(warren_files, "mount_points", lambda: [str(tmp_path / "shm")])
+    params = {"absent": [str(tmp_path)], "follow": False}
+    assumed = {**params, "assume_unmounted": [str(tmp_path)]}
+
+    assert warren_files.removable_paths(assumed, act=False) == [tmp_path]
+    with pytest.raises(OSError, match="shm is a mount point"):
+        warren_files.removable_paths(assumed if is_assumed else params, act=act)
