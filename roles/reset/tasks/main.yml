@@ -47,8 +47,7 @@
 - name: Remove the node from the cluster
   warren.core.warren_node:
     context: "{{ warren_cluster_name }}"
-    name: >-
-      {{ __reset_answer.ansible_facts.warren_host.member.node_id | default(warren_node_name | string) }}
+    name: "{{ __reset_node }}"
     state: absent
     force: true
   delegate_to: localhost
@@ -67,7 +66,7 @@
   ansible.builtin.debug:
     msg: >-
       {{ warren_node_name }} may still be a node of the cluster ({{ __reset_node_removal.msg }}); remove it
-      later with: warren node rm {{ warren_node_name }}
+      later with: warren node rm {{ __reset_node }}
   when: __reset_node_removal.error is defined
 
 - name: Revoke the manager's access to etcd

@@ -1,6 +1,7 @@
 ---
 __reset_dns_address: 169.254.86.53
 __reset_runtime: "{{ __reset_answer.ansible_facts.warren_host.runtime | default({'name': 'system'}) }}"
+__reset_node: "{{ __reset_answer.ansible_facts.warren_host.member.node_id | default(warren_node_name | string) }}"
 __reset_environment: "{{ __reset_runtime.environment | default({}) }}"
 __reset_removes_volumes: "{{ warren_reset_volumes | string | lower in ['yes', 'true'] }}"
 __reset_removes_images: "{{ warren_reset_images | string | lower in ['yes', 'true'] }}"
