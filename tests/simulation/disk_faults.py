@@ -31,7 +31,7 @@ from warren.model.errors import FailedPrecondition, OutcomeUnknown, Unavailable
 from warren.model.nodes import NodeRole, NodeSpec
 from warren.model.secrets import ConfigSpec, ConfigVersion
 from warren.state.commands import PutConfig
-from warren.store.raft import disks, engine
+from warren.store.raft import disks, engine, reserve
 from warren.store.raft.compaction import SnapshotLimits
 from warren.store.raft.snapshot_files import SnapshotMetadata
 from warren.store.store import Store
@@ -144,6 +144,8 @@ class Simulation:
         self._seed, self._chance = seed, random.Random(seed)
         self._os = FaultyOs()
         patch.setattr(disks, "os", self._os)
+        # This disk stays full, so a write uses up the reserve, with one failed call for each page.
+        patch.setattr(reserve, "RESERVE_BYTES", 32 << 10)
         patch.setattr(engine, "ThreadJob", InlineJob)
         patch.setattr(engine, "_RETRY_DISK", Backoff(first=timedelta(milliseconds=2), growth=1))
         self._config = Config(
