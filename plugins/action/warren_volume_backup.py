@@ -18,7 +18,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.warren.core.plugins.module_utils import imports
+from ansible_collections.warren.core.plugins.module_utils import imports, retention
 from ansible_collections.warren.core.plugins.plugin_utils.volume_steps import VolumeAction
 
 try:
@@ -47,7 +47,7 @@ class ActionModule(VolumeAction):
         passphrase, now = self.passphrase(arguments), datetime.now(timezone.utc)
         path = directory / volume_backups.name_for(volume["name"], now)
         prunable = partial(volume_backups.prunable, directory, volume["cluster_id"], volume["name"])
-        old = backups.displaced(path, keep, prunable)
+        old = retention.displaced(path, keep, prunable)
         self.step("check")
         metadata: dict[str, Any] = {}
         changed_while_read = False

@@ -102,7 +102,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.warren.core.plugins.module_utils import imports
+from ansible_collections.warren.core.plugins.module_utils import imports, retention
 from ansible_collections.warren.core.plugins.module_utils.warren import WarrenModule, run
 
 try:
@@ -142,7 +142,7 @@ def back_up(module: WarrenModule) -> dict[str, Any]:
     with module.client() as client:
         cluster = client.get_cluster()
         path = directory / backups.name_for(cluster.spec.name, datetime.now(timezone.utc))
-        old = backups.displaced(path, keep, partial(backups.prunable, directory, cluster.id))
+        old = retention.displaced(path, keep, partial(backups.superfluous, directory, cluster.id))
         metadata: dict[str, Any] = {}
         if not module.check_mode:
             metadata = backups.described(backups.save(client, path, passphrase))

@@ -172,7 +172,9 @@ def configure(module: AnsibleModule) -> dict[str, Any]:
     mesh = plain_mesh.parse(values)
     before = CONFIG.read_text(encoding="utf-8") if CONFIG.exists() else ""
     after = json.dumps(values, indent=2, sort_keys=True) + "\n"
-    changed = before != after or not asyncio.run(mesh.driver().is_applied(mesh.config))
+    changed, driver = before != after, mesh.driver()
+    if not changed and hasattr(driver, "is_applied"):  # Older agents cannot inspect the interface.
+        changed = not asyncio.run(driver.is_applied(mesh.config))
     key = ""
     if not module.check_mode:
         if before != after:

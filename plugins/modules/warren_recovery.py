@@ -94,6 +94,7 @@ path:
 """
 
 from datetime import datetime, timezone
+from inspect import signature
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
@@ -126,13 +127,26 @@ def run_step(module: AnsibleModule) -> dict[str, Any]:
     config = membership.read_config(module.params["config"])
     state, now = module.params["state"], datetime.now(timezone.utc)
     found = recover.report(recover.inspect(config))
-    changed = False
-    if state == "alone":
-        removed = module.params["removed"]
-        changed = recover.force_single_member(config, removed, now, dry_run=module.check_mode)
+    removed, changed = module.params["removed"], False
+    mode = {"dry_run": True} if module.check_mode else {}
+    if mode and "dry_run" not in signature(recover.set_aside).parameters:
+        changed = would_change(state, removed, found)
+    elif state == "alone":
+        changed = recover.stand_alone(config, removed, now, **mode)
     elif state == "set_aside":
-        changed = recover.set_aside(config, now, dry_run=module.check_mode)
+        changed = recover.set_aside(config, now, **mode)
     return {"changed": changed, "log": found}
+
+
+def would_change(state: str, removed: list[str], log: dict[str, Any]) -> bool:
+    """Predicts the result of a step for older agents, which have no dry run."""
+    from warren.model.errors import FailedPrecondition
+
+    if state != "alone":
+        return state == "set_aside" and bool(log["has_log"] or log["trouble"])
+    if not log["has_log"]:
+        raise FailedPrecondition(log["trouble"] or f"{log['name']} has no log to recover from")
+    return not log["alone"] or not set(removed) <= set(log["removed"])
 
 
 if __name__ == "__main__":

@@ -163,7 +163,10 @@ def run_step(params: dict[str, Any]) -> dict[str, Any]:
 
     spool, directory = volume_transfer.volume_paths(params)
     if params["step"] in ("check", "begin"):
-        volume_transfers.require_data(membership.read_config(params["config"]), directory)
+        if hasattr(volume_transfers, "require_data"):
+            volume_transfers.require_data(membership.read_config(params["config"]), directory)
+        else:  # Older agents do not record which volumes have held data.
+            volume_transfers.require_directory(directory)
     match params["step"]:
         case "begin":
             seal = archives.Seal(

@@ -159,14 +159,6 @@ def prunable(directory: Path, cluster_id: str, keep: int) -> tuple[Path, ...]:
     return outdated(directory, SUFFIX, made_at, keep)
 
 
-def displaced(new: Path, keep: int, all_but: Callable[[int], tuple[Path, ...]]) -> tuple[Path, ...]:
-    """Returns the backups to remove after `new` is written, so that `keep` remain. 0 keeps all.
-
-    Call this before the write. The new backup then stays even if another one has a later time.
-    """
-    return tuple(each for each in all_but(keep - 1) if each != new) if keep else ()
-
-
 def outdated(
     directory: Path, suffix: str, made_at: Callable[[BinaryIO, str], datetime | None], keep: int
 ) -> tuple[Path, ...]:

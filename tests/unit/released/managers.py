@@ -1,9 +1,10 @@
 """Runs the manager of an earlier release, from the git history, on a loopback address."""
 
-import os
+import shlex
 import socket
 import subprocess
 import sys
+import sysconfig
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
@@ -33,7 +34,7 @@ from warren.model.nodes import NodeRole, NodeSpec
 home, (api, join, raft) = Path.cwd(), map(int, sys.argv[1:])
 assert Path(warren_pb2.__file__).is_relative_to(home)
 (home / "schema").write_bytes(warren_pb2.DESCRIPTOR.serialized_pb)
-settings = {name: home / name for name in ("state_dir", "run_dir", "audit_dir")}
+settings = {name: home / name for name in ("state_dir", "run_dir", "audit_dir", "volumes_dir")}
 settings |= {"advertise_address": "127.0.1.77", "listen_address": "127.0.1.77"}
 settings = {key: value for key, value in settings.items() if hasattr(Config, key)}
 (home / "warren.toml").write_text("".join(f'{k} = "{v}"\\n' for k, v in settings.items()))
@@ -60,15 +61,24 @@ class ReleasedManager:
     schema: descriptor_pb2.FileDescriptorProto
 
 
+def install(release: str, directory: Path) -> Path:
+    """Extracts the release's package, and returns a Python that imports it."""
+    archive = subprocess.check_output(["git", "-C", ROOT, "archive", f"{release}:agent", "warren"])
+    subprocess.run(["tar", "-x", "-C", directory], input=archive, check=True)
+    path = shlex.quote(f"{directory}:{sysconfig.get_path('purelib')}")
+    python = directory / "python"
+    # Without -S, the editable installation would supply the modules that the release lacks.
+    python.write_text(f'#!/bin/sh\nPYTHONPATH={path} exec {shlex.quote(sys.executable)} -S "$@"\n')
+    python.chmod(0o755)
+    return python
+
+
 @contextmanager
 def running(release: str, directory: Path) -> Iterator[ReleasedManager]:
     """Creates a cluster with the code of the release, and waits until its manager leads."""
-    archive = subprocess.check_output(["git", "-C", ROOT, "archive", f"{release}:agent", "warren"])
-    subprocess.run(["tar", "-x", "-C", directory], input=archive, check=True)
-    command = [sys.executable, "-c", _PROGRAM, *map(str, _free_ports(3))]
-    environment = {**os.environ, "PYTHONPATH": str(directory)}
+    command = [str(install(release, directory)), "-c", _PROGRAM, *map(str, _free_ports(3))]
     endpoint = f"unix:{directory}/run_dir/warren.sock"
-    with subprocess.Popen(command, cwd=directory, env=environment) as process:
+    with subprocess.Popen(command, cwd=directory) as process:
         try:
             wait_until(lambda: _leads(process, endpoint), "the manager leads", 120)
             with connect(endpoints=[endpoint], timeout=60) as client:
