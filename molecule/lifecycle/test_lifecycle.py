@@ -22,6 +22,7 @@ from support.lifecycle_applications import (
     ComposeProject,
     Manifests,
 )
+from support.volume_moves import VOLUMES
 
 from tests.fleet import fleets
 
@@ -34,7 +35,6 @@ CLUSTER = FleetCluster(
     workers=("w1", "w2"),
     other_releases={"w1": "bookworm", "w2": "foreign"},
 )
-VOLUMES = "/var/lib/warren-volumes"
 BEFORE_THE_UPGRADE = "before-the-upgrade"
 FIRST_REPLACEMENTS = {
     lifecycle.update: "w1",

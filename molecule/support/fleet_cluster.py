@@ -35,7 +35,7 @@ class FleetCluster:
     managers: tuple[str, ...] = MANAGERS
     workers: tuple[str, ...] = ()
     release: str = "trixie"
-    other_releases: Mapping[str, str] = field(default_factory=dict)
+    other_releases: Mapping[str, str] = field(default_factory=dict, hash=False)
     """The release of each host that does not run `release`."""
     checkout: Path = ROOT
     """The source tree whose playbooks, Python package and bundle are used."""
