@@ -30,15 +30,9 @@ def of_command(state: ClusterState, command: Command) -> Warnings:
     if not holders:
         return {}
     after, _ = apply(state.fork(), command)
-    nodes = {key for key, _, _ in maps.changes(state.nodes, after.nodes)}
-    services = {key for key, _, _ in maps.changes(state.services, after.services)}
-    services |= {task.service for _, task, _ in maps.changes(state.tasks, after.tasks) if task}
     ending: dict[str, list[Task]] = {}
-    for task in holders.values():
-        is_affected = task.service in services or task.node_id in nodes
-        if not is_affected and after.volumes is state.volumes:
-            continue
-        if _will_end(after, task.id) and not _will_end(state, task.id):
+    for task in map(holders.get, _affected(state, after)):
+        if task and _will_end(after, task.id) and not _will_end(state, task.id):
             ending.setdefault(task.service, []).append(task)
     found: dict[ObjectKey, tuple[str, ...]] = {}
     for name, tasks in sorted(ending.items()):
@@ -46,6 +40,17 @@ def of_command(state: ClusterState, command: Command) -> Warnings:
             key = _cause(after, command, name)
             found[key] = (*found.get(key, ()), line)
     return found
+
+
+def _affected(state: ClusterState, after: ClusterState) -> Iterable[str]:
+    """Returns the IDs of the tasks that the change may end."""
+    if after.volumes is not state.volumes:
+        return _holders(state)
+    nodes = (key for key, _, _ in maps.changes(state.nodes, after.nodes))
+    services = {key for key, _, _ in maps.changes(state.services, after.services)}
+    services |= {task.service for _, task, _ in maps.changes(state.tasks, after.tasks) if task}
+    groups = (*map(state.tasks_on, nodes), *map(state.tasks_of, services))
+    return {task.id for tasks in groups for task in tasks}
 
 
 def _cause(after: ClusterState, command: Command, service: str) -> ObjectKey:
