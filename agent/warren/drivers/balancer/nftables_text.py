@@ -174,21 +174,29 @@ def _task_chains(config: BalancerConfig, networks: tuple[str, ...]) -> dict[str,
     - from a published port to another host, because the reply must return through this host;
     - from any client other than a task to a virtual IP's endpoint on another host;
     - from tasks to external networks.
+
+    A balanced connection that is masqueraded cannot continue without its conntrack entry, because
+    it would get another source port. The node resets it. The endpoint would not always do so: if it
+    has a socket with that port in TIME_WAIT, it sends an ACK, and the client keeps waiting.
     """
     mesh, vips = f'"{config.mesh_interface}"', config.vip_network
     not_from_task = " ".join(f"ip saddr != {network}" for network in networks)
     not_to_task = " ".join(f"ip daddr != {network}" for network in networks)
-    masqueraded = (
+    balanced = (
         "ct status dnat ip saddr . ip daddr @hairpin",
         f"ct status dnat oifname {mesh} ct original ip daddr != {vips}",
         f"ct status dnat oifname {mesh} {not_from_task}",
+    )
+    masqueraded = (
+        *balanced,
         *(f"ip saddr {network} {not_to_task} oifname != {mesh}" for network in networks),
     )
     clamped = (f"oifname {mesh}", *(f"ip daddr {network}" for network in networks))
     return {
         "postrouting": tuple(f"{match} masquerade fully-random" for match in masqueraded),
-        "forward": tuple(
-            f"{match} tcp flags syn tcp option maxseg size set rt mtu" for match in clamped
+        "forward": (
+            *(f"ct state new tcp flags & syn == 0 {match} goto refuse" for match in balanced),
+            *(f"{match} tcp flags syn tcp option maxseg size set rt mtu" for match in clamped),
         ),
     }
 

@@ -126,6 +126,20 @@ async def test_a_connection_to_a_task_that_has_gone_is_reset(
     assert client.communicate("go\n", timeout=10)[0] == "reset\n"
 
 
+@pytest.mark.usefixtures("dead_host")
+async def test_the_reset_does_not_depend_on_a_task_on_another_host(
+    nftables: Nftables, network: Network
+) -> None:
+    """That task sends no reset if one of its earlier connections had the same source port."""
+    await apply(nftables, a_service(FIRST))
+    client = connected(network)
+
+    age_connections()
+    await apply(nftables, a_service(REMOTE))
+
+    assert client.communicate("go\n", timeout=20)[0] == "reset\n"
+
+
 async def test_ipv6_flows_are_ignored_and_do_not_block_cleanup(
     nftables: Nftables, network: Network
 ) -> None:
