@@ -176,8 +176,9 @@ def _task_chains(config: BalancerConfig, networks: tuple[str, ...]) -> dict[str,
     - from tasks to external networks.
 
     A balanced connection that is masqueraded cannot continue without its conntrack entry, because
-    it would get another source port. The node resets it. The endpoint would not always do so: if it
-    has a socket with that port in TIME_WAIT, it sends an ACK, and the client keeps waiting.
+    it would get another source port. If the node forwards the connection, it resets it. The
+    endpoint would not always do so: if it has a socket with that port in TIME_WAIT, it sends an
+    ACK, and the client keeps waiting.
     """
     mesh, vips = f'"{config.mesh_interface}"', config.vip_network
     not_from_task = " ".join(f"ip saddr != {network}" for network in networks)

@@ -130,7 +130,7 @@ async def test_a_connection_to_a_task_that_has_gone_is_reset(
 async def test_the_reset_does_not_depend_on_a_task_on_another_host(
     nftables: Nftables, network: Network
 ) -> None:
-    """That task sends no reset if one of its earlier connections had the same source port."""
+    """The node must send the reset, because a task with a matching TIME_WAIT socket does not."""
     await apply(nftables, a_service(FIRST))
     client = connected(network)
 
