@@ -18,24 +18,24 @@ HOSTS ?= 3
 RELEASE ?= trixie
 FLEET ?= lab
 SUBNET ?= 10.79.0.0/24
-MINUTES ?= 5
 STORE ?= raft
 TIMES ?= 5
 export WITHOUT_MANAGERS ?= 40
 SEEDS ?= 500
 START ?= 1
+SUITES ?= $(STAGES)
+RUN_SUITES := PYTHONPATH=$(CURDIR)/tests/harness/fast_start python -u -m tools.suites
 
-.PHONY: help setup apt history generate lock lint types contracts unit simulation modules sanity molecule applications \
-        vm test test-quick test-full test-repeat dashboard bench bench-quick bench-components bench-dashboard bench-edge bench-federation bench-extensions bench-install bench-scale bench-service-mesh bench-store bench-workloads simulate simulate-rollouts simulate-jobs \
-        chaos soak demo demo-down demo-federation demo-federation-down example example-bench example-down fleet fleet-down drill traffic rollouts bundle terraform-provider release release-bundles site test-release test-core format clean
+.PHONY: $(shell grep -oE '^[a-z][a-z -]*:' Makefile | tr -d :)
 
-help: ## List the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+# List the main targets. docs/testing.md has the others.
+help:
+	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-11s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 setup: apt $(VENV)/.ready ## Install the dependencies (apt packages, virtual environment)
 
 apt:
-	@tools/apt-install requirements/apt.txt tests/fleet/apt-packages.txt tests/contract/apt-packages.txt
+	@tools/apt-install requirements/apt.txt tests/harness/fleet/apt-packages.txt tests/contract/apt-packages.txt
 
 # Some tests run the code of earlier releases. If the fetch fails, only those tests fail.
 history:
@@ -61,155 +61,188 @@ demo: setup ## Start a three-host cluster with an example service; safe to rerun
 demo-down: ## Remove the demo completely
 	@tools/demo down
 
-demo-federation: setup ## Peer two clusters and show a failover between them; safe to rerun
+# Peer two clusters and show a failover between them; safe to rerun.
+demo-federation: setup
 	@tools/demo-federation up
 
-demo-federation-down: ## Remove both clusters completely
+# Remove both clusters completely.
+demo-federation-down:
 	@tools/demo-federation down
 
 example: setup ## Serve examples/hardened-hello over HTTPS from a host behind NAT; safe to rerun
-	@tools/apt-install tests/example/apt-packages.txt
-	@python -m tests.example up
+	@tools/apt-install tests/hosts/example/apt-packages.txt
+	@python -m tests.hosts.example up
 
-example-bench: ## Measure the running example against its targets (three minutes); DURATION=10 seconds per load test
-	@python -m tests.example.bench $(if $(DURATION),--seconds $(DURATION))
+# Measure the running example against its targets (three minutes); DURATION=10 seconds per load test.
+example-bench:
+	@python -m tests.bench.example $(if $(DURATION),--seconds $(DURATION))
 
-example-down: ## Remove the example completely
-	@python3 -m tests.example down
+# Remove the example completely.
+example-down:
+	@python3 -m tests.hosts.example down
 
-test: setup history ## Run the CI suite: linters, types, unit, simulation, contract, modules, sanity, molecule, VMs
-	@tools/run-tests
+test-quick: setup history ## Run the gate's suites that your changes affect; BASE=main names the branch to compare with
+	@$(RUN_SUITES) quick --base="$(BASE)"
 
-test-quick: setup history ## Run the checks for every change (three minutes)
-	@tools/run-tests style+types+contracts unit
+test: setup history ## Run the whole gate, as CI does; SUITES="unit upgrade" runs these suites instead
+	@$(RUN_SUITES) gate $(SUITES)
 
-test-full: setup history ## Run the slow suites (hours); STAGES="vm_full upgrade" selects some
-	@tools/run-tests $(or $(STAGES),--full)
+test-full: setup history ## Run every suite that has no pass for its current inputs; MINUTES=50 limits the time
+	@$(RUN_SUITES) full $(SUITES) $(if $(MINUTES),--minutes $(MINUTES))
 
-test-repeat: setup history ## Run the nondeterministic suites TIMES=5 times; stops at the first failure
-	@tools/run-tests --fail-fast prepare $(foreach _,$(shell seq $(TIMES)),unit+contract modules+fleet molecule alone)
+# Run the gate's suites that boot no hosts, as GitHub does.
+test-without-hosts: setup history
+	@$(RUN_SUITES) gate --without-hosts
 
-bench: setup ## Benchmark Warren and Docker Swarm on the local fleet; writes the results to docs/benchmark.md
-	@tools/bench.py
+# List the suites with their recorded results, and fail unless all have a current pass.
+test-status:
+	@$(PYTHON) -m tools.suites status $(SUITES)
 
-bench-quick: setup ## Run the main benchmarks in three minutes, on persistent hosts; UPDATE=1 after changes
+# Run the nondeterministic suites TIMES=5 times, and stop after the first run that fails.
+test-repeat: setup history
+	@for _ in $$(seq $(TIMES)); do $(RUN_SUITES) gate $(or $(SUITES),unit contract modules cluster); done
+
+coverage: setup history ## Report line and branch coverage by package, from the unit, module and contract tests
+	@mkdir -p dist/coverage
+	@status=0; PYTHONPATH=$(CURDIR)/tests/harness/fast_start pytest -q -n 3 -m 'not alone' --variants=first \
+	  --cov --cov-report=json:dist/coverage/report.json --cov-report=html:dist/coverage/html \
+	  tests/unit tests/modules tests/contract || status=$$?; \
+	  tools/coverage_report.py dist/coverage/report.json; exit $$status
+
+faults: ## Inject faults into a real cluster; NAME=chaos, soak or calm, and MINUTES
+	@$(if $(filter-out chaos soak calm,$(NAME)),$(error NAME must be chaos, soak or calm))
+	@$(MAKE) --no-print-directory $(or $(NAME),chaos)
+
+bench: setup ## Benchmark Warren against Docker Swarm; NAME=quick, scale, edge and others select another benchmark
+	@$(if $(NAME),$(MAKE) --no-print-directory bench-$(NAME) NAME=,tools/bench.py)
+
+# Run the main benchmarks in three minutes, on persistent hosts; UPDATE=1 after changes.
+bench-quick: setup
 	@tools/bench.py --quick $(if $(UPDATE),--update)
 
-dashboard: setup ## Test the dashboard in Chromium; PICTURES=1 takes the screenshots for docs/dashboard.md instead
-	@tools/apt-install tests/dashboard/apt-packages.txt
-	@python -m pip install --quiet --disable-pip-version-check -r requirements/browser.txt
-	@$(if $(PICTURES),python -m tests.dashboard.pictures,pytest -q -n 2 --dist loadfile -p no:cacheprovider tests/dashboard)
+# Test the dashboard in Chromium; PICTURES=1 takes the screenshots for docs/dashboard.md instead.
+dashboard: setup
+	@tools/apt-install tests/browser/apt-packages.txt
+	@$(if $(PICTURES),python -m tests.browser.pictures,pytest -q -n 2 --dist loadfile -p no:cacheprovider tests/browser)
 
-bench-dashboard: setup ## Measure the dashboard with 5,000 tasks and 200 tabs; PARTS="list first lag tabs"
-	@tools/apt-install tests/dashboard/apt-packages.txt
-	@python -m pip install --quiet --disable-pip-version-check -r requirements/browser.txt
+# Measure the dashboard with 5,000 tasks and 200 tabs; PARTS="list first lag tabs".
+bench-dashboard: setup
+	@tools/apt-install tests/browser/apt-packages.txt
 	@python -m tests.bench.dashboard $(PARTS)
 
-bench-components: setup ## Benchmark the API, the log, planning and the network without hosts; records the results
-	@PARTS="$(PARTS)" tools/run-tests bench_components
+# Benchmark the API, the log, planning and the network without hosts; records the results.
+bench-components: setup
+	@PARTS="$(PARTS)" tests/bench/run components
 
-bench-edge: setup ## Benchmark an ingress node against HAProxy, nginx, Rust and Go proxies; records the results
+# Benchmark an ingress node against HAProxy, nginx, Rust and Go proxies; records the results.
+bench-edge: setup
 	@python -m tests.bench.proxies
 
-bench-install: setup ## Measure a host's CPU time for site.yml with the system and the portable runtime
+# Measure a host's CPU time for site.yml with the system and the portable runtime.
+bench-install: setup
 	@PYTHONPATH=collections python -m tests.bench.installation
 
-bench-scale: setup ## Benchmark 100, 300 and 1,000 simulated nodes, or 1,000 with STORE=etcd; writes the results to docs/large-clusters.md
-	@PYTHONPATH=collections python -m tests.scale --store $(STORE) --record
+# Benchmark 100, 300 and 1,000 simulated nodes, or 1,000 with STORE=etcd; writes the results to docs/large-clusters.md.
+bench-scale: setup
+	@PYTHONPATH=collections python -m tests.bench.scale --store $(STORE) --record
 
-bench-store: setup ## Compare the storage engines: write latency, throughput, failover and moves (two minutes)
+# Compare the storage engines: write latency, throughput, failover and moves (two minutes).
+bench-store: setup
 	@PYTHONPATH=collections python -m tests.bench.stores
 
-bench-workloads: setup ## Measure sidecar starts, volume moves and autoscaling on real hosts (six minutes)
-	@tools/run-tests bench_workloads
+# Measure sidecar starts, volume moves and autoscaling on real hosts (six minutes).
+bench-workloads: setup
+	@tests/bench/run workloads
 
-bench-service-mesh: setup ## Measure the service mesh; PARTS="cpu identities costs retries rollouts"
-	@PARTS="$(PARTS)" tools/run-tests bench_service_mesh
+# Measure the service mesh; PARTS="cpu identities costs retries rollouts".
+bench-service-mesh: setup
+	@PARTS="$(PARTS)" tests/bench/run service_mesh
 
-bench-federation: setup ## Measure two peered clusters; VM=1 gives one side kernel WireGuard
-	@WARREN_TEST_VM="$(VM)" tools/run-tests bench_federation
+# Measure two peered clusters; VM=1 gives one side kernel WireGuard.
+bench-federation: setup
+	@WARREN_TEST_VM="$(VM)" tests/bench/run federation
 
-bench-extensions: setup ## Measure the extension points, without hosts; PARTS="admission webhooks" selects some
-	@PARTS="$(PARTS)" tools/run-tests bench_extensions
+# Measure the extension points, without hosts; PARTS="admission webhooks" selects some.
+bench-extensions: setup
+	@PARTS="$(PARTS)" tests/bench/run extensions
 
-simulate: setup ## Simulate SEEDS=500 clusters from START=1, on all cores
+# Simulate SEEDS=500 clusters from START=1, on all cores.
+simulate: setup
 	@python -m tests.simulation.log --seeds $(SEEDS) --start $(START)
 
-simulate-rollouts: setup ## Simulate SEEDS=500 clusters with continuous rollouts, from START=1
+# Simulate SEEDS=500 clusters with continuous rollouts, from START=1.
+simulate-rollouts: setup
 	@python -m tests.simulation.rollouts --seeds $(SEEDS) --start $(START)
 
-simulate-jobs: setup ## Simulate SEEDS=500 clusters with scheduled and manual job runs, from START=1
+# Simulate SEEDS=500 clusters with scheduled and manual job runs, from START=1.
+simulate-jobs: setup
 	@python -m tests.simulation.jobs --seeds $(SEEDS) --start $(START)
 
-chaos: setup ## Inject faults into a real cluster for MINUTES=5 or by PLAN=counted, and verify every response; STORE=etcd
-	@tools/chaos.py --store $(STORE) $(if $(PLAN),--plan $(PLAN),--minutes $(MINUTES)) $(if $(SEED),--seed $(SEED))
+# Inject faults into a real cluster for MINUTES=5 or by PLAN=counted, and verify every response; STORE=etcd.
+chaos: setup
+	@tools/chaos.py --store $(STORE) $(if $(PLAN),--plan $(PLAN),--minutes $(or $(MINUTES),5)) $(if $(SEED),--seed $(SEED))
 
-calm: setup ## Run an idle real cluster for MINUTES=60 under CPU load, and count elections
-	@tools/chaos.py --store $(STORE) --calm $(MINUTES)
+# Run an idle real cluster for MINUTES=60 under CPU load, and count elections.
+calm: setup
+	@tools/chaos.py --store $(STORE) --calm $(or $(MINUTES),60)
 
-soak: MINUTES = 60
-soak: setup ## Use many features together under faults for MINUTES=60, and look for leaks; VM=0 omits the VM, KEEP=1 keeps the hosts
-	@PYTHONPATH=collections python -m tests.soak --minutes $(MINUTES) --vm $(or $(VM),1) \
+# Use many features together under faults for MINUTES=60, and look for leaks; VM=0 omits the VM, KEEP=1 keeps the hosts.
+soak: setup
+	@PYTHONPATH=collections python -m tests.faults.soak --minutes $(or $(MINUTES),60) --vm $(or $(VM),1) \
 	  $(if $(SEED),--seed $(SEED)) $(if $(KEEP),--keep)
 
-lint: setup ## Run ruff, yamllint, ansible-lint, shellcheck and the changelog linter
-	@tools/run-tests lint
+# These targets run the suites of the same name.
+lint modules vm applications drill: setup history
+	@$(RUN_SUITES) gate $@
 
-types: setup ## Run mypy --strict and the import contracts
-	@tools/run-tests types contracts
+# These also print what their tests measure. WITHOUT_MANAGERS=40 is the outage of `traffic` in seconds.
+traffic rollouts: setup
+	@$(RUN_SUITES) gate $@ && cat dist/tests/$@.log
 
-unit: setup history ## Run the unit, simulation and contract tests
-	@tools/run-tests unit simulation contract alone
+types: setup
+	@$(RUN_SUITES) gate types lint/imports lint/tree
 
-modules: setup ## Test the Ansible modules against an in-memory manager
-	@tools/run-tests modules
+unit: setup history
+	@$(RUN_SUITES) gate unit released simulation contract
 
-sanity: setup ## Run ansible-test sanity and units on the plugins
-	@tools/run-tests sanity collection_units
+sanity: setup
+	@$(RUN_SUITES) gate sanity collection_units
 
-molecule: setup ## Run the end-to-end tests on real hosts
-	@tools/run-tests molecule
-
-vm: setup ## Test the drivers and a worker on Debian's own kernels, in virtual machines
-	@tools/run-tests vm
-
-traffic: setup ## Count lost requests on real hosts while components are stopped; WITHOUT_MANAGERS=40 seconds
-	@tools/run-tests traffic
-
-applications: setup ## Deploy the applications of examples/compose on real hosts (minutes)
-	@tools/run-tests applications
-
-rollouts: setup ## Count lost requests on real hosts during successful and failing rollouts (minutes)
-	@tools/run-tests rollouts
-
-drill: setup ## Upgrade, remove, replace, recover and restore managers on real hosts (over half an hour)
-	@tools/run-tests drill
+molecule: setup
+	@$(RUN_SUITES) gate cluster
 
 bundle: setup ## Build the offline bundle
 	@ansible-playbook bundle.yml
 
-terraform-provider: ## Build and install the Terraform and OpenTofu provider; needs Go; MIRROR=~/.terraform.d/plugins
+# Build and install the Terraform and OpenTofu provider; needs Go; MIRROR=~/.terraform.d/plugins.
+terraform-provider:
 	@tools/terraform-provider $(MIRROR)
 
 fleet: apt ## Start bare hosts for experiments: make fleet HOSTS=5 RELEASE=bookworm
 	@python3 -m tests.fleet up --name $(FLEET) --hosts $(HOSTS) --release $(RELEASE) --subnet $(SUBNET)
 
-fleet-down: ## Remove the hosts that `make fleet` started
+# Remove the hosts that `make fleet` started.
+fleet-down:
 	@python3 -m tests.fleet down --name $(FLEET)
 
-release: setup ## Build collection, Python package and .deb files into dist/release; TAG=v1.2.3 checks it, BUNDLES=1 adds the bundles
+release: setup ## Build a release into dist/release, if every suite has a pass; TAG=v1.2.3, BUNDLES=1
+	@python -m tools.suites status
 	@tools/release.py $(if $(TAG),--tag $(TAG)) $(if $(BUNDLES),--bundles)
 
-release-bundles: setup ## Build only the portable bundles and their sources; PUBLISHED=DIR skips them if no package changed
+# Build only the portable bundles and their sources; PUBLISHED=DIR skips them if no package changed.
+release-bundles: setup
 	@tools/release.py --only bundles $(if $(PUBLISHED),--published $(PUBLISHED))
 
-site: setup $(VENV)/release/.ready ## Build the docs site into dist/site
+# Build the docs site into dist/site.
+site: setup $(VENV)/release/.ready
 	@PATH=$(BIN)/../release/bin:$$PATH mkdocs build --quiet --clean
 
-test-release: setup $(VENV)/release/.ready ## Test the release artifacts: Galaxy's importer, docs site, packages, image (minutes)
-	@PATH=$(BIN)/../release/bin:$$PATH $(BIN)/pytest -q -p no:cacheprovider tests/release
+# Test the release artifacts: Galaxy's importer, docs site, packages, image (minutes).
+test-release: setup $(VENV)/release/.ready
+	@PATH=$(BIN)/../release/bin:$$PATH $(BIN)/pytest -q -p no:cacheprovider tests/packaging
 
-test-core: setup ## Run the modules' tests with ansible-core CORE=2.19.14, or CORE=newest PYTHON=python3.13
+# Run the modules' tests with ansible-core CORE=2.19.14, or CORE=newest PYTHON=python3.13.
+test-core: setup
 	@[[ "$(CORE)" != newest ]] || $(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 13))' || \
 	  { echo "test-core: the newest ansible-core needs Python 3.13: add PYTHON=python3.13" >&2; exit 2; }
 	@$(PYTHON) -m venv --clear $(VENV)/core
@@ -229,12 +262,14 @@ $(VENV)/release/.ready: requirements/release.txt $(VENV)/.ready
 generate: setup ## Regenerate the protobuf code and other generated files
 	@tools/generate
 
-lock: ## Pin the newest versions of requirements/dev.in and release.in
+# Pin the newest versions of requirements/dev.in and release.in.
+lock:
 	@PYTHON=$(PYTHON) tools/lock
 
 format: setup ## Format the Python code
 	@ruff check --fix -q . || true
 	@ruff format -q .
 
-clean: ## Remove build artifacts from the checkout (not the fleet, not caches)
+# Remove build artifacts from the checkout (not the fleet, not caches).
+clean:
 	rm -rf $(VENV) .mypy_cache .ruff_cache .pytest_cache .hypothesis dist bundle

@@ -25,7 +25,8 @@ from tests.bench.compared import Measured  # noqa: E402
 from tests.bench.hosts import OF_SWARM, OF_WARREN, say  # noqa: E402
 from tests.bench.swarm import Swarm  # noqa: E402
 from tests.bench.warren_cluster import Warren  # noqa: E402
-from tests.fleet import fleets  # noqa: E402
+from tests.harness.cluster import build_bundle  # noqa: E402
+from tests.harness.fleet import fleets  # noqa: E402
 
 READY = fleets.STATE / hosts.FLEET / "ready"
 """Marks that both clusters are set up. The file is removed with the fleet."""
@@ -47,7 +48,7 @@ def main() -> int:
             say(f"{who}: {measured[0]}: {_runs(measured[1])}")
     finally:
         if not (keep and READY.exists()):
-            hosts.fleet("down")
+            hosts.CLUSTER.remove()
         elif options.compare is not None:
             hosts.off((*OF_WARREN, *OF_SWARM))
     if not (options.quick or options.print_only):
@@ -66,19 +67,19 @@ def run(
     if not READY.exists():
         yield from ((figures.WARREN, each) for each in set_up())
     hosts.off(OF_SWARM)
-    hosts.up(OF_WARREN)
-    hosts.fleet("registry", "up")
+    hosts.CLUSTER.boot(*OF_WARREN)
+    hosts.CLUSTER.fleet("registry up")
     if options.update:
         say("deploying changed sources")
-        hosts.playbook("bundle.yml")
-        hosts.playbook("site.yml")
+        build_bundle()
+        hosts.CLUSTER.play("site.yml")
     groups = options.compare or compared.GROUPS
     taken.append(settled(Warren()))
     yield from ((figures.WARREN, each) for each in compared.measure(Warren(), rounds, groups))
     if not options.quick and options.compare is None:
         yield from ((figures.WARREN, each) for each in own.measure(10))
     hosts.off(OF_WARREN)
-    hosts.up(OF_SWARM)
+    hosts.CLUSTER.boot(*OF_SWARM)
     taken.append(settled(Swarm()))
     yield from ((figures.SWARM, each) for each in compared.measure(Swarm(), rounds, groups))
 
@@ -94,18 +95,18 @@ def settled(cluster: compared.Cluster) -> float:
 def set_up() -> Iterator[Measured]:
     """Creates both clusters from scratch."""
     say("bundle")
-    hosts.playbook("bundle.yml")
+    build_bundle()
     say("hosts")
-    hosts.fleet("down")
-    hosts.up(OF_SWARM)
-    hosts.fleet("registry", "up")
-    hosts.run("examples/hello/build.sh", hosts.REGISTRY, "1")
+    hosts.CLUSTER.remove()
+    hosts.CLUSTER.boot(*OF_SWARM)
+    hosts.CLUSTER.fleet("registry up")
+    hosts.CLUSTER.push_example_image()
     say("Swarm: docker.io")
     swarm_hosts.install()
     Swarm().found()
     hosts.off(OF_SWARM)
-    hosts.up(OF_WARREN)
-    hosts.write_inventory()
+    hosts.CLUSTER.boot(*OF_WARREN)
+    hosts.CLUSTER.write_inventory()
     yield from own.bootstrap()
     READY.touch()
 

@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 """Checks repository rules: generated code is current, links resolve, and deletions are listed.
 
-`tools/run-tests contracts` runs it. It prints one line per violation and exits with 1 if there is
-any.
+The suite `lint/tree` runs it. It prints one line per violation, and exits with 1 if there is any.
 """
 
+import os
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -55,19 +56,16 @@ POLLING_MODULES = (
     "worker",
 )
 """The daemon modules that sleep between polls or to batch changes, rather than after a failure."""
-PROTOS = ("warren/api/warren.proto", "warren/drivers/runtime/cri.proto")
 
 
 def main() -> int:
     violations = [
-        *stale_service_options(),
-        *stale_generated_code(),
+        *stale_generated_files(),
         *todo_comments(),
         *direct_channels(),
         *direct_sleeps(),
         *deletions.unlisted(ROOT),
         *dead_links(),
-        *stale_benchmark_pages(),
     ]
     for violation in violations:
         print(violation)
@@ -81,24 +79,26 @@ def tracked(*patterns: str) -> Iterator[Path]:
     return (ROOT / name for name in output.splitlines() if (ROOT / name).is_file())
 
 
-def stale_service_options() -> Iterator[str]:
-    """Checks that the schema, module options and documentation have every field of a service."""
-    command = [sys.executable, str(ROOT / "tools/service_schema.py"), "--check"]
-    done = subprocess.run(command, check=True, capture_output=True, text=True)
-    yield from done.stdout.splitlines()
-
-
-def stale_generated_code() -> Iterator[str]:
-    """Checks that the committed gRPC code matches what the schemas generate."""
+def stale_generated_files() -> Iterator[str]:
+    """Checks that `tools/generate` changes nothing in a copy of the checkout."""
     with tempfile.TemporaryDirectory() as work:
-        for proto in PROTOS:
-            outs = [f"--{kind}_out={work}" for kind in ("python", "grpc_python")]
-            command = [sys.executable, "-m", "grpc_tools.protoc", "-I", str(ROOT / "agent"), *outs]
-            subprocess.run([*command, str(ROOT / "agent" / proto)], check=True)
-            for fresh in (Path(work) / proto).parent.glob("*_pb2*.py"):
-                committed = ROOT / "agent" / fresh.relative_to(work)
-                if not committed.exists() or committed.read_text() != fresh.read_text():
-                    yield f"{committed.relative_to(ROOT)}: stale, run `make generate`"
+        for path in tracked(":!tests/results.json"):
+            copy = Path(work) / path.relative_to(ROOT)
+            copy.parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(path, copy)
+        environment = {
+            **os.environ,
+            "PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}",
+            "PYTHONPATH": f"{work}/agent",
+            "PYTHONDONTWRITEBYTECODE": "1",
+        }
+        subprocess.run(
+            [f"{work}/tools/generate"], env=environment, check=True, stdout=subprocess.DEVNULL
+        )
+        for fresh in filter(Path.is_file, Path(work).rglob("*")):
+            name = fresh.relative_to(work)
+            if not (ROOT / name).exists() or (ROOT / name).read_bytes() != fresh.read_bytes():
+                yield f"{name}: stale, run `make generate`"
 
 
 def todo_comments() -> Iterator[str]:
@@ -138,14 +138,6 @@ def dead_links() -> Iterator[str]:
                 yield f"{page.relative_to(ROOT)}: {link[1]} does not exist"
             elif link[2] and link[2] not in _anchors(target):
                 yield f"{page.relative_to(ROOT)}: {target.name} has no heading #{link[2]}"
-
-
-def stale_benchmark_pages() -> Iterator[str]:
-    """Checks that docs/benchmark.md and docs/large-clusters.md match the recorded results."""
-    for module in ("tests.bench.figures", "tests.scale.report"):
-        command = [sys.executable, "-m", module, "--check"]
-        done = subprocess.run(command, cwd=ROOT, check=False, capture_output=True, text=True)
-        yield from (done.stdout or done.stderr).splitlines()
 
 
 def _prose(page: Path) -> str:

@@ -1,5 +1,5 @@
 ---
-# The base configuration for all scenarios. Hosts come from the local fleet (tests/fleet), as in the demo.
+# The base configuration for all scenarios. Hosts come from the local fleet (tests/harness/fleet), as in the demo.
 prerun: false
 shared_state: true
 dependency:
@@ -7,13 +7,13 @@ dependency:
 ansible:
   env:
     ANSIBLE_CONFIG: ${MOLECULE_PROJECT_DIRECTORY}/ansible.cfg
-    WARREN_CONFIG_DIR: ${MOLECULE_PROJECT_DIRECTORY}/inventory/.molecule
-    WARREN_CONTEXT: molecule
+    WARREN_CONFIG_DIR: ${MOLECULE_PROJECT_DIRECTORY}/dist/fleets/config
+    WARREN_CONTEXT: shared
   executor:
     backend: ansible-playbook
     args:
       ansible_playbook:
-        - --inventory=${MOLECULE_PROJECT_DIRECTORY}/inventory/molecule/
+        - --inventory=${MOLECULE_PROJECT_DIRECTORY}/dist/fleets/shared/inventory/
 scenario:
   test_sequence:
     - prepare
@@ -26,5 +26,5 @@ scenario:
 verifier:
   name: testinfra
   options:
-    ansible-inventory: ${MOLECULE_PROJECT_DIRECTORY}/inventory/molecule/
+    ansible-inventory: ${MOLECULE_PROJECT_DIRECTORY}/dist/fleets/shared/inventory/
     hosts: all

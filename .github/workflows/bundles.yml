@@ -13,7 +13,7 @@ env:
 
 jobs:
   find:
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     outputs:
       version: ${{ steps.find.outputs.version }}
     steps:
@@ -33,14 +33,14 @@ jobs:
           echo "version=$version" >> "$GITHUB_OUTPUT"
         env:
           GH_TOKEN: ${{ github.token }}
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: steps.find.outputs.version != ''
         with: {name: published, path: published, if-no-files-found: error}
 
   build:
     needs: find
     if: needs.find.outputs.version != ''
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     container: debian:trixie
     permissions: {contents: read, id-token: write, attestations: write}
     outputs:
@@ -49,11 +49,11 @@ jobs:
       - name: Install the prerequisites
         run: apt-get update -q && apt-get install -yq --no-install-recommends ca-certificates git make
       # A bundle contains the agent, so it is built from the release and not from the default branch.
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           ref: refs/tags/${{ needs.find.outputs.version }}
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with: {name: published, path: dist/published}
       - name: Build the bundles if a package has changed
         id: build
@@ -64,22 +64,22 @@ jobs:
           fi
       - name: Sign
         if: steps.build.outputs.commit != ''
-        uses: actions/attest-build-provenance@v2
+        uses: actions/attest-build-provenance@v4
         with:
           subject-path: |
             dist/release/*.tar
             dist/release/*.json
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: steps.build.outputs.commit != ''
         with: {name: release, path: dist/release, if-no-files-found: error, compression-level: 0}
 
   publish:
     needs: [find, build]
     if: needs.build.outputs.commit != ''
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     permissions: {contents: write}
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with: {name: release, path: release}
       # A separate release keeps every published file, and its sources, available unchanged.
       - name: Publish on GitHub

@@ -7,38 +7,41 @@ permissions:
   contents: read
 
 jobs:
+  gate:
+    uses: ./.github/workflows/test.yml
+
   test:
     strategy:
       matrix:
         include:
           - {debian: bookworm, core: 2.19.14}  # the oldest supported version
           - {debian: trixie, core: newest}
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     container:
       image: debian:${{ matrix.debian }}
       options: --privileged
     steps:
       - name: Install the prerequisites
         run: apt-get update -q && apt-get install -yq --no-install-recommends ca-certificates git make
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: make test-core CORE=${{ matrix.core }}
       - run: make test-release
         if: matrix.core == 'newest'
 
   build:
-    needs: test
-    runs-on: ubuntu-24.04
+    needs: [gate, test]
+    runs-on: ubuntu-26.04
     container: debian:trixie
     permissions: {contents: read, id-token: write, attestations: write}
     steps:
       - name: Install the prerequisites
         run: apt-get update -q && apt-get install -yq --no-install-recommends ca-certificates git make
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: make release BUNDLES=1 TAG="$GITHUB_REF_NAME"
       - name: Sign
-        uses: actions/attest-build-provenance@v2
+        uses: actions/attest-build-provenance@v4
         with:
           subject-path: |
             dist/release/*.tar.gz
@@ -46,18 +49,18 @@ jobs:
             dist/release/*.deb
             dist/release/*.tar
             dist/release/*.json
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with: {name: release, path: dist/release, if-no-files-found: error, compression-level: 0}
 
   execution-environment:
     needs: build
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     permissions: {contents: read, packages: write, id-token: write, attestations: write}
     env:
       IMAGE: ghcr.io/${{ github.repository }}/execution-environment
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/download-artifact@v4
+      - uses: actions/checkout@v7
+      - uses: actions/download-artifact@v8
         with: {name: release, path: dist/release}
       - name: Build and push
         id: push
@@ -73,7 +76,7 @@ jobs:
         env:
           TOKEN: ${{ github.token }}
       - name: Sign
-        uses: actions/attest-build-provenance@v2
+        uses: actions/attest-build-provenance@v4
         with:
           subject-name: ${{ env.IMAGE }}
           subject-digest: ${{ steps.push.outputs.digest }}
@@ -81,10 +84,10 @@ jobs:
 
   publish:
     needs: [build, execution-environment]
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     permissions: {contents: write}
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with: {name: release, path: release}
       - name: Publish on GitHub
         run: |

@@ -17,17 +17,17 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        runner: [ubuntu-22.04, ubuntu-24.04, ubuntu-24.04-arm]
+        runner: [ubuntu-24.04, ubuntu-26.04, ubuntu-26.04-arm]
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with: {persist-credentials: false}
-      # Ubuntu 22.04's Python is too old for ansible-core. Modules still run on the system's Python.
-      - uses: actions/setup-python@v5
+      # This is the control node's Python. Modules still run on the system's.
+      - uses: actions/setup-python@v7
         with: {python-version: "3.12"}
       - name: Install Warren, serve a route and remove Warren
-        run: tests/runner/check.sh docker.io/library/busybox:1.37
+        run: tests/hosts/runner/check.sh docker.io/library/busybox:1.37
       - name: Show the logs
         if: failure()
         run: |

@@ -8,6 +8,6 @@
     project: "{{ lookup('ansible.builtin.env', 'MOLECULE_PROJECT_DIRECTORY') }}"
   tasks:
     - name: Kill host m3
-      ansible.builtin.command: python3 -m tests.fleet kill m3 --name molecule
+      ansible.builtin.command: python3 -m tests.fleet kill m3 --name shared
       args: {chdir: "{{ project }}"}
       changed_when: true

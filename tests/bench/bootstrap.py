@@ -7,9 +7,10 @@ one machine's CPUs, so it also reports the CPU time of the control node and of e
 import os
 import sys
 import time
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from tests.bench import figures, hosts
+from tests.harness.cluster import build_bundle
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -23,16 +24,16 @@ class Run:
 
 def main() -> int:
     hosts.use()
-    hosts.playbook("bundle.yml")
+    build_bundle()
     try:
-        hosts.fleet("down")
+        hosts.CLUSTER.remove()
         three = site(3)
         site(5)
         again = [site(5).seconds for _ in range(3)]
-        hosts.fleet("down")
+        hosts.CLUSTER.remove()
         ten = site(10)
     finally:
-        hosts.fleet("down")
+        hosts.CLUSTER.remove()
     found = {
         "`site.yml` again on five hosts, unchanged": figures.summary(again),
         "bootstrap of ten hosts, compared with three": (ten.seconds / three.seconds,),
@@ -47,11 +48,11 @@ def main() -> int:
 
 def site(count: int) -> Run:
     """Runs site.yml on `count` hosts. New hosts start bare."""
-    names = (*hosts.OF_WARREN, *(f"w{number}" for number in range(1, count - 2)))
-    hosts.up(names)
-    hosts.write_inventory(names)
+    cluster = replace(hosts.CLUSTER, workers=tuple(f"w{number}" for number in range(1, count - 2)))
+    cluster.boot(*cluster.hosts)
+    cluster.write_inventory()
     before = _clocks()
-    hosts.playbook("site.yml")
+    hosts.CLUSTER.play("site.yml")
     seconds, own, busy = (now - then for now, then in zip(_clocks(), before, strict=True))
     hosts.say(f"site.yml on {count} hosts: {seconds:.1f} s")
     return Run(seconds=seconds, control_node=own, each_host=(busy - own) / count)

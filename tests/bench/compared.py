@@ -263,7 +263,7 @@ def power_cut(cluster: Cluster) -> float:
     hosts.cut(lost)
     cluster.wait_elsewhere(SERVICE, 10, lost)
     seconds = time.perf_counter() - began
-    hosts.up((lost,))
+    hosts.CLUSTER.boot(lost)
     cluster.wait_whole()
     cluster.clear()
     return seconds

@@ -28,12 +28,12 @@ from warren.model.nodes import NodeRole, NodeSpec
 
 from tests.bench.dashboard_tabs import SimulatedTab, Visit
 from tests.bench.processes import Process
+from tests.bench.scale import processes, snapshot
+from tests.bench.scale.cluster import MANAGER_ADDRESSES, PLAIN_PYTHON, ScaleCluster, cluster_spec
+from tests.bench.scale.simulator import Simulator, SimulatorProcess
 from tests.bench.targets import report
+from tests.browser.browser import DESK, browser
 from tests.contract.support.manager_processes import Host, wait_until
-from tests.dashboard.browser import DESK, browser
-from tests.scale import processes, snapshot
-from tests.scale.cluster import MANAGER_ADDRESSES, PLAIN_PYTHON, ScaleCluster, cluster_spec
-from tests.scale.simulator import Simulator, SimulatorProcess
 
 PORT = 21442
 NODES, TABS, TABS_AT_ONCE = 25, 200, 5

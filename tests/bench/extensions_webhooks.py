@@ -27,8 +27,8 @@ from warren.state.commands import SetNodeStatus
 from tests.bench import targets
 from tests.contract.support import self_signed
 from tests.contract.support.webhook_servers import Behavior, Server, hangs, response, sends, serving
-from tests.in_memory.loop import background_loop
-from tests.in_memory.manager import InMemoryManager, isolated
+from tests.harness.in_memory.loop import background_loop
+from tests.harness.in_memory.manager import InMemoryManager, isolated
 
 WEBHOOKS, WRITES, TASKS = 5, 20, 30
 _NUMBERS = count()

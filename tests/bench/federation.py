@@ -35,9 +35,9 @@ from warren.testing.federation_builders import a_remote_border, an_export
 
 from tests.bench import targets
 from tests.contract.support import namespaces
-from tests.in_memory.loop import background_loop
-from tests.in_memory.manager import InMemoryManager, isolated
-from tests.in_memory.peering import add_border_nodes, admit
+from tests.harness.in_memory.loop import background_loop
+from tests.harness.in_memory.manager import InMemoryManager, isolated
+from tests.harness.in_memory.peering import add_border_nodes, admit
 
 PEERS = tuple(f"peer-{number}" for number in range(100))
 EXPORTS = 20

@@ -4,30 +4,26 @@ Resource usage is read from this machine, which sees all processes of its hosts,
 disturbs a measured host.
 """
 
-import json
 import os
 import re
 import signal
-import subprocess
 import sys
 import time
 from collections.abc import Iterator, Sequence
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
 from tests.bench.processes import Process
-from tests.fleet import cgroups, fleets, host
+from tests.harness import ROOT
+from tests.harness.cluster import Cluster, use_test_contexts
+from tests.harness.fleet import cgroups, fleets, host
 
-ROOT = Path(__file__).resolve().parents[2]
-FLEET = "bench"
-SUBNET = "10.81.0.0/24"
-REGISTRY = "10.81.0.1:5000"
-IMAGE = f"{REGISTRY}/hello:1"
 OF_WARREN = ("m1", "m2", "m3")
 OF_SWARM = ("m4", "m5", "m6")
-INVENTORY = ROOT / "inventory" / FLEET
+CLUSTER = Cluster(name="bench", managers=OF_WARREN, tuned=False)
+FLEET, REGISTRY = CLUSTER.name, CLUSTER.registry
+IMAGE = f"{REGISTRY}/hello:1"
 SHIMS, SANDBOXES = "shims", "sandboxes"
 _SANDBOX_PROGRAMS = ("/catatonit", "/pause")
 """The programs of Warren's sandbox image and of the upstream one."""
@@ -80,10 +76,6 @@ def files(name: str) -> Path:
     return Path(f"/proc/{init}/root")
 
 
-def address(name: str) -> str:
-    return _host(name).address
-
-
 def _host(name: str) -> fleets.Host:
     return fleets.existing(FLEET).host(name)
 
@@ -115,37 +107,15 @@ def busy_seconds() -> float:
 # ---------------------------------------------------------------- power
 
 
-def up(names: Sequence[str]) -> None:
-    """Creates or boots the hosts."""
-    fleet("up", "--names", ",".join(names), "--release", "trixie", "--subnet", SUBNET)
-
-
 def off(names: Sequence[str]) -> None:
     """Shuts down the hosts that are running."""
     known = {each.name for each in fleets.existing(FLEET).hosts}
-    with ThreadPoolExecutor(max_workers=len(names)) as pool:
-        list(
-            pool.map(
-                lambda name: host.stop(fleets.existing(FLEET), _host(name)), known & set(names)
-            )
-        )
+    CLUSTER.power_off(*known.intersection(names))
 
 
 def cut(name: str) -> None:
     """Cuts a host's power."""
     host.kill(fleets.existing(FLEET), _host(name))
-
-
-def write_inventory(workers: Sequence[str] = OF_WARREN) -> None:
-    groups = ("--managers", ",".join(OF_WARREN), "--workers", ",".join(workers))
-    fleet("inventory", *groups, "--out", str(INVENTORY))
-    values = {
-        "warren_cluster_name": FLEET,
-        "warren_bundle": str(ROOT / "bundle"),
-        "warren_containerd_registries": [{"host": REGISTRY, "insecure": True}],
-    }
-    (INVENTORY / "group_vars").mkdir(parents=True, exist_ok=True)
-    (INVENTORY / "group_vars" / "all.yml").write_text(json.dumps(values))
 
 
 # ---------------------------------------------------------------- commands
@@ -156,29 +126,7 @@ def use() -> None:
     os.chdir(ROOT)
     os.environ["ANSIBLE_CONFIG"] = str(ROOT / "ansible.cfg")
     os.environ["WARREN_CONTEXT"] = FLEET
-    os.environ["WARREN_CONFIG_DIR"] = str(ROOT / "inventory" / f".{FLEET}")
-
-
-def playbook(*arguments: str) -> str:
-    inventory = ("-i", str(INVENTORY)) if INVENTORY.exists() else ()
-    return run("ansible-playbook", *inventory, *arguments)
-
-
-def fleet(verb: str, *arguments: str) -> str:
-    name = ("--name", FLEET)
-    command = ("python3", "-m", "tests.fleet", verb)
-    if verb == "ssh":
-        return run(*command, *name, *arguments)
-    return run(*command, *arguments, *name)
-
-
-def run(*command: str) -> str:
-    """Runs a command and returns its output. Exits with that output if it fails."""
-    done = subprocess.run(command, capture_output=True, text=True, cwd=ROOT, check=False)
-    if done.returncode:
-        print(done.stdout[-4000:], done.stderr[-4000:], sep="\n", file=sys.stderr)
-        sys.exit(f"bench: {' '.join(command)} failed with exit code {done.returncode}")
-    return done.stdout
+    use_test_contexts()
 
 
 def say(text: str) -> None:

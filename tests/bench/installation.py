@@ -7,18 +7,15 @@ mirror counts. The time is that of the host's cgroup: it includes SSH, Ansible's
 start of the daemons, but not the control node.
 """
 
-import json
-import os
 import statistics
 import sys
-import tempfile
-from pathlib import Path
 
 from ansible_collections.warren.core.plugins.module_utils import bundle_files
 
-from tests.fleet import cgroups, commands, fleets
+from tests.harness import ROOT
+from tests.harness.cluster import Cluster, use_test_contexts
+from tests.harness.fleet import cgroups, fleets
 
-ROOT = Path(__file__).resolve().parents[2]
 BUNDLE = ROOT / "bundle"
 FLEET = "install"
 IMAGES = {"trixie": "trixie", "foreign": bundle_files.PORTABLE}
@@ -27,7 +24,7 @@ IMAGES = {"trixie": "trixie", "foreign": bundle_files.PORTABLE}
 
 def main() -> None:
     runs = int(sys.argv[1]) if len(sys.argv) > 1 else 3
-    commands.run(["ansible-playbook", str(ROOT / "bundle.yml")])
+    use_test_contexts()
     for image, release in IMAGES.items():
         seconds = [install(image) for _ in range(runs)]
         print(
@@ -38,22 +35,12 @@ def main() -> None:
 
 def install(image: str) -> float:
     """Returns the CPU time of one installation, in seconds."""
-    with tempfile.TemporaryDirectory() as work:
-        os.environ["WARREN_CONFIG_DIR"] = work
-        try:
-            fleet("up", "--names", "m1", "--release", image, "--subnet", "10.68.0.0/24")
-            fleet("inventory", "--out", f"{work}/inventory", "--managers", "m1", "--workers", "m1")
-            variables = json.dumps({"warren_bundle": str(BUNDLE), "warren_ingress": True})
-            before = cpu_seconds()
-            playbook = ["-i", f"{work}/inventory", str(ROOT / "site.yml"), "-e", variables]
-            commands.run(["ansible-playbook", *playbook])
-            return cpu_seconds() - before
-        finally:
-            fleet("down")
-
-
-def fleet(verb: str, *arguments: str) -> None:
-    commands.run([sys.executable, "-m", "tests.fleet", verb, "--name", FLEET, *arguments])
+    variables = {"warren_ingress": True}
+    cluster = Cluster(name=FLEET, managers=("m1",), release=image, variables=variables, tuned=False)
+    with cluster.bare():
+        before = cpu_seconds()
+        cluster.play("site.yml")
+        return cpu_seconds() - before
 
 
 def cpu_seconds() -> float:

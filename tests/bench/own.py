@@ -10,7 +10,7 @@ from warren.model.security import Security
 
 from tests.bench import hosts, rollouts, secret_tasks
 from tests.bench.compared import Measured, created, several
-from tests.bench.hosts import playbook, say
+from tests.bench.hosts import CLUSTER, say
 from tests.bench.rollouts import SERVICE
 from tests.bench.warren_cluster import Warren
 
@@ -23,8 +23,8 @@ OWN_SANDBOX = Security(sysctls={"net.ipv4.tcp_syncookies": "1"})
 def bootstrap() -> Iterator[Measured]:
     """Measures site.yml on three bare hosts, and then on the unchanged cluster."""
     say("Warren: bootstrap")
-    yield "bootstrap of three hosts from the bundle", (timed(lambda: playbook("site.yml")),)
-    yield "`site.yml` again, unchanged", (timed(lambda: playbook("site.yml")),)
+    yield "bootstrap of three hosts from the bundle", (timed(lambda: CLUSTER.play("site.yml")),)
+    yield "`site.yml` again, unchanged", (timed(lambda: CLUSTER.play("site.yml")),)
 
 
 def measure(rounds: int) -> Iterator[Measured]:
@@ -45,8 +45,8 @@ def measure(rounds: int) -> Iterator[Measured]:
     yield "… from the first node to the last", spread
     say("Warren: an unchanged deployment")
     deploy = (*DEPLOY, f"registry={hosts.REGISTRY}")
-    playbook(*deploy)
-    unchanged = tuple(timed(lambda: playbook(*deploy)) for _ in range(3))
+    CLUSTER.play(*deploy)
+    unchanged = tuple(timed(lambda: CLUSTER.play(*deploy)) for _ in range(3))
     yield "`deploy-service.yml`, unchanged", unchanged
     cluster.clear()
     yield from memory(cluster)
@@ -72,7 +72,7 @@ def restarted(cluster: Warren) -> float:
     """Returns the longest time without an acknowledged write while the leader restarts."""
     leader = cluster.leader()
     cluster.ask(next(host for host in cluster.hosts if host != leader))
-    restart = threading.Thread(target=hosts.fleet, args=("ssh", leader, RESTART))
+    restart = threading.Thread(target=hosts.CLUSTER.ssh, args=(leader, RESTART))
     restart.start()
     times = [time.perf_counter()]
     while restart.is_alive() or times[-1] - times[0] < 2.0:

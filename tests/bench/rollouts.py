@@ -17,8 +17,8 @@ from warren.model.rollouts import RolloutState, Strategy, UpdatePolicy
 from warren.model.services import Port, ServiceSpec
 
 from tests.bench.kernels import Kernel, changed
-from tests.fleet import cgroups, fleets
-from tests.fleet.host import is_running
+from tests.harness.fleet import cgroups, fleets
+from tests.harness.fleet.host import is_running
 
 WAIT_TIMEOUT = timedelta(minutes=2)
 SERVICE = "bench"

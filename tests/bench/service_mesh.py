@@ -14,12 +14,12 @@ from pathlib import Path
 from warren.drivers.edge import runtime_api
 from warren.drivers.proxy import config
 
-from tests import debs
 from tests.bench import wrk
 from tests.bench.processes import Process
 from tests.bench.targets import report
 from tests.contract.support import namespaces, proxy_network
 from tests.contract.support.proxy_network import HTTP, PORT, MeshTask
+from tests.harness import debs
 
 RELEASES = {"2.6": "bookworm", "3.0": "trixie"}
 CONNECTIONS = 24

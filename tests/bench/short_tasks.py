@@ -6,7 +6,6 @@ other load varies. For the baseline, each host calls its runtime directly.
 """
 
 import argparse
-import os
 import statistics
 import subprocess
 import sys
@@ -23,7 +22,8 @@ from warren.model.jobs import JobPolicy
 from warren.model.services import Placement, ServiceMode, ServiceSpec
 
 from tests.bench import figures, hosts
-from tests.fleet import fleets, ssh
+from tests.harness.cluster import use_test_contexts
+from tests.harness.fleet import fleets, ssh
 
 NAME = "short-tasks"
 FIGURE = "job of 100 short tasks, share of the runtime's own rate"
@@ -35,7 +35,7 @@ ALONE = Path(__file__).with_name("runtime_alone.py")
 
 def main() -> int:
     options = _options()
-    os.environ["WARREN_CONFIG_DIR"] = str(hosts.ROOT / "inventory" / f".{options.fleet}")
+    use_test_contexts()
     ratios = []
     with connect(context=options.fleet) as client, job(client, options.image):
         run_job(client)  # pulls the image on every host

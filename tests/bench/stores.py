@@ -19,11 +19,11 @@ from warren.client import Client
 from warren.model.stores import StoreEngine
 
 from tests.bench import api_writes, figures, raft_store, write_pauses
+from tests.bench.scale import processes
 from tests.contract.support import etcd_programs
 from tests.contract.support.etcd_servers import ROLE_LEASE_SECONDS, EtcdCluster
 from tests.contract.support.manager_clusters import EVERYONE, leader_of, three_managers
 from tests.contract.support.manager_processes import Host, members, wait_until
-from tests.scale import processes
 
 CLIENTS = 16
 IDLE_SECONDS = 5.0

@@ -148,13 +148,13 @@ class Swarm:
             with suppress(*TRANSIENT_ERRORS):
                 self._call("GET", "/info")
                 break
-        place = {"ListenAddr": "0.0.0.0:2377", "AdvertiseAddr": hosts.address(first)}
+        place = {"ListenAddr": "0.0.0.0:2377", "AdvertiseAddr": hosts.CLUSTER.address(first)}
         self._call("POST", "/swarm/init", place)
         token = self._call("GET", "/swarm")["JoinTokens"]["Manager"]
-        remote = {"RemoteAddrs": [f"{hosts.address(first)}:2377"], "JoinToken": token}
+        remote = {"RemoteAddrs": [f"{hosts.CLUSTER.address(first)}:2377"], "JoinToken": token}
         for host in others:
             self.ask(host)
-            place["AdvertiseAddr"] = hosts.address(host)
+            place["AdvertiseAddr"] = hosts.CLUSTER.address(host)
             self._call("POST", "/swarm/join", {**place, **remote})
         for host in self.hosts:
             self.ask(host)

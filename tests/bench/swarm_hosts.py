@@ -5,9 +5,9 @@ import shutil
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from tests import debs
 from tests.bench import hosts
-from tests.fleet import fleets
+from tests.harness import debs
+from tests.harness.fleet import fleets
 
 SETTINGS = {"insecure-registries": [hosts.REGISTRY], "log-opts": {"max-size": "1m"}}
 
@@ -24,4 +24,4 @@ def _install(name: str, packages: Path) -> None:
     shutil.copytree(packages, root / "opt/docker", dirs_exist_ok=True)
     (root / "etc/docker").mkdir(exist_ok=True)
     (root / "etc/docker/daemon.json").write_text(json.dumps(SETTINGS))
-    hosts.fleet("ssh", name, "DEBIAN_FRONTEND=noninteractive dpkg --install /opt/docker/*.deb")
+    hosts.CLUSTER.ssh(name, "DEBIAN_FRONTEND=noninteractive dpkg --install /opt/docker/*.deb")

@@ -16,7 +16,6 @@ from warren.testing.fake_runtime import FakeRuntime, Program
 from xdist.remote import Producer
 from xdist.scheduler import LoadFileScheduling
 
-from tests import debs
 from tests.contract.support import (
     etcd_programs,
     images,
@@ -31,7 +30,8 @@ from tests.contract.support.log_engines import Engines, new_log
 from tests.contract.support.log_members import ThreeMembers
 from tests.contract.support.manager_processes import Host
 from tests.contract.support.private_containerd import PrivateContainerd
-from tests.fleet import base, foreign
+from tests.harness import debs
+from tests.harness.fleet import base, foreign
 
 CLUSTER = "contract"
 HAPROXY_RELEASES = {"haproxy2.6": "bookworm", "haproxy3.0": "trixie"}

@@ -7,7 +7,7 @@ import tempfile
 from pathlib import Path
 from zipfile import ZipFile
 
-from tests.fleet import locks
+from tests.harness.fleet import locks
 
 PACKAGE = "ansible==12.3.0"
 

@@ -14,7 +14,7 @@ from typing import Any
 import ansible_runner
 import yaml
 
-from tests.speed import warm_python
+from tests.harness.fast_start import warm_python
 
 CALLBACKS = Path(ansible_runner.__file__).parent / "display_callback" / "callback"
 COLD = '#!/bin/sh\nexec {python} -m ansible playbook "$@"\n'

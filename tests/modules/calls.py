@@ -6,7 +6,7 @@ from warren.model.service_graph import PairCalls
 from warren.model.services import Port
 from warren.testing.builders import a_spec
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 
 WEB_TO_API = PairCalls(
     caller="web",

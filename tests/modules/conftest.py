@@ -18,11 +18,11 @@ from typing import Any
 import pytest
 import yaml
 
-from tests.in_memory.fixtures import manager, start_manager
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.fast_start import warm_python
+from tests.harness.in_memory.fixtures import manager, start_manager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules import in_process
 from tests.modules.jobs import Job
-from tests.speed import warm_python
 
 __all__ = ["manager", "start_manager"]
 

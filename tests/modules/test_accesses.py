@@ -4,7 +4,7 @@ from pathlib import Path
 
 import yaml
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, task
 
 

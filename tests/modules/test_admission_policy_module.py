@@ -1,6 +1,6 @@
 """Tests warren_admission_policy, its info module, and how other modules report policies."""
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, task
 
 POLICY = {

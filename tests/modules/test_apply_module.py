@@ -8,8 +8,8 @@ from typing import Any
 from warren.model.provenance import Provenance
 from warren.model.services import ServiceSpec
 
-from tests.documented import blocks_in
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.documented import blocks_in
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import ROOT, Call, Play, task
 from tests.modules.test_playbooks import changed
 

@@ -2,7 +2,7 @@
 stores.
 """
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, Play, task
 from tests.modules.test_playbooks import changed
 

@@ -15,7 +15,7 @@ from warren.model.rollouts import RolloutState, UpdatePolicy
 from warren.model.services import MountSpec, ServiceMode, ServiceSpec
 from warren.model.volumes import VolumeSpec
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules import awx
 from tests.modules.awx import ROOT, Awx
 from tests.modules.fake_awx import inject

@@ -14,7 +14,7 @@ from warren.model.services import Secret
 from warren.store import archives, backup
 from warren.testing.builders import a_spec
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, Play, task
 
 SECRET = "correct horse battery"

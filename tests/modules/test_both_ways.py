@@ -8,7 +8,7 @@ from typing import Any
 
 from warren.model.services import ServiceSpec
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, Play, task
 
 

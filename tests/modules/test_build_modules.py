@@ -6,8 +6,8 @@ from pathlib import Path
 import pytest
 import yaml
 
-from tests import documented
-from tests.in_memory.manager import InMemoryManager
+from tests.harness import documented
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import ROOT, Call, Play, task
 from tests.unit.images.image_kit import builder_environment, write_files
 

@@ -6,7 +6,7 @@ from warren.model.certificates import AcmeSettings, CertificateState
 from warren.model.routes import Route
 from warren.testing.builders import a_certificate, a_service, certificate_facts
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, task
 
 ISSUED = a_certificate(state=CertificateState.ISSUED, number=1, facts=certificate_facts(90))

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, Play, task
 
 FILE = """

@@ -10,7 +10,7 @@ import pytest
 import yaml
 from warren.api import certificates
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Play
 
 ALMOST_OVER = timedelta(days=360)

@@ -1,7 +1,7 @@
 """Tests the modules for custom resources, and their sections in warren_apply."""
 
-from tests import documented
-from tests.in_memory.manager import InMemoryManager
+from tests.harness import documented
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, task
 
 KIND = {"name": "database", "controlled": True, "schema": {"type": "object"}}

@@ -6,7 +6,7 @@ import pytest
 from warren.model.sidecars import Sidecar
 from warren.testing.builders import a_spec
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, Play, task
 
 

@@ -3,7 +3,7 @@
 import json
 from typing import Any
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, task
 from tests.unit.device_kit import a_gpu_node
 

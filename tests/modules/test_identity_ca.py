@@ -3,7 +3,7 @@
 from warren.model.proxies import ProxySettings
 from warren.testing.builders import a_spec
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, Play, task
 
 WEB = a_spec("web", proxy=ProxySettings())

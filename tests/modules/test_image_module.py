@@ -2,8 +2,8 @@
 
 from pathlib import Path
 
-from tests.in_memory.images import an_archive
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.images import an_archive
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, task
 
 

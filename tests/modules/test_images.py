@@ -1,6 +1,6 @@
 """Tests warren_prune, and the images in warren_node_info."""
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, task
 from tests.modules.images import CURRENT, OLD, on
 

@@ -1,6 +1,6 @@
 """Tests warren_import, warren_import_info, and `imports` in warren_apply."""
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, task
 
 BILLING = {"name": "billing", "from": "west"}

@@ -10,7 +10,7 @@ from ansible.template import is_trusted_as_template
 from ansible_collections.warren.core.plugins.inventory import cluster
 from warren.model.services import ServiceSpec
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 
 EVERYONE = ["m1", "m2", "m3"]
 

@@ -4,8 +4,8 @@ import json
 
 from warren.model.nodes import Availability
 
-from tests.documented import tasks_in
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.documented import tasks_in
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, Play, task
 
 

@@ -6,7 +6,7 @@ import pytest
 from warren.api import warren_pb2
 from warren.model.services import ServiceSpec
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, task
 
 

@@ -7,7 +7,7 @@ from warren.client import connect
 from warren.model.secrets import ConfigSpec
 from warren.model.services import Port, ServiceSpec
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Play, task
 
 

@@ -18,7 +18,7 @@ import yaml
 from warren.model.nodes import Availability
 from warren.model.services import Placement, ServiceSpec
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, Play, PlayResult, StartPlaybook, task
 from tests.modules.jobs import wait_until
 

@@ -2,8 +2,8 @@
 
 from warren.testing.builders import a_mesh_key
 
-from tests.in_memory.manager import InMemoryManager
-from tests.in_memory.workers import rotated
+from tests.harness.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.workers import rotated
 from tests.modules.conftest import Call, Play, task
 
 

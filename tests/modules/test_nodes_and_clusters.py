@@ -11,7 +11,7 @@ from warren.bootstrap import node_files
 from warren.model.nodes import NodeRole
 from warren.testing.builders import a_spec
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, Play, task
 from tests.unit.manager.api.test_cluster_settings import CHANGED, REFUSED, nested
 

@@ -6,7 +6,7 @@ import pytest
 from warren.core.specs import merging
 from warren.model.errors import InvalidInput
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, task
 
 NEW_SETTINGS = {"extra_task_networks": [], "ingress": {}}

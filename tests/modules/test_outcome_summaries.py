@@ -8,7 +8,7 @@ from warren.model.rollouts import RolloutState, Strategy
 from warren.model.services import RestartCondition, RestartPolicy, ServiceSpec
 from warren.model.tasks import TaskState
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, Play, task
 from tests.modules.test_playbooks import changed
 from tests.modules.test_rollout_playbooks import AT_ONCE, manifest, rollout, shop, variables

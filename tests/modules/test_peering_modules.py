@@ -11,7 +11,7 @@ from warren.client import connect, contexts, issuing
 from warren.model.accesses import AccessRole
 from warren.state.commands import RemovePeering
 
-from tests.in_memory.peering import LOOPBACK, Pair, configure, unpeered
+from tests.harness.in_memory.peering import LOOPBACK, Pair, configure, unpeered
 from tests.modules.conftest import Call, Play, PlayResult, task
 
 __all__ = ["unpeered"]

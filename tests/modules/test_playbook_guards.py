@@ -1,6 +1,6 @@
 """The checks that playbooks make before and after they change a node, on a cluster with services.
 
-Nothing is installed here: molecule/playbooks and molecule/upgrade run the playbooks on real hosts.
+Nothing is installed here: the suites `playbooks` and `upgrade` run them on real hosts.
 """
 
 import json

@@ -2,8 +2,8 @@
 
 from warren.testing.builders import a_node
 
-from tests.documented import tasks_in
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.documented import tasks_in
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, task
 
 _RANKING, _SERVICE = tasks_in("custom-schedulers.md")

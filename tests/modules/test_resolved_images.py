@@ -4,7 +4,7 @@ from typing import Any
 
 from warren.model.images import ImageFindings
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, Play, task
 
 ONE, OTHER = f"sha256:{'1' * 64}", f"sha256:{'2' * 64}"

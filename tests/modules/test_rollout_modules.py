@@ -8,7 +8,7 @@ from warren.api import warren_pb2
 from warren.model.rollouts import CanaryStep, RolloutState, Strategy, UpdatePolicy
 from warren.model.services import ServiceSpec
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, Play, task
 
 AT_ONCE = UpdatePolicy(parallelism="100%", monitor=timedelta())

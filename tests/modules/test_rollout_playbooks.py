@@ -18,7 +18,7 @@ from warren.model.rollouts import (
 from warren.model.services import ServiceSpec
 from warren.model.tasks import TaskState
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import ROOT, Play, StartPlaybook
 from tests.modules.jobs import wait_until
 from tests.modules.test_playbooks import changed

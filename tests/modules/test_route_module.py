@@ -2,7 +2,7 @@
 
 from warren.model.routes import NamedRoute, Route, RouteTls
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, task
 
 SHOP = {

@@ -13,7 +13,7 @@ import pytest
 import yaml
 from warren.model.events import Event, EventKind
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import ROOT
 
 EDA = ROOT / "extensions/eda"

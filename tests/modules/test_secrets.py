@@ -10,7 +10,7 @@ from warren.client import connect
 from warren.model.secrets import ConfigReference, ConfigSpec, SecretReference
 from warren.store.encryption import SecretCipher
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import ROOT, Call, Play, task
 from tests.modules.test_playbooks import changed
 

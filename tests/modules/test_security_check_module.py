@@ -1,4 +1,4 @@
-"""Tests warren_security_check. molecule/workloads runs audit.yml on hosts."""
+"""Tests warren_security_check. tests/hosts/workloads runs audit.yml on hosts."""
 
 import json
 from pathlib import Path
@@ -6,7 +6,7 @@ from typing import Any
 
 from warren.testing.builders import a_spec
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, task
 
 HOSTS: dict[str, Any] = {

@@ -8,7 +8,7 @@ import pytest
 from warren.model.nodes import HeldPort
 from warren.model.services import Port, Protocol, ServiceSpec
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, Play, task
 
 WEB: dict[str, Any] = {

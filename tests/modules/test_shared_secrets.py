@@ -3,8 +3,8 @@
 from collections.abc import Callable
 from pathlib import Path
 
-from tests.in_memory.manager import InMemoryManager
-from tests.in_memory.peering import peer
+from tests.harness.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.peering import peer
 from tests.modules.conftest import Play, task
 
 

@@ -7,7 +7,7 @@ import pytest
 from warren.model.errors import FailedPrecondition
 from warren.model.stores import StoreEngine
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import ROOT, Call, Play, PlayResult, task
 
 TO_ETCD = task("warren_store", {"engine": "etcd"})

@@ -10,7 +10,7 @@ import pytest
 from warren.model.services import ServiceSpec
 from warren.testing.builders import a_spec
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Play
 
 

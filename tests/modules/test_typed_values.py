@@ -7,7 +7,7 @@ from pathlib import Path
 from warren.model.secrets import SecretReference
 from warren.model.services import ServiceSpec
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, Play, task
 
 TYPED = """

@@ -14,8 +14,8 @@ from warren.model.secrets import ConfigSpec
 from warren.model.services import ServiceMode, ServiceSpec
 from warren.model.tasks import Task, TaskState
 
-from tests.in_memory import workers
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory import workers
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Play, task
 
 

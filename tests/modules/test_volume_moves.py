@@ -2,7 +2,7 @@
 
 from warren.testing.builders import a_node
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import ROOT, Call, Play, task
 
 CREATE = (

@@ -14,9 +14,9 @@ from warren.drivers.ports import ExecOutput
 from warren.model.services import MountSpec, ServiceMode, ServiceSpec
 from warren.model.volumes import DataState, VolumeSpec
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.fast_start import warm_python
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, Play, PlayResult, task
-from tests.speed import warm_python
 
 SECRET = "correct horse battery"
 Run = Callable[..., PlayResult]

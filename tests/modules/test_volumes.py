@@ -3,7 +3,7 @@
 from warren.client import connect
 from warren.model.volumes import VolumeSpec
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import ROOT, Call, Play, task
 
 DATA = {"name": "data", "uid": 999, "mode": "0700", "labels": {"team": "a"}}

@@ -6,8 +6,8 @@ from pathlib import Path
 import pytest
 from warren.client.client import connect
 
-from tests.in_memory.fixtures import config_dir, endpoint, manager, start_manager
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.fixtures import config_dir, endpoint, manager, start_manager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.terraform.gateway import Gateway
 from tests.terraform.tofu import Tofu, install_provider
 

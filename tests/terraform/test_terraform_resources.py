@@ -5,7 +5,7 @@ import zipfile
 
 from warren.model.accesses import AccessRole
 
-from tests.documented import DOCS
+from tests.harness.documented import DOCS
 from tests.terraform.gateway import Gateway
 from tests.terraform.tofu import ROOT, Tofu
 

@@ -41,7 +41,7 @@ class Tofu:
     def __init__(self, directory: Path, cli_config: Path, variables: Mapping[str, str]) -> None:
         name = os.environ.get("WARREN_TEST_TOFU", "tofu")
         program = shutil.which(name)
-        assert program, f"{name} is not in PATH; `tools/run-tests terraform` can install tofu"
+        assert program, f"{name} is not in PATH; `make test SUITES=terraform` can install tofu"
         self._program = program
         self.directory = directory
         self.environment = {

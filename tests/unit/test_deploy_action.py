@@ -20,8 +20,8 @@ from warren.api import certificates
 from warren.client import contexts
 from warren.model.services import ServiceSpec
 
-from tests.in_memory.fixtures import config_dir, manager, start_manager
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.fixtures import config_dir, manager, start_manager
+from tests.harness.in_memory.manager import InMemoryManager
 
 __all__ = ["config_dir", "manager", "start_manager"]
 

@@ -15,8 +15,8 @@ import pytest
 from warren.model.errors import InvalidInput
 from warren.model.events import Event, EventKind
 
-from tests.in_memory.fixtures import config_dir, endpoint, manager, start_manager
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.fixtures import config_dir, endpoint, manager, start_manager
+from tests.harness.in_memory.manager import InMemoryManager
 
 __all__ = ["config_dir", "endpoint", "manager", "start_manager"]
 

@@ -1,4 +1,4 @@
-"""Checks the files of examples/hardened-hello. The tests in tests/example run it on hosts."""
+"""Checks the files of examples/hardened-hello. The tests in tests/hosts/example run it on hosts."""
 
 import re
 import tomllib
@@ -8,7 +8,7 @@ import pytest
 import yaml
 from warren.model import manifest
 
-from tests.example import cluster
+from tests.hosts.example import cluster
 
 EXAMPLE = Path(__file__).parents[2] / "examples/hardened-hello"
 

@@ -4,11 +4,14 @@ import subprocess
 from collections.abc import Callable
 
 import pytest
-from conftest import changed_hosts, get, wait_until
-from support.containers import empty_sandboxes, running_containers
 from warren.client.client import Client
 from warren.model.nodes import NodeState
 from warren.model.tasks import TaskState
+
+from tests.harness.commands import changed_hosts
+from tests.harness.waiting import wait_until
+from tests.harness.web import get
+from tests.hosts.support.containers import empty_sandboxes, running_containers
 
 
 def node_states(client: Client) -> dict[str, NodeState]:

@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.scale import cluster
-from tests.scale.runner import Runner
+from tests.bench.scale import cluster
+from tests.bench.scale.runner import Runner
 
 pytestmark = pytest.mark.alone
 

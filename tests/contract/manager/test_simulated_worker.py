@@ -1,4 +1,4 @@
-"""Checks that the simulated worker of `tests/scale` behaves like a real one towards a manager.
+"""Checks that the simulated worker of `tests/bench/scale` behaves like a real one.
 
 Both workers connect to the same manager and get one task of a global service. The manager is then
 paused until both have given up their sessions, and the service is removed after they have returned.
@@ -21,12 +21,12 @@ from warren.model import manifest
 from warren.model.nodes import NodeRole, NodeSpec
 from warren.worker.session import manager_session
 
+from tests.bench.scale import processes
+from tests.bench.scale.cluster import join_host
+from tests.bench.scale.grpc_connection import GrpcConnection
+from tests.bench.scale.simulator import Simulator
 from tests.contract.support.manager_processes import DEADLINE, Host, form_cluster, hosts
 from tests.contract.support.worker_threads import a_worker
-from tests.scale import processes
-from tests.scale.cluster import join_host
-from tests.scale.grpc_connection import GrpcConnection
-from tests.scale.simulator import Simulator
 
 pytestmark = pytest.mark.alone
 

@@ -1,6 +1,6 @@
 """Tests the rules for hosts with Docker, with both backends of the real iptables.
 
-The test creates the chains that Docker would. molecule/host_traits runs the real Docker.
+The test creates the chains that Docker would. tests/hosts/host_traits runs the real Docker.
 """
 
 import os

@@ -13,8 +13,8 @@ from pathlib import Path
 
 from warren.model.certificates import AcmeSettings
 
-from tests.certificate_files import a_bundle, a_pair
 from tests.contract.support.acme_servers import API, AcmeServer
+from tests.harness.certificate_files import a_bundle, a_pair
 
 ROOT = a_pair("root")
 """The root CA. Like any CA from `openssl req -x509`, it lacks the key usage that strict

@@ -50,7 +50,7 @@ def selected() -> EtcdPrograms:
 
 def _unpack(package: str, name: str, release: str) -> Path:
     # This needs PYTHONPATH=collections, which the benchmarks without etcd do not set.
-    from tests import debs
+    from tests.harness import debs
 
     directory = Path(tempfile.mkdtemp(prefix=f"warren-test-{name}-"))
     atexit.register(shutil.rmtree, directory, ignore_errors=True)

@@ -16,9 +16,9 @@ from http.client import HTTPException, HTTPSConnection
 from pathlib import Path
 from typing import Any, Self
 
-from tests import certificate_files
 from tests.contract.support import etcd_programs
 from tests.contract.support.manager_processes import wait_until
+from tests.harness import certificate_files
 
 CLIENT_PORT = 22379
 PEER_PORT = 22380

@@ -26,7 +26,7 @@ from warren.worker.tasks.task_files import TaskFileStore
 from warren.worker.tasks.volumes import VolumeManager
 
 from tests.contract.support.images import BUSYBOX
-from tests.documented import services_in
+from tests.harness.documented import services_in
 
 _SERVER = "mkdir /tmp/www; echo ok > /tmp/www/healthz; busybox httpd -f -p 8080 -h /tmp/www"
 _BREAK = ("busybox", "rm", "/tmp/www/healthz")

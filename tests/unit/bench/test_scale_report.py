@@ -5,8 +5,8 @@ from xml.etree import ElementTree
 
 import pytest
 
-from tests.scale import plot, report, workload
-from tests.scale.results import StepResult
+from tests.bench.scale import plot, report, workload
+from tests.bench.scale.results import StepResult
 
 MARKERS = "".join(
     f"<!-- figures: {name} -->\n<!-- end -->\n" for name in ("results", "plot", "steps")

@@ -15,8 +15,8 @@ from warren.state.cluster import ClusterState
 from warren.testing.builders import NOON, a_node, a_secret, a_state, a_volume, an_access
 from warren.testing.federation_builders import a_peering
 
-from tests.in_memory.fixtures import config_dir, endpoint, manager, start_manager
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.fixtures import config_dir, endpoint, manager, start_manager
+from tests.harness.in_memory.manager import InMemoryManager
 
 __all__ = ["config_dir", "endpoint", "manager", "start_manager"]
 

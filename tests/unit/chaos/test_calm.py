@@ -1,7 +1,7 @@
 from dataclasses import replace
 
-from tests.chaos import calm
-from tests.chaos.calm import Calm, Interval, Sample
+from tests.faults.chaos import calm
+from tests.faults.chaos.calm import Calm, Interval, Sample
 
 BEFORE = Sample(pid=10, term=3, elections_won=1, sync_p99=0.004)
 QUIET = Calm(

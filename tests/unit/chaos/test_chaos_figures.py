@@ -1,6 +1,6 @@
 from tests.bench import figures as benchmarks
-from tests.chaos import figures, plan
-from tests.chaos.figures import Outcome, Report
+from tests.faults.chaos import figures, plan
+from tests.faults.chaos.figures import Outcome, Report
 from tests.simulation.linearizability import Operation, OperationKind
 
 

@@ -4,8 +4,8 @@ from collections import Counter
 
 from warren.model.stores import StoreEngine
 
-from tests.chaos import plan
-from tests.chaos.plan import Kind
+from tests.faults.chaos import plan
+from tests.faults.chaos.plan import Kind
 
 
 def test_a_counted_plan_has_what_was_asked_for_and_nothing_else() -> None:

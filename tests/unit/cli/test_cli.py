@@ -29,7 +29,7 @@ from warren.model.services import (
 )
 from warren.model.tasks import Health
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import CliResult, Run, escaped
 
 WEB = ServiceSpec(

@@ -1,5 +1,5 @@
 """Gives each test an in-memory manager and isolates it from the user's configuration."""
 
-from tests.in_memory.fixtures import config_dir, endpoint, manager, start_manager
+from tests.harness.in_memory.fixtures import config_dir, endpoint, manager, start_manager
 
 __all__ = ["config_dir", "endpoint", "manager", "start_manager"]

@@ -28,7 +28,7 @@ from warren.model.services import Port, ServiceSpec
 from warren.model.views import Change
 
 from tests.contract.support.manager_processes import wait_until
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 
 WEB = ServiceSpec(name="web", image="web:1", replicas=3)
 

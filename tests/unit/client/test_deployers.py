@@ -24,8 +24,8 @@ from warren.model.provenance import ObjectKey, ObjectKind
 from warren.state.commands import PutService
 from warren.testing.builders import a_state
 
-from tests.in_memory.images import an_image
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.images import an_image
+from tests.harness.in_memory.manager import InMemoryManager
 
 DAY = timedelta(days=1)
 POLICY = {

@@ -12,7 +12,7 @@ from warren.drivers.volumes import LocalVolumes
 from warren.model.accesses import AccessRole
 from warren.model.services import ServiceSpec
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 
 ROOT = Path(__file__).resolve().parents[3]
 PAGE = ROOT / "docs/python-api.md"

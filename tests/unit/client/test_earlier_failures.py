@@ -10,7 +10,7 @@ from warren.model.services import ServiceSpec
 from warren.model.tasks import TaskState
 from warren.model.views import ServiceView
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 
 
 @pytest.fixture

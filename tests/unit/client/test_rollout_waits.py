@@ -20,7 +20,7 @@ from warren.model.services import ServiceSpec
 from warren.model.tasks import TaskState
 from warren.model.views import RolloutView, ServiceApplied
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 
 LONG = timedelta(seconds=20)
 SHORT = timedelta(milliseconds=300)

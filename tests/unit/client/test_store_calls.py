@@ -14,7 +14,7 @@ from warren.model.stores import StoreEngine, StoreMoved
 from warren.state.commands import SetNodeDescription
 from warren.testing.builders import a_node, a_spec
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 
 RAFT, ETCD = StoreEngine
 

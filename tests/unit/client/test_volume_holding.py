@@ -13,7 +13,7 @@ from warren.model.errors import FailedPrecondition, WaitFailed
 from warren.model.services import MountSpec, ServiceMode, ServiceSpec
 from warren.model.volumes import VolumeSpec
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 
 PATIENCE = timedelta(seconds=30)
 

@@ -11,7 +11,7 @@ from warren.model.services import Bytes, ResourceReservations, Resources, Servic
 from warren.model.tasks import Health, TaskState
 from warren.model.views import ServiceView
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 
 SHORT = timedelta(milliseconds=200)
 LONG = timedelta(seconds=20)

@@ -21,8 +21,8 @@ from warren.model.webhooks import Webhook, WebhookCall, WebhookChange, WebhookRe
 from warren.state.commands import SetNodeStatus
 from warren.testing.fake_webhooks import FakeWebhook, FakeWebhookSender
 
-from tests import documented
-from tests.in_memory.manager import InMemoryManager
+from tests.harness import documented
+from tests.harness.in_memory.manager import InMemoryManager
 
 EXAMPLE = Path(__file__).parents[3] / "examples/webhook"
 WEB = {"name": "web", "image": "web:1"}

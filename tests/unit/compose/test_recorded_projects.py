@@ -1,6 +1,6 @@
 """Tests that Warren loads the files in `cases` exactly as Docker Compose does.
 
-The expected results are recorded by tests/compose_oracle/record.py.
+The expected results are recorded by tests/harness/compose_oracle/record.py.
 """
 
 import json

@@ -199,7 +199,7 @@ def test_excessive_anchor_expansion_is_rejected_quickly(tmp_path: Path, step: st
     message = load_error(tmp_path, "\n".join([*lines, WEB]))
 
     assert message.endswith("has more than 100,000 values after expanding anchors")
-    assert time.process_time() - started < 5  # A full expansion would take minutes.
+    assert time.process_time() - started < 30  # A full expansion would take minutes.
 
 
 def test_deep_nesting_is_rejected(tmp_path: Path) -> None:

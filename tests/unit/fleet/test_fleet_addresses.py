@@ -2,9 +2,9 @@ import dataclasses
 
 import pytest
 
-from tests.fleet import fleets
-from tests.fleet.errors import FleetError
-from tests.fleet.fleets import Fleet, Host
+from tests.harness.fleet import fleets
+from tests.harness.fleet.errors import FleetError
+from tests.harness.fleet.fleets import Fleet, Host
 
 
 def a_fleet(*names: str) -> Fleet:

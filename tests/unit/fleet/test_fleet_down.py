@@ -5,9 +5,17 @@ from pathlib import Path
 
 import pytest
 
-from tests.fleet import __main__ as command_line
-from tests.fleet import cgroups, commands, fleets, host, locks, mounts, network
-from tests.fleet.errors import FleetError
+from tests.harness.fleet import (
+    cgroups,
+    command_line,
+    commands,
+    fleets,
+    host,
+    locks,
+    mounts,
+    network,
+)
+from tests.harness.fleet.errors import FleetError
 
 
 def test_down_removes_what_it_can_and_reports_the_rest(

@@ -1,9 +1,9 @@
 import pytest
 
-from tests.fleet import fleets, inventory, network, registry, ssh
-from tests.fleet.errors import FleetError
-from tests.fleet.fleets import Fleet
-from tests.fleet.inventory import Groups
+from tests.harness.fleet import fleets, inventory, network, registry, ssh
+from tests.harness.fleet.errors import FleetError
+from tests.harness.fleet.fleets import Fleet
+from tests.harness.fleet.inventory import Groups
 
 
 def a_fleet(*names: str) -> Fleet:

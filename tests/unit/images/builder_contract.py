@@ -1,6 +1,6 @@
 """The behavior that Warren needs from every builder. A subclass provides the fixture `tool`.
 
-`test_buildah.py` runs it with buildah, and `molecule/builders` with Podman and Docker.
+`test_buildah.py` runs it with buildah, and `tests/hosts/builders` with Podman and Docker.
 """
 
 import tempfile

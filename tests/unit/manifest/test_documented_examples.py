@@ -8,7 +8,7 @@ from warren.model.services import ServiceSpec
 from warren.state import mounts, routes
 from warren.testing.builders import a_config, a_secret, a_state, a_volume
 
-from tests.documented import services_in
+from tests.harness.documented import services_in
 
 _CONTENT = b'{"defaultAction": "SCMP_ACT_ALLOW"}'
 """The content of every config, because a service may use one as its seccomp profile."""

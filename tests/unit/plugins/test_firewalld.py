@@ -1,4 +1,4 @@
-"""Tests the planning of firewalld rules. molecule/host_traits tests it with the real firewalld."""
+"""Tests the planning of firewalld rules. tests/hosts/host_traits runs the real firewalld."""
 
 import copy
 import json

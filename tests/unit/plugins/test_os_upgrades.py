@@ -1,4 +1,4 @@
-"""Tests how the output of package managers is read. molecule/os_upgrades runs the real ones."""
+"""Tests how the output of package managers is read. tests/hosts/os_upgrades runs the real ones."""
 
 import os
 import time

@@ -1,4 +1,4 @@
-"""Tests the planning of ufw rules. molecule/host_traits tests it with the real ufw."""
+"""Tests the planning of ufw rules. tests/hosts/host_traits tests it with the real ufw."""
 
 import pytest
 from ansible_collections.warren.core.plugins.module_utils.firewall_plans import Needs

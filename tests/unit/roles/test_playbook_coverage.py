@@ -14,7 +14,12 @@ from warren.model import manifest
 from warren.model.clusters import ClusterSpec
 
 ROOT = Path(__file__).resolve().parents[3]
-SUITES = ("molecule/playbooks", "molecule/upgrade", "molecule/etcd", "molecule/cluster/nodes/m2")
+SUITES = (
+    "tests/hosts/playbooks",
+    "tests/hosts/upgrade",
+    "tests/hosts/etcd",
+    "tests/hosts/nodes/m2",
+)
 PARTIAL_RUNS = {"--check", "--syntax-check", "--tags", "--skip-tags", "--start-at-task"}
 
 
@@ -58,7 +63,7 @@ def test_a_partial_failed_or_skipped_run_does_not_count(source: str) -> None:
 
 
 def test_every_cluster_setting_is_given_to_site_yml_and_read_back() -> None:
-    suite = runpy.run_path(str(ROOT / "molecule/playbooks/cluster_settings.py"))
+    suite = runpy.run_path(str(ROOT / "tests/hosts/playbooks/cluster_settings.py"))
     settings = manifest.to_dict(ClusterSpec())
     defaults = suite["as_variables"](settings)
     changeable = suite["as_variables"]({name: settings[name] for name in MUTABLE_FIELDS})

@@ -8,7 +8,7 @@ from warren.client import Client, connect, waits
 from warren.model.backoff import Backoff
 from warren.sdk import reconciler, schedulers, session
 
-from tests.in_memory.fixtures import config_dir, endpoint, manager, start_manager
+from tests.harness.in_memory.fixtures import config_dir, endpoint, manager, start_manager
 
 __all__ = ["config_dir", "endpoint", "manager", "start_manager"]
 

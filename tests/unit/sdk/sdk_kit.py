@@ -12,7 +12,7 @@ from warren.model import json_objects
 from warren.model.accesses import AccessRole
 from warren.model.custom_resources import CustomResourceDefinitionSpec, CustomResourceSpec
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 
 KIND = "website"
 TIMEOUT = 30.0

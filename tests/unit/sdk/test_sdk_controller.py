@@ -21,7 +21,7 @@ from warren.model.services import ServiceSpec
 from warren.sdk import session
 from warren.sdk.reconciler import Controller, Reconciler
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.sdk.sdk_kit import KIND, TIMEOUT, define, put, running, save_context
 
 EXAMPLE = Path(__file__).parents[3] / "examples/controllers/website_controller.py"

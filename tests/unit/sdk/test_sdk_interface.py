@@ -16,7 +16,7 @@ import pytest
 from warren import sdk
 from warren.model.errors import InvalidInput
 
-from tests.documented import DOCS
+from tests.harness.documented import DOCS
 
 INTERFACE = """
 Cluster

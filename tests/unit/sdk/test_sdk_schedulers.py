@@ -13,7 +13,7 @@ from warren.sdk import inventory, session
 from warren.sdk.schedulers import Scheduler
 from warren.testing.builders import NOON
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.sdk.sdk_kit import running
 
 EMPTY = RankingSpec(name="quiet", valid=timedelta(seconds=9))

@@ -2,8 +2,8 @@
 
 from itertools import islice
 
-from tests.soak import plan
-from tests.soak.plan import Fault, Kind
+from tests.faults.soak import plan
+from tests.faults.soak.plan import Fault, Kind
 
 
 def rounds(count: int, seed: int = 1) -> list[Fault]:

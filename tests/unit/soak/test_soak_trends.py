@@ -5,8 +5,8 @@ from dataclasses import replace
 
 import pytest
 
-from tests.soak import trends, verdicts
-from tests.soak.trends import Sample
+from tests.faults.soak import trends, verdicts
+from tests.faults.soak.trends import Sample
 
 
 def an_hour(

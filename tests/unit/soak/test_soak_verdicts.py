@@ -2,8 +2,8 @@
 
 from typing import Any
 
-from tests.soak import verdicts
-from tests.soak.trends import Sample
+from tests.faults.soak import verdicts
+from tests.faults.soak.trends import Sample
 
 RESTART = "m2 systemd[1]: warren-worker.service: Scheduled restart job, restart counter is at 1.\n"
 

@@ -13,7 +13,7 @@ from typing import Any
 from urllib.parse import urlsplit
 
 RECORDING = Path(__file__).with_name("recorded.json")
-"""The responses of Docker 26.1.5 for the Swarm in `molecule/swarm`, by request path."""
+"""The responses of Docker 26.1.5 for the Swarm in `tests/hosts/swarm`, by request path."""
 
 
 class FakeEngine(socketserver.ThreadingMixIn, socketserver.TCPServer):

@@ -6,7 +6,7 @@ import yaml
 from warren.swarm import clusters, importer
 from warren.swarm.importer import ImportResult
 
-from tests.password_hashes import BCRYPT
+from tests.harness.password_hashes import BCRYPT
 from tests.unit.swarm import answers
 from tests.unit.swarm.pages import blocks, steps
 

@@ -24,7 +24,7 @@ from tests.contract.support.edge_network import (
     with_address,
 )
 from tests.contract.support.edge_recipes import SECOND_VIP, apply, recipe, web
-from tests.password_hashes import APR1, BCRYPT, BCRYPT_OF_72_X, SHA256, SHA512
+from tests.harness.password_hashes import APR1, BCRYPT, BCRYPT_OF_72_X, SHA256, SHA512
 
 TLS = edge_certificates.client()
 STAFF = {"host": "shop.example", "tls": "off", "users_secret": "staff"}

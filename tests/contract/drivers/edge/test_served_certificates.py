@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 from warren.core.certificates import pem
 
-from tests.certificate_files import HOST, a_bundle, a_leaf, a_pair
 from tests.contract.support import namespaces
+from tests.harness.certificate_files import HOST, a_bundle, a_leaf, a_pair
 
 CONFIGURATION = """
 defaults

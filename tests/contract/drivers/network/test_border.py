@@ -1,6 +1,6 @@
 """Tests the `Border` contract, and real links between two sites with wireguard-go.
 
-`tests/vm/guest/kernel_border.py` runs the same tests with kernel WireGuard.
+`tests/hosts/vm/guest/kernel_border.py` runs the same tests with kernel WireGuard.
 """
 
 import asyncio

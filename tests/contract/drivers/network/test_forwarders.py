@@ -1,6 +1,6 @@
 """Tests where the real unbound forwards queries on a host with systemd-resolved.
 
-The test writes the two files that systemd-resolved would. molecule/host_traits runs the real one.
+The test writes the two files that systemd-resolved would. tests/hosts/host_traits has the real one.
 """
 
 import re

@@ -1,6 +1,6 @@
 """The kernel WireGuard driver with the real pyroute2, on a kernel with or without WireGuard.
 
-Tests that need a WireGuard interface run on Debian's kernels: see tests/vm/guest/.
+Tests that need a WireGuard interface run on Debian's kernels: see tests/hosts/vm/guest/.
 """
 
 import os

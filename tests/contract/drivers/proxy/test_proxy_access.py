@@ -6,7 +6,6 @@ from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
-import pytest
 from warren.drivers.proxy import config
 from warren.model import identities
 from warren.model.identities import TaskIdentity
@@ -47,7 +46,6 @@ async def connect(
     return await client.connect(callee.address, INBOUND_PORT, ssl=context, server_hostname=name)
 
 
-@pytest.mark.on_each_haproxy
 async def test_a_proxy_admits_only_valid_identities_of_its_callers(mesh: ServiceMesh) -> None:
     mesh.declare("api", HTTP, Port(target=DATABASE), allow_from=("web", "10.88.0.0/16"))
     api, client = await mesh.start("api"), await mesh.start("client", proxied=False)
@@ -94,7 +92,6 @@ async def test_a_caller_does_not_send_to_another_service_or_another_ca(mesh: Ser
     assert (await web.request()).status == 503
 
 
-@pytest.mark.on_each_haproxy
 async def test_each_request_on_a_kept_connection_is_authorized(mesh: ServiceMesh) -> None:
     mesh.declare("api", HTTP, allow_from=("web", "brief"))
     api, client = await mesh.start("api"), await mesh.start("client", proxied=False)
@@ -120,7 +117,6 @@ async def test_each_request_on_a_kept_connection_is_authorized(mesh: ServiceMesh
     assert response.body == b"The certificate of brief has expired.\n"
 
 
-@pytest.mark.on_each_haproxy
 async def test_a_caller_cannot_upgrade_to_http2_past_the_authorization(mesh: ServiceMesh) -> None:
     mesh.declare("api", HTTP, allow_from=("web",))
     api, client = await mesh.start("api"), await mesh.start("client", proxied=False)

@@ -12,7 +12,6 @@ from tests.contract.support import proxy_grpc
 from tests.contract.support.proxy_network import GRPC, HTTP, TCP, ServiceMesh
 
 
-@pytest.mark.on_each_haproxy
 async def test_the_application_learns_its_caller(mesh: ServiceMesh) -> None:
     web, api = await mesh.pair()
 

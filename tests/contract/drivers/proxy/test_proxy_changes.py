@@ -60,7 +60,6 @@ async def under_load(*calls: Call) -> AsyncIterator[None]:
         ended = True
 
 
-@pytest.mark.on_each_haproxy
 async def test_renewals_and_new_cas_lose_no_call(mesh: ServiceMesh) -> None:
     mesh.declare("api", GRPC, Port(target=80, app_protocol=AppProtocol.HTTP), allow_from=("web",))
     api, web = await mesh.start("api", None), await mesh.start("web")
@@ -105,7 +104,6 @@ async def test_a_renewal_replaces_the_connections_of_the_old_certificate(mesh: S
     assert (await web.request()).status == 200
 
 
-@pytest.mark.on_each_haproxy
 async def test_a_renewal_costs_one_handshake_and_not_one_for_each_request(
     mesh: ServiceMesh,
 ) -> None:

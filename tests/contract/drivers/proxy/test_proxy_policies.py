@@ -91,7 +91,6 @@ async def stats_of(task: MeshTask, port: int = PORT) -> OutboundStats:
     return next(each for each in (await task.statistics()).outbound if each.port == port)
 
 
-@pytest.mark.on_each_haproxy
 async def test_the_retry_table(mesh: ServiceMesh) -> None:
     services = await start(mesh, tasks=3, ports=8)
 
@@ -288,7 +287,6 @@ async def grpc_server(task: MeshTask, failing: set[str]) -> AsyncIterator[grpc.a
         await server.stop(None)
 
 
-@pytest.mark.on_each_haproxy
 async def test_calls_on_one_grpc_connection(mesh: ServiceMesh) -> None:
     policy = TrafficPolicy(timeout=timedelta(seconds=1), circuit_breaker=LONG_EJECTION)
     mesh.declare("api", GRPC, allow_from=("web",), traffic_policy=policy)

@@ -3,7 +3,6 @@
 import asyncio
 
 import grpc
-import pytest
 from warren.model.proxies import AppProtocol
 from warren.model.services import Port
 
@@ -114,7 +113,6 @@ async def test_a_response_streams_until_its_client_leaves(mesh: ServiceMesh) -> 
         await left.wait()
 
 
-@pytest.mark.on_each_haproxy
 async def test_long_connections_outlast_reloads_of_both_proxies(mesh: ServiceMesh) -> None:
     ports = (GRPC, Port(target=80, app_protocol=AppProtocol.HTTP), Port(target=5432))
     mesh.declare("api", *ports, allow_from=("web",))

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests import documented
+from tests.harness import documented
 from tests.unit.cli.command import CliResult, Run
 
 PAGE = (documented.DOCS / "admission.md").read_text()

@@ -9,7 +9,7 @@ from warren.model.certificates import AcmeSettings
 from warren.model.rollouts import Strategy, UpdatePolicy
 from warren.testing.builders import a_spec
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import CliResult, Run
 
 FILE = """

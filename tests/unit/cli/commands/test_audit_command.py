@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Run
 from tests.unit.store.audit_lines import some_lines
 

@@ -9,7 +9,7 @@ from warren.bootstrap import autolock
 from warren.store import passphrases
 from warren.store.passphrases import ScryptCost
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import CliResult, Run
 
 ONE, TWO = "correct horse 41", "battery staple 7"

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 from warren.model.autoscaling import AutoscalePolicy
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import CliResult, Run
 
 CREATE = ("service", "create", "-d", "web", "web:1", "--limit-cpus", "1", "--limit-memory", "1GiB")

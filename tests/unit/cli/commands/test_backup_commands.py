@@ -10,7 +10,7 @@ from warren.bootstrap import backups
 from warren.cli.main import main
 from warren.model.services import Secret
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 
 Run = Callable[..., tuple[int, str, str]]
 SECRET = "correct horse battery"

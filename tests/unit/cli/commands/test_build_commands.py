@@ -10,7 +10,7 @@ import yaml
 from warren.model.images import ImageFindings
 from warren.testing.builders import a_node
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import CliResult, Run
 from tests.unit.images.image_kit import use_builder, write_files
 

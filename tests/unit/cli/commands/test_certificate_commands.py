@@ -9,7 +9,7 @@ from warren.model.routes import Route
 from warren.model.secrets import SecretSpec, VersionedSecret
 from warren.testing.builders import a_certificate, a_service, certificate_facts
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import CliResult, Run
 
 FAILED = a_certificate(

@@ -5,7 +5,7 @@ import json
 from warren.model.services import RestartCondition, RestartPolicy, ServiceSpec
 from warren.model.tasks import TaskState
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Run
 
 MIGRATE = ServiceSpec(

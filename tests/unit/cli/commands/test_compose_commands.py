@@ -7,7 +7,7 @@ import pytest
 import yaml
 from warren.model.services import ServiceSpec
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import CliResult, Run
 
 FILE = """

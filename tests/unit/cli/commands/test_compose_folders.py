@@ -10,7 +10,7 @@ import yaml
 from warren.copying import packing
 from warren.model.errors import FailedPrecondition
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Run
 
 DATA = {"README.md": b"read me\n", "app.sqlite": b"SQLite format 3\0" * 50_000}

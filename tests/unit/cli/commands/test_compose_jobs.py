@@ -8,7 +8,7 @@ import yaml
 from warren.model.jobs import Concurrency, JobPolicy, RunState
 from warren.model.services import ServiceMode
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import CliResult, Run
 
 NIGHTLY = "job: {schedule: '0 3 * * *'}"

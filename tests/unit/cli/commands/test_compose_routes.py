@@ -4,9 +4,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.documented import blocks_in
-from tests.in_memory.manager import InMemoryManager
-from tests.password_hashes import BCRYPT
+from tests.harness.documented import blocks_in
+from tests.harness.in_memory.manager import InMemoryManager
+from tests.harness.password_hashes import BCRYPT
 from tests.unit.cli.command import CliResult, Run
 
 SHOP, SWITCH, SITE = blocks_in("compose-proxies.md")

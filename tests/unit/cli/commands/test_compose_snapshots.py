@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 from warren.compose.converting import files
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Run
 from tests.unit.cli.commands.test_compose_folders import files_in, write_compose, write_files
 

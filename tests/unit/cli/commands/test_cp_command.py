@@ -12,7 +12,7 @@ import pytest
 from warren.model.services import MountSpec, Placement
 from warren.testing.builders import a_spec
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Run
 
 LARGE = bytes(range(256)) * 6000

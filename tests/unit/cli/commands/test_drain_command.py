@@ -3,7 +3,7 @@
 from warren.model.nodes import Availability
 from warren.model.services import Placement, ServiceSpec
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Run
 
 

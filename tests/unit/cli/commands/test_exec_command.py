@@ -16,7 +16,7 @@ from warren.client.stub import ControlStub
 from warren.drivers.ports import ExecOutput
 from warren.testing.builders import a_spec
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 
 OLD = (
     "warren: the manager runs an older release that does not support this request: it cannot "

@@ -14,7 +14,7 @@ from warren.manager.metrics import service_metrics
 from warren.model.services import Port, RestartCondition, RestartPolicy, ServiceSpec
 from warren.model.tasks import TaskState
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import CliResult, Run
 
 ON_FAILURE = RestartPolicy(condition=RestartCondition.ON_FAILURE)

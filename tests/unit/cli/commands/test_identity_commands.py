@@ -11,7 +11,7 @@ from warren.model.pem import certificates_in
 from warren.model.proxies import ProxySettings
 from warren.testing.builders import a_spec
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import CliResult, Run
 from tests.unit.manager.identity_kit import with_identity_ca
 

@@ -2,7 +2,7 @@
 
 import json
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.images import CURRENT, OLD, on
 from tests.unit.cli.command import CliResult, Run
 

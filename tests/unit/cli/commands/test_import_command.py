@@ -4,7 +4,7 @@ import json
 import re
 from pathlib import Path
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import CliResult, Run
 
 NO_PEERING = "import billing: there is no peering west\n"

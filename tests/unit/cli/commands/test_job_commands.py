@@ -9,7 +9,7 @@ from warren.api import warren_pb2
 from warren.model.jobs import JobPolicy
 from warren.model.services import ServiceMode, ServiceSpec
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Run
 
 

@@ -11,7 +11,7 @@ from warren.cli.main import main
 from warren.model.rollouts import CanaryStep, Strategy, UpdatePolicy
 from warren.model.services import ServiceSpec
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import CliResult, Run
 
 

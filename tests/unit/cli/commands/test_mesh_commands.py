@@ -8,8 +8,8 @@ from warren.cli.main import main
 from warren.core.cluster import mesh_samples
 from warren.testing.builders import a_mesh_key
 
-from tests.in_memory.manager import InMemoryManager
-from tests.in_memory.workers import rotated
+from tests.harness.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.workers import rotated
 
 Run = Callable[..., tuple[int, str, str]]
 

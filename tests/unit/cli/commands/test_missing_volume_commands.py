@@ -9,7 +9,7 @@ from warren.model.volumes import DataState, Volume, VolumeHold
 from warren.state.commands import HoldVolume
 from warren.testing.builders import NOON
 
-from tests.in_memory.manager import NODES, InMemoryManager
+from tests.harness.in_memory.manager import NODES, InMemoryManager
 from tests.unit.cli.command import CliResult, Run
 
 

@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Run
 from tests.unit.device_kit import a_gpu_node
 

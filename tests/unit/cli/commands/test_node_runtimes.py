@@ -11,7 +11,7 @@ from warren.client import redaction
 from warren.model.host_runtimes import HostRuntime, RuntimeName
 from warren.testing.builders import a_node, a_portable_runtime
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Run
 
 REFRESH = (

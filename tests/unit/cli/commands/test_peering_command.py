@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.in_memory.peering import Pair, unpeered
+from tests.harness.in_memory.peering import Pair, unpeered
 from tests.unit.cli.command import CliResult, Run
 
 __all__ = ["unpeered"]

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 from warren.model.services import Port
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Run
 
 

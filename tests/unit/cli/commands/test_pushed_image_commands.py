@@ -9,8 +9,8 @@ import pytest
 from warren.client import connect
 from warren.model.errors import InvalidInput, Unavailable
 
-from tests.in_memory.images import LAYER_BYTES, an_archive, an_image
-from tests.in_memory.manager import NODES, InMemoryManager
+from tests.harness.in_memory.images import LAYER_BYTES, an_archive, an_image
+from tests.harness.in_memory.manager import NODES, InMemoryManager
 from tests.unit.cli.command import CliResult, Run
 
 Push = Callable[..., dict[str, Any]]

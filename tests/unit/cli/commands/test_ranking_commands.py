@@ -10,8 +10,8 @@ from warren import sdk
 from warren.manager.api import rankings
 from warren.testing.builders import a_ranking
 
-from tests.documented import DOCS
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.documented import DOCS
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import CliResult, Run
 
 EXAMPLE = DOCS.parent / "examples/schedulers/cheap_power.py"

@@ -2,7 +2,7 @@
 
 from warren.model.services import ServiceSpec
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Run
 
 REBALANCE = ("cluster", "rebalance", "--budget", "5")

@@ -15,7 +15,7 @@ from warren.model.services import Port, RestartCondition, RestartPolicy, Service
 from warren.model.tasks import TaskState
 from warren.state import maps
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import CliResult, Run
 
 MANUAL = {"strategy": "canary", "steps": [{"weight": 50, "manual": True}], "monitor": "0s"}

@@ -7,7 +7,7 @@ from warren.client import waits
 from warren.model.services import JobPolicy, ServiceMode, ServiceSpec
 from warren.store.store import Store
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import CliResult, Run
 
 

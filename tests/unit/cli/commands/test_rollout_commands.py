@@ -32,7 +32,7 @@ from warren.model.services import (
 )
 from warren.testing.builders import NOON
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Run, escaped
 
 AT_ONCE = UpdatePolicy(parallelism="100%", monitor=timedelta())

@@ -8,7 +8,7 @@ from pathlib import Path
 from warren.model.ingress_settings import IngressSettings
 from warren.model.routes import ForwardAuth, Hsts, NamedRoute, RateLimit, Route, RouteTls
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import CliResult, Run
 
 SHOP = ("service", "create", "shop", "shop:1", "--detach", "-p", "8080", "--routes")

@@ -9,7 +9,7 @@ import yaml
 from warren.model.secrets import ConfigReference, SecretReference
 from warren.model.services import ServiceSpec
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import CliResult, Run
 
 MARKER = "marker-7e21c0"

@@ -10,8 +10,8 @@ from warren.client import connect
 from warren.model.secrets import ConfigSpec, SecretSpec
 from warren.model.tasks import TaskState
 
-from tests.in_memory.manager import InMemoryManager
-from tests.in_memory.peering import peer
+from tests.harness.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.peering import peer
 from tests.unit.cli.command import CliResult, Run
 
 WEB = {"name": "web", "image": "web:1", "update": {"monitor": "0s"}}

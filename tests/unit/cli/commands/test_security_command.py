@@ -20,7 +20,7 @@ from warren.model.volumes import MountKind, MountSpec
 from warren.security import api_probe
 from warren.testing.builders import a_spec
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Run
 
 CHECK = ("security", "check")

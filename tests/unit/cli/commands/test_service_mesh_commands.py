@@ -12,7 +12,7 @@ from warren.model.identities import IdentitySettings
 from warren.model.proxies import AppProtocol, MtlsMode, ProxySettings, TrafficPolicy
 from warren.model.services import Port
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import CliResult, Run
 
 Apply = Callable[..., CliResult]

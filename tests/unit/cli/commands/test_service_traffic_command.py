@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.calls import deploy_pairs
 from tests.unit.cli.command import CliResult, Run
 

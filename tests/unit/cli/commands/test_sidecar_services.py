@@ -12,7 +12,7 @@ from warren.model.images import ImageFindings
 from warren.model.sidecars import Sidecar
 from warren.model.tasks import Health
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import CliResult, Run
 
 TUNNEL = {"name": "tunnel", "image": "tunnel:1"}

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 from warren.model.services import ServiceSpec
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import CliResult, Run, escaped
 
 FILE = """

@@ -6,8 +6,8 @@ import pytest
 import yaml
 from warren.model.services import SlotOrder
 
-from tests import documented
-from tests.in_memory.manager import InMemoryManager
+from tests.harness import documented
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Run
 
 EXAMPLE = str(documented.DOCS.parent / "examples" / "etcd.yml")

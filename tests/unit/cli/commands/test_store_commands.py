@@ -7,8 +7,8 @@ from warren.client import redaction, reports
 from warren.model.errors import FailedPrecondition
 from warren.model.stores import EtcdEndpointView, StoreView
 
-from tests.in_memory.engines import ETCD
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.engines import ETCD
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import CliResult, Run
 
 ON_RAFT = CliResult(0, "Storage engine: raft\nReported by:    m1\n", "")

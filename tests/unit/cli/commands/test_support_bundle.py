@@ -10,7 +10,7 @@ from warren import config
 from warren.client import support
 from warren.config import Config
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Run
 from tests.unit.store.audit_lines import some_lines
 

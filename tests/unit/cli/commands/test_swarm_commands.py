@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import CliResult, Run
 from tests.unit.swarm import answers
 from tests.unit.swarm.fake_engine import FakeEngine, running

@@ -14,7 +14,7 @@ import yaml
 from warren.model.nodes import Availability, NodeRole
 from warren.testing.builders import a_node
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Run
 from tests.unit.swarm import answers, pages
 

@@ -7,7 +7,7 @@ import pytest
 from warren.cli.commands import top
 from warren.testing.builders import a_spec
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.usages import AFTER, BEFORE
 from tests.unit.cli.command import CliResult, Run
 

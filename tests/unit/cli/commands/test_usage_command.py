@@ -4,7 +4,7 @@ import json
 
 from warren.testing.builders import a_spec
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.samples import some_samples
 from tests.unit.cli.command import CliResult, Run
 

@@ -5,7 +5,7 @@ from warren.model.services import MountSpec
 from warren.model.units import Bytes
 from warren.model.volumes import MountKind, VolumeSpec
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import CliResult, Run
 
 

@@ -6,7 +6,7 @@ import pytest
 from warren.model.volume_drivers import DriverStatus, DriverTraits
 from warren.testing.builders import a_node
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import CliResult, Run
 
 

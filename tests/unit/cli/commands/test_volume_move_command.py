@@ -4,7 +4,7 @@ import pytest
 import yaml
 from warren.model.volume_moves import TransferAction
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import CliResult, Run
 
 

@@ -14,8 +14,8 @@ from warren.model.views import NodeImage, NodeImages
 from warren.model.volume_moves import MovePhase, VolumeMove
 from warren.testing.builders import a_node
 
-from tests.in_memory.images import an_archive
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.images import an_archive
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import CliResult, Run
 
 Deploy = Callable[..., None]

@@ -3,7 +3,7 @@
 import yaml
 from warren.model.security import Capabilities, Device, Security
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import CliResult, Run
 
 

@@ -10,7 +10,7 @@ from warren.model.events import Event, EventKind
 from warren.model.tasks import TaskState
 from warren.testing.builders import a_spec
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Run
 
 RAW = "a\x1b[2J\x1b[8m\x1b]0;b\x07\rc\x9b2J\u202ed\u200fe"

@@ -10,7 +10,7 @@ from warren.model.jobs import JobPolicy
 from warren.model.services import ServiceMode, ServiceSpec
 from warren.testing.builders import NOON
 
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import CliResult, Run
 
 DATA = {

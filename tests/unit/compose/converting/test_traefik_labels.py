@@ -6,7 +6,7 @@ import pytest
 from warren.compose.converting.proxies.ingress import Ingress
 from warren.model.routes import NamedRoute
 
-from tests.password_hashes import APR1, BCRYPT
+from tests.harness.password_hashes import APR1, BCRYPT
 from tests.unit.compose.converting.proxied import (
     SOCKET,
     bind,

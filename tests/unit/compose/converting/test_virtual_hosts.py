@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from tests.password_hashes import BCRYPT
+from tests.harness.password_hashes import BCRYPT
 from tests.unit.compose.converting.proxied import (
     SOCKET,
     bind,

@@ -7,7 +7,7 @@ import pytest
 from warren.core.certificates import pem
 from warren.model.errors import InvalidInput
 
-from tests.certificate_files import HOST, a_bundle, a_leaf, a_pair, openssl
+from tests.harness.certificate_files import HOST, a_bundle, a_leaf, a_pair, openssl
 
 ROOT = a_pair("root")
 INTERMEDIATE = a_pair("intermediate", issuer=ROOT)

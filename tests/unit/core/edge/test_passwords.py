@@ -3,7 +3,7 @@
 import pytest
 from warren.core.edge import passwords
 
-from tests.password_hashes import APR1, BCRYPT, SHA256, SHA512
+from tests.harness.password_hashes import APR1, BCRYPT, SHA256, SHA512
 
 CLEAN = f"ann:{BCRYPT}\nbö:{SHA512}\ncy:p:w $x\n"
 

@@ -16,7 +16,7 @@ from warren.model.stores import EtcdEndpointView, EtcdView, StoreEngine, StoreVi
 from warren.model.views import ClusterView, JoinTokenView, NodeView
 from warren.testing.builders import NOON, a_node, a_portable_runtime, an_access
 
-from tests.documented import DOCS
+from tests.harness.documented import DOCS
 
 DAY = timedelta(days=1)
 MANAGERS = tuple(NodeView(node=a_node(f"m{n}"), reachable=True) for n in (1, 2, 3))

@@ -15,7 +15,7 @@ from warren.model.clusters import DefaultAccess
 from warren.model.route_views import RouteView
 from warren.testing.builders import NOON
 
-from tests import documented
+from tests.harness import documented
 
 DIGEST = f"@sha256:{'a' * 64}"
 (GUIDE,) = documented.services_in("security-check.md")

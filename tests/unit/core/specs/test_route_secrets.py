@@ -12,7 +12,7 @@ from warren.state import routes
 from warren.testing.builders import NOON, a_secret, a_service, a_state
 from warren.testing.fake_acme import a_chain
 
-from tests.password_hashes import APR1
+from tests.harness.password_hashes import APR1
 
 KEY, OTHER = certificates.new_key(), certificates.new_key()
 CHAIN = a_chain("shop.example", KEY, NOON, timedelta(days=90))

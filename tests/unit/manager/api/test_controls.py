@@ -10,8 +10,8 @@ from warren.model.accesses import AccessRole
 from warren.model.custom_resources import CustomResourceStatus
 from warren.model.errors import FailedPrecondition, InvalidInput, PermissionDenied
 
-from tests.in_memory.fixtures import config_dir, endpoint, manager, start_manager
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.fixtures import config_dir, endpoint, manager, start_manager
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.manager.gateway.gateway_kit import a_site
 from tests.unit.sdk.sdk_kit import KIND, define, put, save_context
 

@@ -17,8 +17,8 @@ from warren.model.errors import FailedPrecondition, InvalidInput, NotFound, Wait
 from warren.state import commands
 from warren.store.store import Store
 
-from tests.in_memory.fixtures import config_dir, endpoint, manager, start_manager
-from tests.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.fixtures import config_dir, endpoint, manager, start_manager
+from tests.harness.in_memory.manager import InMemoryManager
 
 __all__ = ["config_dir", "endpoint", "manager", "start_manager"]
 

@@ -29,9 +29,9 @@ from warren.model.imports import ImportSpec
 from warren.model.peerings import DialerCredential, PeeringState
 from warren.model.secrets import ConfigSpec
 
-from tests.in_memory.fixtures import config_dir, start_manager
-from tests.in_memory.manager import InMemoryManager
-from tests.in_memory.peering import LOOPBACK, Pair, add_border_nodes, configure, unpeered
+from tests.harness.in_memory.fixtures import config_dir, start_manager
+from tests.harness.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.peering import LOOPBACK, Pair, add_border_nodes, configure, unpeered
 
 __all__ = ["config_dir", "start_manager", "unpeered"]
 

@@ -16,9 +16,9 @@ from warren.state.apply import apply as apply_command
 from warren.state.commands import PutImage, PutService, Rejected, RemoveImage, Transaction
 from warren.testing.builders import NOON, a_state
 
-from tests.in_memory.fixtures import config_dir, endpoint, manager, start_manager
-from tests.in_memory.images import an_image
-from tests.in_memory.manager import NODES, InMemoryManager
+from tests.harness.in_memory.fixtures import config_dir, endpoint, manager, start_manager
+from tests.harness.in_memory.images import an_image
+from tests.harness.in_memory.manager import NODES, InMemoryManager
 
 __all__ = ["config_dir", "endpoint", "manager", "start_manager"]
 

@@ -17,9 +17,9 @@ from warren.model.services import Port, Protocol, ServiceSpec
 from warren.state.cluster import ClusterState
 from warren.state.commands import PutPeeringSpec, RemovePeering, SetDialerCredential
 
-from tests.in_memory.fixtures import start_manager
-from tests.in_memory.manager import InMemoryManager
-from tests.in_memory.peering import Pair, peer, peered
+from tests.harness.in_memory.fixtures import start_manager
+from tests.harness.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.peering import Pair, peer, peered
 
 __all__ = ["peered", "start_manager"]
 

@@ -14,9 +14,9 @@ from warren.model.catalogs import Catalog
 from warren.model.peerings import DialerCredential
 from warren.testing.federation_builders import an_export
 
-from tests.in_memory.fixtures import manager, start_manager
-from tests.in_memory.manager import InMemoryManager
-from tests.in_memory.peering import admit
+from tests.harness.in_memory.fixtures import manager, start_manager
+from tests.harness.in_memory.manager import InMemoryManager
+from tests.harness.in_memory.peering import admit
 
 __all__ = ["manager", "start_manager"]
 

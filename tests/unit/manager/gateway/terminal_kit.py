@@ -16,8 +16,8 @@ from warren.model.services import ServiceSpec
 from warren.model.tasks import TaskState
 from warren.worker.session.command_streams import ExecStreamServer
 
-from tests.in_memory.commands import ScriptedCommands
-from tests.in_memory.workers import Hosts, SimulatedWorker
+from tests.harness.in_memory.commands import ScriptedCommands
+from tests.harness.in_memory.workers import Hosts, SimulatedWorker
 from tests.unit.manager.gateway.gateway_kit import HttpResponse, Site
 
 TIMEOUT = 20

@@ -6,8 +6,8 @@ from typing import Any
 import pytest
 from warren.api import warren_pb2
 
-from tests.dashboard.hosts import hosts
-from tests.dashboard.scenes import until, waiting
+from tests.browser.hosts import hosts
+from tests.browser.scenes import until, waiting
 from tests.unit.manager.gateway.gateway_kit import Site, a_site
 
 WEB = {"image": "web:1", "replicas": 3, "drain_delay": "0s", "update": {"monitor": "0s"}}

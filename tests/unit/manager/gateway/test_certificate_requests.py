@@ -1,6 +1,6 @@
 """Tests `GET /certificates`."""
 
-from tests.certificate_files import HOST, a_bundle, a_leaf, a_pair
+from tests.harness.certificate_files import HOST, a_bundle, a_leaf, a_pair
 from tests.unit.manager.gateway.gateway_kit import a_site
 
 

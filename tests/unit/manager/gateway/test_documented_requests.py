@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from warren.testing.builders import a_spec
 
-from tests.documented import DOCS
+from tests.harness.documented import DOCS
 from tests.unit.manager.gateway.gateway_kit import Site, a_site
 
 _BLOCK = re.compile(r"^```bash\n(.*?)^```", re.MULTILINE | re.DOTALL)

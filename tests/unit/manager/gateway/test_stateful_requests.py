@@ -1,6 +1,6 @@
 """Tests a stateful service through the REST API."""
 
-from tests import documented
+from tests.harness import documented
 from tests.unit.manager.gateway.gateway_kit import a_site
 
 

@@ -11,7 +11,7 @@ from warren.api import warren_pb2
 from warren.manager.gateway import streams, terminals
 from warren.testing.builders import a_spec
 
-from tests.in_memory.commands import ScriptedCommands
+from tests.harness.in_memory.commands import ScriptedCommands
 from tests.unit.manager.gateway.gateway_kit import Site, a_site
 from tests.unit.manager.gateway.terminal_kit import a_terminal, a_worker, until
 from tests.unit.manager.manager_kit import PORTS

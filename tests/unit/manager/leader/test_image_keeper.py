@@ -18,9 +18,9 @@ from warren.model.pushed_images import ImagePush, PushedImage
 from warren.model.services import ServiceSpec
 from warren.testing.builders import NOON, a_node, a_state
 
-from tests.in_memory.fixtures import config_dir, endpoint, manager, start_manager
-from tests.in_memory.images import an_image
-from tests.in_memory.manager import NODES, InMemoryManager
+from tests.harness.in_memory.fixtures import config_dir, endpoint, manager, start_manager
+from tests.harness.in_memory.images import an_image
+from tests.harness.in_memory.manager import NODES, InMemoryManager
 
 __all__ = ["config_dir", "endpoint", "manager", "start_manager"]
 

@@ -27,7 +27,7 @@ from warren.store.encryption import SecretCipher
 from warren.testing.builders import NOON, a_service, a_state
 from warren.testing.fake_acme import FakeAcmeClient, a_chain
 
-from tests.certificate_files import a_bundle, a_leaf, a_pair
+from tests.harness.certificate_files import a_bundle, a_leaf, a_pair
 from tests.unit.manager.api.test_autolock import a_lock, lock, restarted, unlock
 from tests.unit.manager.api.test_secrets import an_apply, apply
 from tests.unit.manager.manager_kit import ABSENT_EDGE, M1, Kit, a_cluster_state, a_kit

@@ -1,1 +1,0 @@
-"""Helpers that several scenarios share. They are imported as `support.<name>`."""

@@ -1,1 +1,0 @@
-"""Tests on an emulated arm64 virtual machine of the local fleet."""

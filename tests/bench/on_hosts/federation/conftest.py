@@ -1,0 +1,1 @@
+from tests.hosts.federation.conftest import peered, sites  # noqa: F401

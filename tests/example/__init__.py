@@ -1,1 +1,0 @@
-"""Runs examples/hardened-hello on local hosts: `make example`, its benchmark and its tests."""

@@ -1,0 +1,47 @@
+"""Runs a soak test on five new hosts, and exits with code 1 if a check fails."""
+
+import argparse
+import signal
+import sys
+import time
+
+from warren.client.connection import ConnectionOptions, resolve
+
+from tests.faults.soak import cluster
+from tests.faults.soak.cluster import CLUSTER, NAME, say
+from tests.faults.soak.run import FULL_MINUTES, Run
+from tests.harness import ROOT
+from tests.harness.cluster import use_test_contexts
+from tests.harness.fleet import locks
+
+
+def main() -> int:
+    options = _options()
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
+    use_test_contexts()
+    directory = ROOT / "dist" / "soak" / time.strftime("%Y%m%d-%H%M%S")
+    with locks.held(f"{NAME}-run"):
+        try:
+            cluster.start(vm=options.vm == 1, reuse=options.keep)
+            directory.mkdir(parents=True)
+            say(f"the samples, the journals and the report are in {directory}")
+            run = Run(resolve(ConnectionOptions(context=NAME)), directory)
+            return 0 if run.carry_out(options.minutes, options.seed) else 1
+        finally:
+            if not options.keep:
+                CLUSTER.remove()
+
+
+def _options() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(prog="python -m tests.faults.soak", description=__doc__)
+    minutes = f"the duration (default 60); trends are judged from {FULL_MINUTES}"
+    parser.add_argument("--minutes", type=float, default=60.0, help=minutes)
+    parser.add_argument("--vm", type=int, choices=(0, 1), default=1, help="0: only containers")
+    parser.add_argument("--seed", type=int, default=int(time.time()), help="selects the faults")
+    keep = "keep the hosts afterward, and reuse kept ones with the code that they have"
+    parser.add_argument("--keep", action="store_true", help=keep)
+    return parser.parse_args()
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,121 @@
+"""Runs the README's three commands word for word, and then the rest of docs/quickstart.md.
+
+The hosts are foreign ones, because they need no package mirror and therefore no bundle. The tests
+share one fleet and run in order.
+"""
+
+import json
+import re
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from tests.harness import ROOT, documented
+from tests.harness.cluster import Cluster
+from tests.harness.fleet import fleets
+from tests.hosts.quickstart import newcomer
+from tests.hosts.quickstart.newcomer import Newcomer
+
+pytestmark = pytest.mark.fleet
+
+TRUST = {r"\(yes/no/\[fingerprint\]\)\? ": "yes\n"}
+SUDO = "echo 'deploy ALL=(ALL) {}' > /etc/sudoers.d/deploy"
+ADD_USER = "useradd --create-home deploy && cp -r /root/.ssh ~deploy && chown -R deploy ~deploy"
+
+
+def commands(page: Path, heading: str) -> list[str]:
+    """Returns the lines of the first shell block under a heading."""
+    section = page.read_text().partition(f"\n## {heading}\n")[2]
+    return re.findall(r"```sh\n(.*?)```", section, re.DOTALL)[0].splitlines()
+
+
+@pytest.fixture(scope="module")
+def hosts() -> Iterator[Cluster]:
+    hosts = Cluster(
+        name="quickstart", managers=("m1", "m2"), release="foreign", variables={"warren_bundle": ""}
+    )
+    with hosts.bare():
+        yield hosts
+
+
+@pytest.fixture(scope="module")
+def user(hosts: Cluster, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Newcomer]:
+    user = newcomer.set_up(tmp_path_factory.mktemp("home"), fleets.existing(hosts.name))
+    (user.project / "compose.yaml").write_text(documented.blocks_in("quickstart.md")[0])
+    with newcomer.certificate_authority(user, fleets.existing(hosts.name)):
+        yield user
+
+
+def page_from(user: Newcomer, hosts: Cluster, name: str) -> str:
+    """Requests the application from a node, and trusts only the CA's root certificate."""
+    curl = "curl --silent --show-error --fail --noproxy '*' --max-time 5"
+    roots = f"https://{hosts.gateway}:{newcomer.MANAGEMENT}/roots/0"
+    user.run(f"{curl} --cacert ~/pebble/certificate.pem --output ~/root.pem {roots}")
+    return user.run(
+        f"{curl} --retry 20 --retry-delay 1 --retry-all-errors --cacert ~/root.pem "
+        f"--resolve app.example.com:443:{hosts.address(name)} https://app.example.com/"
+    ).splitlines()[-1]
+
+
+def test_three_commands_serve_an_application_over_https(user: Newcomer, hosts: Cluster) -> None:
+    install, init, deploy = commands(ROOT / "README.md", "Quick start")
+
+    user.run(install)
+    user.run(init, TRUST)
+    deployed = user.run(deploy)
+
+    assert "the CA rejected" not in deployed
+    assert page_from(user, hosts, "m1") == "Hello from the shop"
+
+
+def test_a_second_run_and_its_playbook_command_change_nothing(user: Newcomer) -> None:
+    init = commands(ROOT / "README.md", "Quick start")[1]
+
+    result = json.loads(user.run(f"{init} -o json 2> /dev/null"))
+    played = user.run(f"ANSIBLE_NOCOLOR=1 {result['command']} | tail -n 4")
+
+    assert result["changed"] is False
+    assert result["command"] == f"ansible-playbook -i {user.inventory} warren.core.site"
+    assert re.findall(r"changed=\d+", played) == ["changed=0"]
+
+
+def test_an_unusable_host_is_refused_before_anything_changes(
+    user: Newcomer, hosts: Cluster
+) -> None:
+    hosts.ssh("m2", ADD_USER)
+    before = (user.inventory / "hosts.yml").read_text()
+    problems = {
+        "root@10.61.0.99": "root@10.61.0.99: unreachable: connect to host",
+        "root@second.example.com": "the host key is unknown",
+        "nobody@second.example.com --accept-host-keys": "the login was refused",
+        "deploy@second.example.com": "sudo needs a password or refuses the user",
+        "root@second.example.com -e warren_preflight_min_memory_mb=99999999": "MiB of memory",
+    }
+
+    for arguments, problem in problems.items():
+        code, output = user.attempt(f"warren init {arguments} < /dev/null")
+
+        (line,) = (each for each in output.splitlines() if not each.startswith("["))
+        assert (code, problem in line) == (1, True)
+    assert (user.inventory / "hosts.yml").read_text() == before
+    assert "99999999" not in (user.inventory / "group_vars/all.yml").read_text()
+
+
+def test_a_further_host_extends_the_cluster_and_edits_stay(user: Newcomer, hosts: Cluster) -> None:
+    hosts.ssh("m2", "echo 'deploy:{{ x' | chpasswd; " + SUDO.format("ALL"))
+    path = user.inventory / "hosts.yml"
+    edit = "      warren_node_labels: {rack: a}  # mine\n"
+    edited = path.read_text().replace("      ansible_user", f"{edit}      ansible_user")
+    path.write_text(edited)
+    preview, extend = commands(documented.DOCS / "quickstart.md", "Add hosts")
+
+    assert "+    second:" in user.run(f"{preview} -K", {"sudo password: ": "{{ x\n"})
+    assert path.read_text() == edited
+    hosts.ssh("m2", SUDO.format("NOPASSWD: ALL"))
+    user.run(extend)
+
+    assert edit in path.read_text()
+    rows = user.run("warren node ls").splitlines()[1:]
+    assert sorted(row.split()[0] for row in rows if "ready" in row) == ["second", "server"]
+    assert page_from(user, hosts, "m2") == "Hello from the shop"

@@ -1,1 +1,0 @@
-"""Tests on Debian's own kernels, in virtual machines of the local fleet."""

@@ -1,1 +1,0 @@
-"""Scenarios on virtual machines that are too slow for every change."""
