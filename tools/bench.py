@@ -25,7 +25,6 @@ from tests.bench.compared import Measured  # noqa: E402
 from tests.bench.hosts import OF_SWARM, OF_WARREN, say  # noqa: E402
 from tests.bench.swarm import Swarm  # noqa: E402
 from tests.bench.warren_cluster import Warren  # noqa: E402
-from tests.harness.cluster import build_bundle  # noqa: E402
 from tests.harness.fleet import fleets  # noqa: E402
 
 READY = fleets.STATE / hosts.FLEET / "ready"
@@ -71,7 +70,7 @@ def run(
     hosts.CLUSTER.fleet("registry up")
     if options.update:
         say("deploying changed sources")
-        build_bundle()
+        hosts.CLUSTER.build_bundle()
         hosts.CLUSTER.play("site.yml")
     groups = options.compare or compared.GROUPS
     taken.append(settled(Warren()))
@@ -95,7 +94,7 @@ def settled(cluster: compared.Cluster) -> float:
 def set_up() -> Iterator[Measured]:
     """Creates both clusters from scratch."""
     say("bundle")
-    build_bundle()
+    hosts.CLUSTER.build_bundle()
     say("hosts")
     hosts.CLUSTER.remove()
     hosts.CLUSTER.boot(*OF_SWARM)

@@ -8,7 +8,7 @@
   vars:
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
   tasks:
-    - name: Boot five bare hosts, and provide their inventory, a registry and the bundle
+    - name: Boot four bare hosts, and provide their inventory, a registry and the bundle
       ansible.builtin.command:
         cmd: "{{ ansible_playbook_python }} -m tests.harness.shared create-hosts"
         chdir: "{{ lookup('ansible.builtin.env', 'MOLECULE_PROJECT_DIRECTORY') }}"

@@ -10,7 +10,6 @@ import time
 from dataclasses import dataclass, replace
 
 from tests.bench import figures, hosts
-from tests.harness.cluster import build_bundle
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -24,7 +23,7 @@ class Run:
 
 def main() -> int:
     hosts.use()
-    build_bundle()
+    hosts.CLUSTER.build_bundle()
     try:
         hosts.CLUSTER.remove()
         three = site(3)

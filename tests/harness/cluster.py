@@ -51,12 +51,6 @@ def use_test_contexts() -> None:
     os.environ["WARREN_CONFIG_DIR"] = str(FLEETS / "config")
 
 
-def build_bundle() -> None:
-    """Brings the checkout's bundle up to date."""
-    with locks.held("bundle"):
-        commands.run("ansible-playbook", "-i", "localhost,", "bundle.yml")
-
-
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Cluster:
     """The managers, which also run tasks, and any further workers."""
@@ -78,6 +72,8 @@ class Cluster:
     """The hosts of further inventory groups, such as `warren_etcd`."""
     tuned: bool = True
     """False for Warren's default timeouts, and for hosts without a bytecode cache."""
+    debian_only: bool = False
+    """True for a separate bundle without the portable runtime and etcd, which builds faster."""
     checkout: Path = ROOT
     """The source tree whose playbooks, Python package and bundle are used."""
     ansible_playbook: Path = Path("ansible-playbook")
@@ -111,6 +107,10 @@ class Cluster:
     @property
     def inventory(self) -> Path:
         return self.directory / "inventory"
+
+    @property
+    def bundle(self) -> Path:
+        return ROOT / ("dist/debian-bundle" if self.debian_only else "bundle")
 
     def address(self, host: str) -> str:
         return fleets.address_of(host, str(self.subnet))
@@ -199,6 +199,13 @@ class Cluster:
         self.boot(*self.hosts)
         self.play("site.yml")
 
+    def build_bundle(self) -> None:
+        """Brings the bundle of this checkout up to date."""
+        parts = {"warren_bundle_releases": fleets.RELEASES} if self.debian_only else {}
+        extra = json.dumps({"warren_bundle_dir": str(self.bundle), **parts})
+        with locks.held("bundle"):
+            commands.run("ansible-playbook", "-i", "localhost,", "bundle.yml", "-e", extra)
+
     def push_example_image(self) -> None:
         for tag in "1", "2":
             commands.run("examples/hello/build.sh", self.registry, tag)
@@ -214,7 +221,7 @@ class Cluster:
         groups = {name: {"hosts": dict.fromkeys(hosts)} for name, hosts in self.groups.items()}
         if groups:
             (self.inventory / "more-groups.yml").write_text(yaml.safe_dump(groups))
-        self.set_variables({"warren_bundle": str(ROOT / "bundle"), **self._all_variables()})
+        self.set_variables({"warren_bundle": str(self.bundle), **self._all_variables()})
 
     def set_variables(self, variables: Mapping[str, Any]) -> None:
         """Adds or changes variables of all hosts in the inventory."""
@@ -355,14 +362,15 @@ class Cluster:
             host: base.Image(release=self._release_of(host), vm=host in self.vms).directory.name
             for host in self.hosts
         }
-        return [images, self.managers, self.groups, self.behind_nat, self._all_variables()]
+        bundle = (self.bundle / "manifest.json").read_text()
+        return [images, bundle, self.managers, self.groups, self.behind_nat, self._all_variables()]
 
     def _reset(self) -> None:
         self.remove()
         shutil.rmtree(self.directory, ignore_errors=True)
         contexts.remove(self.name)
         if self.variables.get("warren_bundle") != "":
-            build_bundle()
+            self.build_bundle()
 
     def _add_hosts(self, *, boot: bool) -> None:
         self.boot(*self.hosts, create_only=not boot)

@@ -1,9 +1,9 @@
-"""Defines the five-host cluster of the Molecule scenario and of most suites in tests/hosts.
+"""Defines the five-host cluster that many suites in tests/hosts share.
 
     python -m tests.harness.shared run pytest tests/hosts/traffic
 
 `run` starts the cluster with the service `hello`, runs the command, and removes the hosts. Molecule
-installs Warren itself, so it only calls `create-hosts` and `remove`.
+installs Warren itself, on one host fewer, so it only calls `create-hosts` and `remove`.
 """
 
 import argparse
@@ -11,6 +11,7 @@ import os
 import signal
 import subprocess
 import sys
+from dataclasses import replace
 from pathlib import Path
 
 import yaml
@@ -30,6 +31,9 @@ CLUSTER = Cluster(
         "warren_ingress": True,
         "warren_allow_devices": ["nvidia.com/gpu"],
     },
+)
+FOR_MOLECULE = replace(
+    CLUSTER, workers=("w1",), other_releases={"w1": "bookworm"}, debian_only=True
 )
 FLEET, HOSTS, INVENTORY, REGISTRY = CLUSTER.name, CLUSTER.hosts, CLUSTER.inventory, CLUSTER.registry
 
@@ -66,8 +70,8 @@ def main() -> int:
         case "run":
             return _run(options.command or parser.error("run needs a command"))
         case "create-hosts":
-            CLUSTER.create_hosts()
-            CLUSTER.push_example_image()
+            FOR_MOLECULE.create_hosts()
+            FOR_MOLECULE.push_example_image()
         case "remove":
             CLUSTER.remove()
     return 0

@@ -20,10 +20,10 @@ MAX_AGE_SECONDS = 24 * 3600
 
 
 def key_of(description: object) -> str:
-    """Returns the key for a description of the hosts and their variables, in JSON types."""
+    """Returns the key for a description of the hosts, their variables and their bundle."""
     digest = hashlib.sha256(json.dumps(description, sort_keys=True).encode())
     names = run("git", "ls-files", "-co", "--exclude-standard", "--", *SOURCES).stdout.splitlines()
-    for name in ("bundle/manifest.json", *sorted(names)):
+    for name in sorted(names):
         if (ROOT / name).is_file():
             digest.update(name.encode() + hashlib.sha256((ROOT / name).read_bytes()).digest())
     return digest.hexdigest()[:16]

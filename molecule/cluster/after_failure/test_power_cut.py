@@ -38,7 +38,7 @@ def test_two_of_three_managers_keep_the_cluster_running(
     cluster = client.get_cluster()
 
     assert cluster.leader in {"m1", "m2"}
-    for name in ("m1", "m2", "w1", "w2"):
+    for name in ("m1", "m2", "w1"):
         assert get(addresses[name]).startswith("hello from hello")
 
 
@@ -50,7 +50,7 @@ def test_site_handles_the_other_hosts_and_reports_the_unreachable_one(
     unreachable = 4
     assert done.returncode == unreachable, done.stdout[-3000:]
     assert "m3 could not be reached or failed" in " ".join(done.stdout.split())
-    assert changed_hosts(done.stdout) == dict.fromkeys(("m1", "m2", "m3", "w1", "w2"), 0)
+    assert changed_hosts(done.stdout) == dict.fromkeys(("m1", "m2", "m3", "w1"), 0)
 
 
 def test_the_host_returns_and_removes_its_replaced_tasks(

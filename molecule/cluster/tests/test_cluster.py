@@ -16,7 +16,7 @@ def test_every_node_is_ready_and_three_managers_agree(client: Client) -> None:
     cluster = client.get_cluster()
     nodes = {view.node.spec.name: view.node.status.state for view in client.list_nodes()}
 
-    assert nodes == dict.fromkeys(["m1", "m2", "m3", "w1", "w2"], NodeState.READY)
+    assert nodes == dict.fromkeys(["m1", "m2", "m3", "w1"], NodeState.READY)
     assert {view.node.spec.name for view in cluster.managers if view.reachable} == MANAGERS
     assert cluster.leader in MANAGERS
 
@@ -71,4 +71,4 @@ def test_the_command_line_serves_root_on_a_manager_through_the_socket(
 ) -> None:
     nodes = json.loads(fleet("ssh", "m2", "warren", "-o", "json", "node", "ls"))
 
-    assert sorted(node["name"] for node in nodes) == ["m1", "m2", "m3", "w1", "w2"]
+    assert sorted(node["name"] for node in nodes) == ["m1", "m2", "m3", "w1"]

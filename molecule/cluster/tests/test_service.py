@@ -56,7 +56,7 @@ def test_a_host_answers_itself_too(host: Host, addresses: dict[str, str]) -> Non
 
 
 def test_requests_reach_all_tasks_from_one_host(addresses: dict[str, str]) -> None:
-    answers = {get(addresses["w2"]) for _ in range(60)}
+    answers = {get(addresses["w1"]) for _ in range(60)}
 
     assert len(answers) == 3
 

@@ -7,7 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.hosts.example import archive, bench, cluster, network
+from tests.bench import example as bench
+from tests.hosts.example import archive, cluster, network
 
 pytestmark = pytest.mark.fleet
 

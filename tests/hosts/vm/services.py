@@ -57,4 +57,11 @@ def get(cluster, node, port, *, site=""):
 def with_vm_worker(name):
     """Returns a cluster of the manager m1, a container, and the worker w1, a Debian 13 VM."""
     variables = {"warren_sandbox_reserve": 0}
-    return Cluster(name=name, managers=("m1",), workers=("w1",), vms=("w1",), variables=variables)
+    return Cluster(
+        name=name,
+        managers=("m1",),
+        workers=("w1",),
+        vms=("w1",),
+        variables=variables,
+        debian_only=True,
+    )

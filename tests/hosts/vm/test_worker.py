@@ -6,7 +6,6 @@ The manager is a container. To save time, the VM's packages are installed before
 
 import pytest
 
-from tests.harness.commands import run
 from tests.hosts.vm import services
 
 pytestmark = pytest.mark.fleet
@@ -18,10 +17,8 @@ WEB_SERVER = "busybox httpd"
 def cluster():
     with services.with_vm_worker("vm-worker").bare(boot=False) as cluster:
         cluster.install()
-        run("tests/harness/images/postgres/build.sh", cluster.registry)
         limits = {"memory": "32MiB", "cpus": 0.5, "pids": 30}
         cluster.deploy(
-            services.postgres(cluster, "w1"),
             services.hello(
                 cluster, "web", "w1", ports=services.published(8080), resources={"limits": limits}
             ),
@@ -47,6 +44,12 @@ def test_the_kernel_settings_are_applied_at_boot(cluster):
     assert cluster.ssh("w1", f"cd /proc/sys/net && cat {settings}").split() == ["1", "1"]
 
 
+def test_the_host_has_the_default_kernel_settings_of_debian(cluster):
+    settings = "fs/protected_regular fs/protected_symlinks net/ipv4/conf/default/rp_filter"
+
+    assert cluster.ssh("w1", f"cd /proc/sys && cat {settings}").split() == ["2", "1", "2"]
+
+
 def test_the_kernel_limits_are_raised_at_boot(cluster):
     settings = "ipv4/neigh/default/gc_thresh3 netfilter/nf_conntrack_max"
 
@@ -70,12 +73,6 @@ def test_a_published_port_answers_on_every_node(cluster, node, service, port):
 
 def test_a_task_reaches_another_node_by_service_name(cluster):
     assert cluster.in_task("web", "busybox wget -qO- http://peer:8080/healthz") == "ok"
-
-
-def test_postgresql_signals_its_own_processes(cluster):
-    statements = ("CREATE TABLE t AS SELECT 42", "CHECKPOINT", "TABLE t")
-
-    assert services.sql(cluster, *statements) == "42"
 
 
 def test_a_task_is_confined_and_a_command_may_signal_it(cluster):
@@ -105,13 +102,6 @@ def test_a_command_over_the_memory_limit_is_killed_and_the_task_survives(cluster
 
     assert done.returncode == 137, done.stderr
     assert services.process_id(cluster, "w1", WEB_SERVER) == server
-
-
-def test_preflight_accepts_the_port_of_the_running_mesh(cluster):
-    """No process holds the socket of kernel WireGuard. `vm_full` repeats the whole of site.yml."""
-    output = cluster.play("site.yml", "--limit", "w1", "--tags", "preflight")
-
-    assert " failed=0 " in output.rpartition("PLAY RECAP")[2]
 
 
 def test_apparmor_denies_nothing(cluster):

@@ -18,7 +18,7 @@ PROXIES = "pgrep -f '^[^ ]*haproxy .*/run/warren/proxy'"
 
 @pytest.fixture(scope="module")
 def cluster():
-    with services.with_vm_worker("vm-proxies").installed() as cluster:
+    with services.with_vm_worker("vm-installed").installed() as cluster:
         cluster.deploy(proxied(cluster, "near", "w1", "far"), proxied(cluster, "far", "m1", "near"))
         yield cluster
 

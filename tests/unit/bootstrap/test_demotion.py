@@ -12,6 +12,7 @@ import pytest
 from warren.bootstrap import demotion, node_files, recover
 from warren.config import Config
 from warren.manager import main
+from warren.model.assignments import ManagerAddress
 from warren.model.errors import FailedPrecondition, Unavailable
 from warren.model.nodes import NodeRole
 from warren.store.raft.disks import RealDisk
@@ -93,3 +94,20 @@ def test_an_interrupted_removal_leaves_the_log_aside_and_is_finished_later(
 
     assert interrupted == [f"{aside}/journal-00000001"]
     assert journals(config) == []
+
+
+def test_the_only_manager_keeps_its_key_for_etcd(config: Config) -> None:
+    shutil.rmtree(node_files.raft_path(config))
+    node_files.etcd_path(config).mkdir()
+    key = node_files.store_path(config)
+    key.write_text("{}")
+    own = ManagerAddress(node_id=ME.node_id, name=ME.name, api="10.0.0.1:7443", raft="")
+    node_files.write_membership(config, replace(ME, managers=(own,)))
+
+    with pytest.raises(FailedPrecondition, match="keeping the key for etcd"):
+        demotion.remove_log(config, ME)
+    was_kept = key.exists()
+    node_files.write_membership(config, replace(ME, managers=(own, replace(own, node_id="other"))))
+    demotion.remove_log(config, ME)
+
+    assert (was_kept, key.exists(), node_files.etcd_path(config).exists()) == (True, False, False)

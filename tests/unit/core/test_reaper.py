@@ -1,5 +1,7 @@
 """Tests what the reaper deletes from the state, and what it must keep."""
 
+from dataclasses import replace
+
 from hypothesis import given
 from hypothesis import strategies as st
 from warren.core import orchestrator, reaper
@@ -9,6 +11,7 @@ from warren.state.apply import apply
 from warren.state.commands import (
     CreateTask,
     ForgetService,
+    RemoveAccess,
     RemoveJoinToken,
     RemoveTask,
 )
@@ -18,6 +21,7 @@ from warren.testing.builders import (
     a_state,
     a_task,
     a_token,
+    an_access,
     at,
     counting_ids,
 )
@@ -143,3 +147,12 @@ def test_is_bounded_finishes_in_one_pass_and_never_wakes_the_orchestrator(
 
 def _created(decision: Decision) -> list[int]:
     return [c.task.slot for c in decision.commands if isinstance(c, CreateTask)]
+
+
+def test_deletes_expired_credentials_and_wakes_up_for_the_next_one() -> None:
+    old, new = an_access("old", expires_at=at(100)), an_access("new", expires_at=at(101))
+    state = replace(a_state(), accesses={old.id: old, new.id: new})
+
+    decision = reaper.decide(state, at(100))
+
+    assert decision == Decision(commands=(RemoveAccess(access_id=old.id),), wake_at=at(101))

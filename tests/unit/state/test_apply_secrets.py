@@ -419,3 +419,14 @@ def test_a_secret_that_changed_concurrently_is_not_reencrypted(stale: c.Resealed
     after = applied(state, c.ResealSecrets(secrets=(stale,)))
 
     assert after == replace(state, index=101)
+
+
+def test_a_config_keeps_its_newest_versions_and_those_that_are_needed() -> None:
+    config = a_config("nginx", b"1", b"2", b"3", keep_versions=1)
+    user = a_service("web", configs=(ConfigReference(name="nginx", version=2, pinned=2),))
+    value = ConfigVersion(number=4, created_at=NOON, data=b"4")
+    command = c.PutConfig(spec=config.spec, value=value, expected_version=1, now=at(5))
+
+    after = applied(a_state(configs=[config], services=[user]), command)
+
+    assert [each.data for each in after.configs["nginx"].versions] == [b"2", b"4"]

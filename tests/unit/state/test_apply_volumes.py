@@ -341,3 +341,15 @@ def test_the_second_writer_of_one_batch_is_rejected() -> None:
     after = applied(a_world(one, other), batch)
 
     assert [task.node_id for task in after.tasks.values()] == ["n1", ""]
+
+
+def test_a_volume_that_is_being_removed_is_neither_revived_nor_forgotten() -> None:
+    state = a_state(nodes=[a_node("n1")], volumes=[a_volume(node="n1")])
+    removing = applied(state, RemoveVolume(name="data", now=NOON))
+    volume = removing.volumes["data"]
+
+    again = applied(removing, RemoveVolume(name="data", now=at(5)))
+    update = PutVolume(spec=volume.spec, id=volume.id, expected_version=volume.version, now=at(5))
+
+    assert (volume.removing, again.volumes) == (True, removing.volumes)
+    assert rejected(again, update) == ("FailedPrecondition", "volume data is being removed")

@@ -187,6 +187,22 @@ def test_a_new_secret_that_replaces_the_task_says_so(warren, manager):
     assert LOST in ran.out + ran.err
 
 
+@pytest.mark.parametrize(
+    "manifest", ["secrets: {key: {value: two}}", "nodes: {NODE: {availability: drain}}"]
+)
+def test_a_manifest_that_replaces_the_task_without_naming_it_says_so(warren, manager, manifest):
+    Path("web.yml").write_text("services: {web: {image: 'web:1', secrets: [{name: key}]}}")
+    warren("secret", "create", "key", "--from-literal", "one")
+    warren("apply", "-f", "web.yml")
+    manager.change_task("web.1", image_volumes=(HTML,))
+    node = manager.state.nodes[running(manager, "web")[0].node_id]
+    Path("other.yml").write_text(manifest.replace("NODE", node.spec.name))
+
+    ran = warren("apply", "-f", "other.yml", "--dry-run")
+
+    assert (ran.out + ran.err).count(LOST) == 1, ran.out + ran.err
+
+
 @pytest.mark.usefixtures("web")
 @pytest.mark.parametrize("options", ["--replicas 2", f"--env A=1 --disposable-paths {HTML}"])
 def test_a_change_that_discards_nothing_needed_does_not_warn(warren, options):

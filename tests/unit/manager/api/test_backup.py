@@ -6,11 +6,13 @@ import pytest
 import warren
 from warren.api import convert, warren_pb2
 from warren.manager import authorization
+from warren.manager.api import backup
 from warren.manager.api.backup import BackupApi
 from warren.manager.authorization import ROOT, ApiCaller
 from warren.manager.context import cluster_of
 from warren.manager.handlers import api_handlers
 from warren.manager.workers.sessions import Sessions
+from warren.model.clusters import CaPhase, CaRotation
 from warren.model.errors import PermissionDenied, Unavailable
 from warren.model.services import Secret
 from warren.model.views import BackupHead
@@ -114,3 +116,30 @@ async def test_is_served_to_root() -> None:
 
         assert head.head.cluster == "warren"
         assert state_in(parts).cluster == running.context.store.state.cluster
+
+
+async def test_only_root_on_a_manager_gets_the_next_key_of_a_ca_rotation() -> None:
+    state = a_cluster_state(nodes=[a_node("m1", roles=BOTH)])
+    rotation = CaRotation(
+        phase=next(iter(CaPhase)), since=NOON, users_until=NOON, next_key=Secret("next")
+    )
+    state = replace(state, cluster=replace(cluster_of(state), ca_rotation=rotation))
+    timer = ApiCaller(name="timer", roles=frozenset({"operator"}), access="a1")
+    found = []
+    async with a_kit(state) as kit:
+        for caller in (ROOT, timer):
+            stream = BackupApi(kit.context).backup(warren_pb2.BackupRequest(), caller)
+            _, *parts = [part async for part in stream]
+            found.append(cluster_of(state_in(parts)).ca_rotation)
+
+    assert found == [rotation, replace(rotation, next_key=Secret(""))]
+
+
+async def test_a_state_that_needs_several_messages_arrives_whole(monkeypatch) -> None:
+    monkeypatch.setattr(backup, "PART_BYTES", 1000)
+    nodes = [a_node(f"m{number}", roles=BOTH) for number in range(1, 150)]
+    async with a_kit(a_cluster_state(nodes=nodes)) as kit:
+        stream = BackupApi(kit.context).backup(warren_pb2.BackupRequest(), ROOT)
+        _, *parts = [part async for part in stream]
+
+        assert (len(parts) > 1, state_in(parts)) == (True, kit.state)

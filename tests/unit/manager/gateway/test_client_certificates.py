@@ -13,7 +13,7 @@ from warren.api import certificates
 from warren.api.certificates import ClusterCa
 from warren.manager.api.certificates import node_ca
 from warren.manager.context import cluster_of
-from warren.manager.gateway import identity
+from warren.manager.gateway import identity, logins
 
 from tests.unit.manager.gateway.gateway_kit import PORT, Site
 
@@ -109,3 +109,29 @@ async def test_both_cas_are_trusted_during_a_rotation(site: Site, tmp_path: Path
     for file in (old, new):
         said = await site.ask("GET", "/session", certificate=str(file), authorization="")
         assert said.body.get("name") == "carl"
+
+
+async def test_an_ended_session_does_not_hide_a_certificate(site: Site, tmp_path: Path) -> None:
+    file = tmp_path / "client.pem"
+    file.write_text(operator_pem(own_authority(site)))
+    headers = {"authorization": "", "cookie": f"{logins.COOKIE}=ended"}
+
+    with_certificate = await site.ask("GET", "/session", certificate=str(file), **headers)
+    alone = await site.ask("GET", "/session", **headers)
+
+    assert (with_certificate.body.get("name"), alone.status) == ("carl", 401)
+
+
+async def test_a_token_in_another_scheme_is_refused_despite_a_certificate(
+    site: Site, tmp_path: Path
+) -> None:
+    file = tmp_path / "client.pem"
+    file.write_text(operator_pem(own_authority(site)))
+    header = site.headers["authorization"].replace("Bearer", "Basic")
+
+    answer = await site.ask("GET", "/session", certificate=str(file), authorization=header)
+
+    assert (answer.status, answer.body["message"]) == (
+        401,
+        "send the token as `Authorization: Bearer TOKEN`",
+    )

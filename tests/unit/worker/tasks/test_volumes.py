@@ -319,3 +319,13 @@ async def test_a_volume_is_released_once_its_task_has_stopped(tmp_path: Path) ->
 
     assert held == {task.id}
     assert not after
+
+
+async def test_a_volume_is_not_deleted_during_a_copy(tmp_path: Path) -> None:
+    volumes = volumes_of(tmp_path, fake_mount_drivers(tmp_path))
+
+    async with volumes.mounted(DATA) as directory:
+        with pytest.raises(FailedPrecondition, match="a copy is still in progress"):
+            await volumes.delete(DATA)
+
+        assert directory.is_dir()
