@@ -71,7 +71,7 @@ class Cluster:
     groups: Mapping[str, tuple[str, ...]] = field(default_factory=dict, hash=False)
     """The hosts of further inventory groups, such as `warren_etcd`."""
     tuned: bool = True
-    """False for Warren's default timeouts, and for hosts without a bytecode cache."""
+    """False for Warren's default timeouts, and for none of the shortcuts of `fast_start`."""
     debian_only: bool = False
     """True for a separate bundle without the portable runtime and etcd, which builds faster."""
     checkout: Path = ROOT
@@ -334,12 +334,13 @@ class Cluster:
         return commands.attempt(*command, stdin=stdin, environment=environment, timeout=3600)
 
     def environment(self) -> dict[str, str]:
+        fast_start = f":{ROOT / 'tests/harness/fast_start'}" if self.tuned else ""
         return {
             **os.environ,
             "ANSIBLE_CONFIG": str(self.checkout / "ansible.cfg"),
             "ANSIBLE_FORCE_COLOR": "0",
             "ANSIBLE_NOCOLOR": "1",
-            "PYTHONPATH": f"{self.checkout / 'agent'}:{ROOT / 'tests/harness/fast_start'}",
+            "PYTHONPATH": f"{self.checkout / 'agent'}{fast_start}",
             "WARREN_BACKUP_PASSPHRASE": PASSPHRASE,
             "WARREN_CONTEXT": self.name,
         }

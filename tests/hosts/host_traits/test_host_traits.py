@@ -135,12 +135,8 @@ def is_open(host: str, port: int) -> bool:
 def serves(host: str) -> bool:
     """Returns True if the host's published ports and routes reach the tasks of both hosts."""
     urls = [f"http://{each}.example:{port}" for each, own in PORTS.items() for port in (80, own)]
-    return [request_via(CLUSTER.address(host), url).strip() for url in urls] == [
-        "m1",
-        "m1",
-        "w1",
-        "w1",
-    ]
+    pages = [request_via(CLUSTER.address(host), url).strip() for url in urls]
+    return pages == ["m1", "m1", "w1", "w1"]
 
 
 def start_container(host: str, directory: Path) -> None:
