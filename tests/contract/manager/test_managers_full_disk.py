@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 from warren.bootstrap import node_files
-from warren.model.errors import Unavailable
+from warren.model.errors import OutcomeUnknown, Unavailable
 from warren.model.services import ServiceSpec
 
 from tests.contract.support import namespaces
@@ -101,7 +101,8 @@ def test_three_managers_survive_one_full_disk_and_then_three(tmp_path: Path) -> 
         wait_until(lambda: stale_services(leader) == ["before", "large"], "it has caught up")
 
         with full_disks(*made), other.client(timeout=2.0) as client:
-            with pytest.raises(Unavailable):
+            # The leader may step down before its refusal reaches the manager that forwards the call.
+            with pytest.raises((Unavailable, OutcomeUnknown)):
                 client.apply_service(
                     ServiceSpec(name="refused", image="a", env=LARGE.env), ["image", "env"]
                 )
