@@ -165,12 +165,17 @@ def test_documented_make_targets_exist() -> None:
 
 @pytest.mark.parametrize(
     ("name", "expected"),
-    [("release", ["test-core", "test-release", "release"]), ("bundles", ["release-bundles"])],
+    [
+        ("release", ["test-core", "test-release", "release"]),
+        ("bundles", ["release-bundles"]),
+        ("test", ["test-without-hosts"]),
+    ],
 )
 def test_make_targets_of_the_workflows_exist(name: str, expected: list[str]) -> None:
     targets = set(re.findall(r"^([a-z-]+):", (ROOT / "Makefile").read_text(), re.MULTILINE))
     workflow = yaml.safe_load((ROOT / f".github/workflows/{name}.yml").read_text())
-    steps = [step.get("run", "") for job in workflow["jobs"].values() for step in job["steps"]]
+    jobs = workflow["jobs"].values()
+    steps = [step.get("run", "") for job in jobs for step in job.get("steps", ())]
 
     called = re.findall(r"^make ([a-z-]+)", "\n".join(steps), re.MULTILINE)
 

@@ -101,7 +101,7 @@ def test_three_managers_survive_one_full_disk_and_then_three(tmp_path: Path) -> 
         wait_until(lambda: stale_services(leader) == ["before", "large"], "it has caught up")
 
         with full_disks(*made), other.client(timeout=2.0) as client:
-            # The leader may step down before its refusal reaches the manager that forwards the call.
+            # The leader may step down before its refusal reaches the forwarding manager.
             with pytest.raises((Unavailable, OutcomeUnknown)):
                 client.apply_service(
                     ServiceSpec(name="refused", image="a", env=LARGE.env), ["image", "env"]
