@@ -103,11 +103,13 @@ test-repeat: setup history
 	@for _ in $$(seq $(TIMES)); do $(RUN_SUITES) gate $(or $(SUITES),unit contract modules cluster); done
 
 coverage: setup history ## Report line and branch coverage by package, from the unit, module and contract tests
-	@mkdir -p dist/coverage
-	@status=0; PYTHONPATH=$(CURDIR)/tests/harness/fast_start pytest -q -n 3 -m 'not alone' --variants=first \
-	  --cov --cov-report=json:dist/coverage/report.json --cov-report=html:dist/coverage/html \
-	  tests/unit tests/modules tests/contract || status=$$?; \
-	  tools/coverage_report.py dist/coverage/report.json; exit $$status
+	@rm -rf dist/coverage && mkdir -p dist/coverage
+	@status=0; for folder in unit modules contract; do \
+	  PYTHONPATH=$(CURDIR)/tests/harness/fast_start pytest -q -n 3 -m 'not alone' --variants=first \
+	    --cov --cov-append --cov-report= tests/$$folder || status=$$?; \
+	done; \
+	coverage html -q -d dist/coverage/html; coverage json -q -o dist/coverage/report.json; \
+	tools/coverage_report.py dist/coverage/report.json; exit $$status
 
 faults: ## Inject faults into a real cluster; NAME=chaos, soak or calm, and MINUTES
 	@$(if $(filter-out chaos soak calm,$(NAME)),$(error NAME must be chaos, soak or calm))
