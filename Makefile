@@ -20,7 +20,6 @@ FLEET ?= lab
 SUBNET ?= 10.79.0.0/24
 STORE ?= raft
 TIMES ?= 5
-export WITHOUT_MANAGERS ?= 40
 SEEDS ?= 500
 START ?= 1
 SUITES ?= $(STAGES)

@@ -22,7 +22,10 @@ UNKNOWN_SECONDS = {"static": 60, "gate": 300, "full": 1200}
 TIMEOUT_SECONDS = 2 * 3600
 CLEANUP_SECONDS = 120
 SHOWN_LINES = 150
-OVERRIDES = ("PYTEST_ADDOPTS", "HYPOTHESIS_PROFILE", "WARREN_KEEP_FLEET", "WARREN_TEST_")
+OVERRIDES = (
+    *("PYTEST_ADDOPTS", "HYPOTHESIS_PROFILE", "TUTORIAL_FLEET", "WITHOUT_MANAGERS"),
+    *("WARREN_FIRE_", "WARREN_KEEP_FLEET", "WARREN_TEST_"),
+)
 """With one of these variables, a suite no longer is what the table describes."""
 
 
