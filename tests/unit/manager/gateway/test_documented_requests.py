@@ -3,10 +3,8 @@
 import asyncio
 import os
 import re
-import shutil
 from pathlib import Path
 
-import pytest
 from warren.testing.builders import a_spec
 
 from tests.harness.documented import DOCS
@@ -52,7 +50,6 @@ async def bash(site: Site, directory: Path, script: str) -> tuple[int, str]:
     return process.returncode or 0, output.decode()
 
 
-@pytest.mark.skipif(shutil.which("curl") is None, reason="needs curl")
 async def test_the_documented_requests_succeed(tmp_path: Path) -> None:
     first, lines = requests_in_page()
     first = re.sub(r"https://\S+?:7442", "$BASE", first).replace("--role viewer", "--role operator")
