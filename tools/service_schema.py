@@ -1,16 +1,15 @@
 #!/usr/bin/env python3
 """Generates the files that are derived from the fields of `ServiceSpec` and `NamedRoute`.
 
-`tools/generate` runs this before it generates the protobuf code, and `tools/check_tree.py` runs it
-with `--check`. The argument specs and documentation fragments of warren_service and warren_route
-are regenerated in full. warren.proto and the table in docs/services.md only get their missing
-entries, so field numbers stay stable and rows can be edited by hand. That page's list of the fields
-that change without a rollout is regenerated in full.
+`tools/generate` runs this before it generates the protobuf code. The argument specs and
+documentation fragments of warren_service and warren_route are regenerated in full. warren.proto and
+the table in docs/services.md only get their missing entries, so field numbers stay stable and rows
+can be edited by hand. That page's list of the fields that change without a rollout is regenerated
+in full.
 """
 
 import re
 import subprocess
-import sys
 import textwrap
 from collections.abc import Iterator
 from dataclasses import fields, is_dataclass
@@ -55,15 +54,9 @@ _HEADER = """\
 
 
 def main() -> None:
-    """Updates all files. With `--check`, only prints a line for each outdated file."""
+    """Updates the files that are outdated."""
     for path, text in _generated_files():
-        if path.exists() and path.read_text() == text:
-            continue
-        if "--check" in sys.argv:
-            print(
-                f"{path.relative_to(ROOT)}: out of date with model/services.py; run `make generate`"
-            )
-        else:
+        if not path.exists() or path.read_text() != text:
             path.write_text(text)
 
 

@@ -3,8 +3,7 @@
 A benchmark calls `record(name, who, values)`. The title, target and command of each result are
 defined only in the JSON file.
 
-    python -m tests.bench.figures            regenerate docs/benchmark.md
-    python -m tests.bench.figures --check    fail if the page is outdated
+    python -m tests.bench.figures    regenerate docs/benchmark.md
 """
 
 import json
@@ -14,7 +13,6 @@ import os
 import platform
 import re
 import statistics
-import sys
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
@@ -321,16 +319,5 @@ def _aligned(lines: Sequence[Sequence[str]]) -> str:
     )
 
 
-def main(arguments: Sequence[str]) -> int:
-    if "--check" not in arguments:
-        write(read())
-        return 0
-    figures, page = read(), PAGE.read_text(encoding="utf-8")
-    if to_json(figures) != FILE.read_text(encoding="utf-8") or render(figures, page) != page:
-        print("docs/benchmark.md is outdated: run `python -m tests.bench.figures`")
-        return 1
-    return 0
-
-
 if __name__ == "__main__":
-    sys.exit(main(sys.argv[1:]))
+    write(read())

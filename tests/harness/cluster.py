@@ -137,7 +137,7 @@ class Cluster:
 
     @contextmanager
     def bare(self, *, boot: bool = True) -> Iterator[Self]:
-        """Provides hosts without Warren, a registry and an inventory during the block."""
+        """Provides bare hosts, a registry and an inventory during the block."""
         with self.removed_afterward():
             self.create_hosts(boot=boot)
             yield self

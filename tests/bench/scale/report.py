@@ -1,12 +1,10 @@
 """Stores results in docs/large-clusters.json, and renders the tables and the plot from that file.
 
-python -m tests.bench.scale.report            regenerate docs/large-clusters.md and its plot
-python -m tests.bench.scale.report --check    fail if they are outdated
+python -m tests.bench.scale.report    regenerate docs/large-clusters.md and its plot
 """
 
 import json
 import re
-import sys
 import textwrap
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass
@@ -252,15 +250,5 @@ def _render_plot(record: Record) -> str:
     return plot.render(record.sizes, series)
 
 
-def main(arguments: Sequence[str]) -> int:
-    if "--check" not in arguments:
-        write(read())
-        return 0
-    outdated = outdated_files()
-    for name in outdated:
-        print(f"docs/{name} is outdated: run `python -m tests.bench.scale.report`")
-    return int(bool(outdated))
-
-
 if __name__ == "__main__":
-    sys.exit(main(sys.argv[1:]))
+    write(read())

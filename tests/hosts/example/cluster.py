@@ -6,6 +6,7 @@ import subprocess
 from pathlib import Path
 
 from tests.harness import ROOT
+from tests.harness import commands as harness_commands
 from tests.harness.fleet import commands
 from tests.harness.fleet.errors import FleetError
 from tests.hosts.example import builder, network
@@ -69,9 +70,7 @@ def attempt(*argv: str | Path, text_in: str | None = None) -> subprocess.Complet
     # The variables of an outer make, such as VERSION, must not reach the example's Makefile.
     environment = {**os.environ, **SETTINGS, "MAKEFLAGS": ""}
     environment.pop("WARREN_ENDPOINTS", None)  # It would select another cluster.
-    return subprocess.run(
-        argv, input=text_in or "", capture_output=True, text=True, env=environment, cwd=ROOT
-    )
+    return harness_commands.attempt(*argv, stdin=text_in or "", environment=environment)
 
 
 def make(*targets: str, version: str = VERSION, source: Path = SOURCE) -> list[str]:
