@@ -10,7 +10,6 @@ The exit code is 1 if a suite fails or lacks a pass, and 3 if the time budget le
 
 import argparse
 import os
-import signal
 import sys
 import time
 from collections.abc import Sequence
@@ -120,9 +119,6 @@ def _options(arguments: Sequence[str]) -> argparse.Namespace:
 
 
 if __name__ == "__main__":
-    # A background job starts with SIGINT ignored, and the suites would inherit that.
-    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-        signal.signal(number, signal.default_int_handler)
     try:
         sys.exit(main(sys.argv[1:], Path.cwd()))
     except SuiteError as error:

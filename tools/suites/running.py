@@ -22,6 +22,7 @@ UNKNOWN_SECONDS = {"static": 60, "gate": 300, "full": 1200}
 TIMEOUT_SECONDS = 2 * 3600
 CLEANUP_SECONDS = 120
 SHOWN_LINES = 150
+INTERRUPTS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 OVERRIDES = (
     *("PYTEST_ADDOPTS", "HYPOTHESIS_PROFILE", "TUTORIAL_FLEET", "WITHOUT_MANAGERS"),
     *("WARREN_FIRE_", "WARREN_KEEP_FLEET", "WARREN_TEST_"),
@@ -45,23 +46,31 @@ class Run:
         self.passed: list[Suite] = []
         self.failed: list[Suite] = []
         self._root, self._table, self._jobs = root, table, list[Job]()
-        self._earlier = record.read(root)
+        self._earlier, self._interrupted = record.read(root), False
         self._deadline = float("inf") if minutes is None else time.monotonic() + minutes * 60
 
     def carry_out(self, suites: Sequence[Suite]) -> None:
         """Runs the static checks, and then the other suites unless a check has failed."""
+        # A handler that raised could do so between the start of a process and its entry in `_jobs`.
+        # The handlers also keep the suites from inheriting a background job's ignored SIGINT.
+        handlers = {number: signal.signal(number, self._interrupt) for number in INTERRUPTS}
         try:
             self._run([suite for suite in suites if suite.tier == "static"], fail_fast=True)
             if not self.failed:
                 self._run([suite for suite in suites if suite.tier != "static"], fail_fast=False)
         finally:
             _stop(self._jobs)
+            for number, handler in handlers.items():
+                signal.signal(number, handler)
 
     def expected_seconds(self, suite: Suite) -> int:
         earlier, unknown = self._earlier.get(suite.name), UNKNOWN_SECONDS[suite.tier]
         if earlier is None:
             return unknown
         return earlier.seconds if earlier.passed else max(earlier.seconds, unknown)
+
+    def _interrupt(self, *_: object) -> None:
+        self._interrupted = True
 
     def _run(self, waiting: list[Suite], *, fail_fast: bool) -> None:
         while not (fail_fast and self.failed):
@@ -72,6 +81,8 @@ class Run:
             if not self._jobs:
                 return
             time.sleep(0.1)
+            if self._interrupted:
+                raise KeyboardInterrupt
             for job in list(self._jobs):
                 if time.monotonic() - job.started > TIMEOUT_SECONDS:
                     print(f"{job.suite.name}: stopping it after {TIMEOUT_SECONDS} s")

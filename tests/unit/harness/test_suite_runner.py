@@ -1,6 +1,7 @@
 """Tests tools/suites in a small repository, whose suites append their names to dist/ran."""
 
 import json
+import signal
 import subprocess
 
 import pytest
@@ -103,6 +104,23 @@ def test_an_interrupted_run_keeps_its_results(repository):
     repository.write("dist/slow/a.sh", "")
 
     assert repository.run("full") == (0, ["slow/a", "slow/b"])
+
+
+def test_an_interrupt_during_the_start_of_a_suite_stops_that_suite(repository, monkeypatch):
+    start, suites = subprocess.Popen, []
+
+    def start_and_interrupt(command, **options):
+        process = start(command, **options)
+        if command[0] == "bash":
+            suites.append(process)
+            signal.raise_signal(signal.SIGINT)
+        return process
+
+    monkeypatch.setattr(subprocess, "Popen", start_and_interrupt)
+    with pytest.raises(KeyboardInterrupt):
+        repository.run("gate", "core")
+
+    assert [suite.returncode is not None for suite in suites] == [True]
 
 
 def test_a_suite_that_hangs_fails_even_if_it_exits_cleanly(repository, monkeypatch):
