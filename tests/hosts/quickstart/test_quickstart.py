@@ -85,8 +85,9 @@ def test_an_unusable_host_is_refused_before_anything_changes(
 ) -> None:
     hosts.ssh("m2", ADD_USER)
     before = (user.inventory / "hosts.yml").read_text()
+    absent = f"root@{hosts.subnet[99]}"
     problems = {
-        "root@10.61.0.99": "root@10.61.0.99: unreachable: connect to host",
+        absent: f"{absent}: unreachable: connect to host",
         "root@second.example.com": "the host key is unknown",
         "nobody@second.example.com --accept-host-keys": "the login was refused",
         "deploy@second.example.com": "sudo needs a password or refuses the user",

@@ -131,7 +131,7 @@ def deploy() -> None:
     (home / "password").write_text("hidden")
     FLEET.ssh("w1", "mkdir /srv/uploads && echo uploads > /srv/uploads/index.html")
     docker("node update --label-add zone=north w1")
-    docker("stack deploy --detach -c shop.yml shop")
+    FLEET.ssh("m1", f"REGISTRY={FLEET.registry} docker stack deploy --detach -c shop.yml shop")
     create = "service create --detach --name"
     docker(f"{create} exporter --mode global --network host -e PORT=9100 {IMAGE}")
     docker(f"{create} prune --mode global-job --entrypoint /bin/busybox {IMAGE} true")

@@ -3,13 +3,13 @@
 version: "3.9"
 
 x-serves-data: &serves-data
-  image: 10.66.0.1:5000/hello:1
+  image: ${REGISTRY}/hello:1
   entrypoint: [/bin/catatonit, --, /bin/busybox, httpd, -f, -p, "8080", -h, /data]
   user: "999"
 
 services:
   web:
-    image: 10.66.0.1:5000/checked:1
+    image: ${REGISTRY}/checked:1
     configs: [settings]
     ports: ["8081:8080"]
     volumes: [{type: tmpfs, target: /dev/shm, tmpfs: {size: 134217728}}]
@@ -33,7 +33,7 @@ services:
     volumes: ["uploads:/data"]
     ports: [{target: 8080, published: 8084, mode: host}]
   migrate:
-    image: 10.66.0.1:5000/hello:1
+    image: ${REGISTRY}/hello:1
     entrypoint: [/bin/busybox, "true"]
     deploy: {mode: replicated-job, replicas: 2}
 
