@@ -212,9 +212,10 @@ def shell(script: str, *, succeeds: bool = True) -> str:
 
 
 def manifests(directory: Path) -> dict[str, str]:
-    """Leaves out image digests, which differ from build to build."""
+    """Leaves out image digests and the fleet's subnet, which can differ from run to run."""
+    variable = r"@sha256:\w+|\b10\.\d+\.\d+(?=\.\d)"
     return {
-        str(path.relative_to(directory)): re.sub(r"@sha256:\w+", "", path.read_text())
+        str(path.relative_to(directory)): re.sub(variable, "", path.read_text())
         for path in directory.rglob("*.yml")
     }
 
