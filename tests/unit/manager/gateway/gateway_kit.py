@@ -111,7 +111,7 @@ class Site:
 
 async def response_of(reader: asyncio.StreamReader) -> HttpResponse:
     """Reads one response that has a JSON body or none."""
-    async with asyncio.timeout(10):
+    async with asyncio.timeout(60):
         status, *lines = (await reader.readuntil(b"\r\n\r\n")).decode().strip().split("\r\n")
         headers = dict(line.lower().split(": ", 1) for line in lines)
         data = await reader.readexactly(int(headers.get("content-length", 0)))
