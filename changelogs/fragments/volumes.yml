@@ -15,3 +15,4 @@ bugfixes:
   - A backup or restore of a per-slot volume no longer leaves the service at zero replicas.
   - Replacing a volume's labels no longer deletes the replica count of a service that a backup has scaled to zero.
   - "``warren volume release --node`` and ``restore-volume.yml`` assign a volume to a reinstalled node of the same name."
+  - A volume whose directory is a symbolic link cannot be deleted. The error now says so, instead of ``None``.

@@ -49,7 +49,8 @@ class PageServer:
                 self._serve, path, limit=REQUEST_BYTES_MAX
             )
         except OSError as error:
-            raise FailedPrecondition(f"cannot listen on {path}: {error.strerror}") from error
+            reason = error.strerror or error
+            raise FailedPrecondition(f"cannot listen on {path}: {reason}") from error
         finally:
             os.umask(before)
         self._path = path

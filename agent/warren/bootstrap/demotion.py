@@ -103,7 +103,8 @@ def _disk_errors(directory: Path) -> Iterator[None]:
     try:
         yield
     except OSError as error:
-        raise Unavailable(f"cannot remove the log in {directory}: {error.strerror}") from error
+        reason = error.strerror or error
+        raise Unavailable(f"cannot remove the log in {directory}: {reason}") from error
 
 
 def _main() -> None:

@@ -188,5 +188,5 @@ class HostEngines:
         except DiskUnwritable as error:
             raise Unavailable(str(error)) from error
         except OSError as error:
-            message = f"cannot write to {self._config.state_dir}: {error.strerror}"
+            message = f"cannot write to {self._config.state_dir}: {error.strerror or error}"
             raise Unavailable(message) from error

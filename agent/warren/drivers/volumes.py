@@ -170,4 +170,5 @@ def _sizes(directory: Path) -> Iterator[int]:
 
 
 def _volume_error(verb: str, volume: Volume, path: Path, error: OSError) -> DriverError:
-    return DriverError(f"cannot {verb} volume {volume.spec.name} in {path}: {error.strerror}")
+    reason = error.strerror or error
+    return DriverError(f"cannot {verb} volume {volume.spec.name} in {path}: {reason}")

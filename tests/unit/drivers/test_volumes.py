@@ -36,6 +36,27 @@ async def test_an_interrupted_deletion_is_resumed(tmp_path: Path) -> None:
     assert os.listdir(tmp_path) == []  # noqa: PTH208
 
 
+async def test_a_volume_is_deleted_together_with_the_rest_of_an_earlier_deletion(tmp_path):
+    driver = LocalVolumes(tmp_path)
+    (await driver.mount(a_volume()) / "row").write_text("1")
+    (tmp_path / ".data.v1.deleted").mkdir()
+
+    await driver.delete(a_volume())
+
+    assert os.listdir(tmp_path) == []  # noqa: PTH208
+
+
+async def test_a_link_in_place_of_a_volume_fails_the_deletion_and_keeps_its_target(tmp_path):
+    (tmp_path / "disk").mkdir()
+    (tmp_path / "disk/row").write_text("1")
+    (tmp_path / "data.v1").symlink_to(tmp_path / "disk")
+
+    with pytest.raises(DriverError, match=r"cannot delete volume data .* symbolic link"):
+        await LocalVolumes(tmp_path).delete(a_volume())
+
+    assert (tmp_path / "disk/row").read_text() == "1"
+
+
 async def test_deleting_does_not_follow_links(tmp_path: Path) -> None:
     (tmp_path / "outside").mkdir()
     (tmp_path / "outside" / "row").write_text("1")

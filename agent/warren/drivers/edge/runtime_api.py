@@ -37,7 +37,7 @@ async def query(socket: Path, command: str) -> str:
     except TimeoutError as error:
         raise DriverError(f"HAProxy did not respond on {socket}") from error
     except OSError as error:
-        raise NotRunning(f"cannot reach HAProxy at {socket}: {error.strerror}") from error
+        raise NotRunning(f"cannot reach HAProxy at {socket}: {error.strerror or error}") from error
 
 
 async def execute(socket: Path, commands: Sequence[str]) -> None:

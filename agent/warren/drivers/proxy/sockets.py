@@ -49,7 +49,7 @@ class ProxySockets:
         except TimeoutError as error:
             raise ProxyUnreachable("the proxy does not respond") from error
         except OSError as error:
-            raise ProxyUnreachable(f"cannot reach the proxy: {error.strerror}") from error
+            raise ProxyUnreachable(f"cannot reach the proxy: {error.strerror or error}") from error
         raise DriverError("the proxy's response is too long")
 
     async def digests(self) -> tuple[str, str]:

@@ -145,7 +145,7 @@ async def copy(source: Path, volume: Path) -> None:
         else:
             await asyncio.to_thread(volume.chmod, mode)
     except OSError as error:
-        raise DriverError(f"cannot populate {volume}: {error.strerror}") from error
+        raise DriverError(f"cannot populate {volume}: {error.strerror or error}") from error
 
 
 async def _run(volume: Path, *program: str) -> None:
