@@ -179,6 +179,7 @@ async def test_a_new_member_gets_the_snapshot_of_a_compacted_log(engines: Engine
     assert trio.journals[2].restored >= 20
 
 
+@pytest.mark.alone
 async def test_the_largest_command_is_replicated_and_a_larger_one_is_refused(
     trio: ThreeMembers,
 ) -> None:

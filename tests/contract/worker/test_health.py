@@ -51,11 +51,23 @@ def the_example() -> tuple[Task, ServiceTraffic]:
     return task, ServiceTraffic(name=spec.name, ports=spec.ports)
 
 
+class RecordingReporter(StatusReporter):
+    """A reporter that keeps every status, because a state may end before a poll would see it."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.statuses: asyncio.Queue[TaskStatus] = asyncio.Queue()
+
+    def put(self, task_id: str, status: TaskStatus) -> None:
+        super().put(task_id, status)
+        self.statuses.put_nowait(status)
+
+
 class Agent:
     """An executor that runs the example, together with its status reports."""
 
     def __init__(self, directory: Path, runtime: Containerd) -> None:
-        self.reporter = StatusReporter()
+        self.reporter = RecordingReporter()
         self.task, traffic = the_example()
         ready = asyncio.Event()
         ready.set()
@@ -79,13 +91,11 @@ class Agent:
         self.executor.assign([self.task], {traffic.name: traffic})
 
     async def wait(self, condition: Callable[[TaskStatus], bool]) -> TaskStatus:
-        """Returns the first status that satisfies the condition."""
+        """Returns the next status that satisfies the condition."""
         async with asyncio.timeout(60):
             while True:
-                status = self.reporter.latest.get(self.task.id)
-                if status is not None and condition(status):
+                if condition(status := await self.reporter.statuses.get()):
                     return status
-                await asyncio.sleep(0.01)
 
 
 @asynccontextmanager
