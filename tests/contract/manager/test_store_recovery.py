@@ -1,9 +1,10 @@
 """Tests manager processes whose etcd is restored from an old snapshot, or lost."""
 
+import shutil
 from datetime import UTC, datetime
 
 import pytest
-from warren.bootstrap import recover
+from warren.bootstrap import node_files, recover
 from warren.model.errors import FailedPrecondition, Unavailable
 from warren.model.stores import StoreEngine
 
@@ -94,3 +95,12 @@ def test_a_cluster_recovers_without_etcd_and_keeps_the_log_that_it_could_not_rea
         pytest.raises(FailedPrecondition, match="it holds another log of this cluster"),
     ):
         client.move_store(StoreEngine.ETCD)
+
+
+def test_a_manager_without_any_state_does_not_found_an_empty_cluster(three, etcd):
+    etcd.kill(1)
+    three[0].terminate()
+    shutil.rmtree(node_files.etcd_path(three[0].config))
+
+    with pytest.raises(FailedPrecondition, match="has no state to recover from"):
+        recover.force_single_member(three[0].config, [], datetime.now(UTC))

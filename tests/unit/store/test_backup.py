@@ -63,6 +63,12 @@ def test_a_state_round_trips() -> None:
     assert archive.state(PASSPHRASE) == STATE
 
 
+@pytest.mark.parametrize("content", [b"", b"\xff"])
+def test_an_intact_archive_without_a_cluster_is_not_restored_as_an_empty_one(content):
+    with pytest.raises(InvalidInput, match="does not contain a cluster state"):
+        opened(an_archive(content)).state(PASSPHRASE)
+
+
 @given(st.lists(st.integers(0, 3 * archives.CHUNK_BYTES // 2), max_size=4))
 def test_chunks_of_any_size_round_trip(sizes: list[int]) -> None:
     pieces = [bytes([65 + number]) * size for number, size in enumerate(sizes)]

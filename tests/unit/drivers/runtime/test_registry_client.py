@@ -7,6 +7,8 @@ import os
 from collections.abc import Iterator
 from pathlib import Path
 from typing import ClassVar
+from unittest import mock
+from urllib.error import HTTPError
 from urllib.parse import parse_qs, urlsplit
 
 import pytest
@@ -123,6 +125,20 @@ def test_a_redirect_to_another_registry_gets_a_token_without_the_credentials(add
 
     assert found.digest == MANIFEST_DIGEST
     assert [sent for _, path, sent in Registry.asked if path == "/token"] == [None]
+
+
+def test_an_https_registry_cannot_make_the_client_send_credentials_over_http(address):
+    challenge = {"WWW-Authenticate": f'Bearer realm="http://{address}/token"'}
+    refusal = HTTPError(f"https://{address}/v2/web/manifests/1", 401, "", challenge, None)
+    hosts = [RegistryHost(url=f"https://{address}/v2")]
+
+    with (
+        mock.patch.object(registry_client.http_requests, "send", side_effect=refusal) as send,
+        pytest.raises(ImageUnavailable),
+    ):
+        RegistryClient().examine(f"{address}/web:1", hosts, AUTH, "amd64")
+
+    assert [call.args[0].full_url for call in send.call_args_list] == [refusal.url]
 
 
 def test_metadata_is_cached_by_digest(address: str) -> None:

@@ -36,6 +36,7 @@ from tests.harness.in_memory.peering import LOOPBACK, Pair, add_border_nodes, co
 __all__ = ["config_dir", "start_manager", "unpeered"]
 
 Connect = Callable[[InMemoryManager], Client]
+OTHER_CA = certificates.create_ca("south-id", "south", datetime.now(UTC))
 
 
 @dataclass
@@ -208,6 +209,30 @@ def test_an_acceptor_that_cannot_be_used_is_named(both: Clusters) -> None:
         pytest.raises(FailedPrecondition, match="it runs a release without peering"),
     ):
         both.east.accept_peering("west", old)
+
+
+@pytest.mark.parametrize(
+    ("changes", "problem"),
+    [
+        ({"certificate": "text"}, "an invalid certificate"),
+        ({"ca_certificates": ""}, "a certificate of another cluster"),
+        ({"ca_certificates": OTHER_CA.certificate}, "a certificate of another cluster"),
+        ({"managers": []}, "invalid addresses"),
+        ({"managers": ["unix:/run/warren/api.sock"]}, "invalid addresses"),
+    ],
+)
+def test_an_invalid_response_of_the_acceptor_creates_no_peering(both, changes, problem):
+    async def altered(*arguments, call=redemption._call):
+        fields = {field.name: value for field, value in (await call(*arguments)).ListFields()}
+        return warren_pb2.RedeemInvitationResponse(**fields | changes)
+
+    with (
+        mock.patch.object(redemption, "_call", altered),
+        pytest.raises(FailedPrecondition, match=f"west sent {problem}"),
+    ):
+        both.east.accept_peering("west", both.invite())
+
+    assert both.east.list_peerings() == ()
 
 
 def test_peering_waits_for_the_upgrade_of_all_managers(both: Clusters) -> None:

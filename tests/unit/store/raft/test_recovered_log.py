@@ -6,6 +6,8 @@ before the journal records it.
 
 from unittest.mock import create_autospec
 
+import pytest
+from warren.model.errors import FailedPrecondition
 from warren.store.raft.entries import EntryKind, LogEntry
 from warren.store.raft.journal import Journal, JournalContent
 from warren.store.raft.members import Configuration, Member
@@ -37,3 +39,20 @@ def test_entries_that_continue_the_snapshot_are_kept() -> None:
 
     assert (log.last_index, log.last_term, log.term_at(4)) == (4, 2, 2)
     journal.restart.assert_not_called()
+
+
+@pytest.mark.parametrize(
+    ("content", "problem"),
+    [
+        (JournalContent(term=2, base_index=4, base_term=2), "a snapshot is missing"),
+        (JournalContent(term=2, entries=entries(1, 2, 1)), "the journal is inconsistent"),
+        (JournalContent(term=1, entries=entries(1, 1, 2)), "the journal is inconsistent"),
+    ],
+)
+def test_files_that_cannot_form_a_log_are_refused_and_kept(content, problem):
+    journal = create_autospec(Journal, instance=True)
+
+    with pytest.raises(FailedPrecondition, match=problem):
+        recovered_log(journal, content, SnapshotMetadata(index=3, term=2, configuration=THREE))
+
+    assert journal.method_calls == []
