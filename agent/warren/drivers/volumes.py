@@ -38,14 +38,12 @@ class LocalVolumes:
 
     async def mount(self, volume: Volume) -> Path:
         path = self._path(volume)
-        try:
+        with as_driver_error(f"create volume {volume.spec.name} in {path}"):
             self._directory.mkdir(mode=0o700, parents=True, exist_ok=True)
             if not path.is_dir():
                 places.adopt(path)
             if not path.is_dir():
                 self._create(volume, path)
-        except OSError as error:
-            raise _volume_error("create", volume, path, error) from error
         return path
 
     def _create(self, volume: Volume, path: Path) -> None:
@@ -68,7 +66,7 @@ class LocalVolumes:
     async def delete(self, volume: Volume) -> None:
         path = self._path(volume)
         trash = path.with_name(f".{path.name}.deleted")
-        try:
+        with as_driver_error(f"delete volume {volume.spec.name} in {path}"):
             if path.exists() and not trash.exists():
                 path.rename(trash)  # A partial deletion cannot be mistaken for the volume.
             if trash.exists():
@@ -79,8 +77,6 @@ class LocalVolumes:
             await asyncio.to_thread(volume_fills.discard, path)
             volume_fills.unmark(path)
             await asyncio.to_thread(volume_files.discard, path)
-        except OSError as error:
-            raise _volume_error("delete", volume, path, error) from error
 
     async def measure(self, volume: Volume) -> VolumeUsage | None:
         return await measure_directory(volume, self._path(volume))
@@ -167,8 +163,3 @@ def _sizes(directory: Path) -> Iterator[int]:
                         waiting.append(entry.path)
         except OSError:
             continue
-
-
-def _volume_error(verb: str, volume: Volume, path: Path, error: OSError) -> DriverError:
-    reason = error.strerror or error
-    return DriverError(f"cannot {verb} volume {volume.spec.name} in {path}: {reason}")

@@ -18,6 +18,7 @@ from pathlib import Path
 import grpc
 
 from warren.drivers import commands, transient_units
+from warren.drivers.host_errors import as_driver_error
 from warren.drivers.ports import HostMounts, Mount
 from warren.drivers.runtime import containerd_pb2 as own
 from warren.drivers.runtime.containerd_calls import invoke
@@ -136,7 +137,7 @@ def resolve_in_root(root: Path, path: str) -> Path:
 async def copy(source: Path, volume: Path) -> None:
     """Copies a directory's contents, owner and mode into the volume."""
     new = volume.with_name(f".{volume.name}.filling")
-    try:
+    with as_driver_error(f"populate {volume}"):
         await asyncio.to_thread(_remove, new)
         await _run(volume, "cp", "--archive", "--", str(source), str(new))
         mode = await asyncio.to_thread(_move, new, volume)
@@ -144,8 +145,6 @@ async def copy(source: Path, volume: Path) -> None:
             await _run(volume, "chmod", f"{mode:o}", str(volume))
         else:
             await asyncio.to_thread(volume.chmod, mode)
-    except OSError as error:
-        raise DriverError(f"cannot populate {volume}: {error.strerror or error}") from error
 
 
 async def _run(volume: Path, *program: str) -> None:
