@@ -115,7 +115,8 @@ async def test_a_job_is_run_once_and_canceled(dashboard: Any, gateway: Gateway) 
             page = opened.page
             await page.get_by_role("button", name="Run now").click()
             await confirm(opened, "Run now", "Run started.")
-            await page.get_by_role("table", name="Runs").get_by_role("link", name="run 1").click()
+            table = page.get_by_role("table", name="Runs")
+            await table.get_by_role("link", name="run 1", exact=True).click()
             await expect(page.get_by_text("serving on port")).to_be_visible()
 
             await page.get_by_role("button", name="Cancel run").click()

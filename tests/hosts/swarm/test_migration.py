@@ -29,6 +29,8 @@ OUT = FLEET.directory / "moving"
 INVENTORY = FLEET.inventory
 DATA = {"shop_data": "m1", "shop_archive": "w1", "journal": "m1"}
 """The volumes, and the hosts that have their data."""
+RECORDED_NETWORK = "10.66.0."
+"""The prefix of the hosts' addresses in `fake_engine.RECORDING`."""
 JOURNAL = (
     'trap "busybox sleep 8; echo flushed >> /data/index.html; exit" TERM;'
     " busybox httpd -f -p 8080 -h /data & wait"
@@ -212,10 +214,12 @@ def shell(script: str, *, succeeds: bool = True) -> str:
 
 
 def manifests(directory: Path) -> dict[str, str]:
-    """Leaves out image digests and the fleet's subnet, which can differ from run to run."""
-    variable = r"@sha256:\w+|\b10\.\d+\.\d+(?=\.\d)"
+    """Leaves out image digests, which differ from build to build, and uses the recorded subnet."""
+    network = FLEET.gateway.removesuffix("1")
     return {
-        str(path.relative_to(directory)): re.sub(variable, "", path.read_text())
+        str(path.relative_to(directory)): re.sub(r"@sha256:\w+", "", path.read_text()).replace(
+            network, RECORDED_NETWORK
+        )
         for path in directory.rglob("*.yml")
     }
 

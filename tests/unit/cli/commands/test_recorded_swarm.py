@@ -1,7 +1,6 @@
 """Tests importing the recorded responses of a real Swarm, including again during a migration."""
 
 import json
-import re
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -75,7 +74,7 @@ def test_an_image_that_the_manager_lacks_is_named(warren: Run, docker: FakeEngin
     docker.answers = {path: each for path, each in docker.answers.items() if "checked" not in path}
 
     assert "health" not in imported(warren)["shop-web"]
-    assert re.search(r"\n  - `[\d.]+:5000/checked:1@sha256:", text("PLAN.md"))
+    assert "\n  - `10.66.0.1:5000/checked:1@sha256:" in text("PLAN.md")
 
 
 def test_a_service_that_is_scaled_to_0_keeps_its_volume_and_gets_a_note(warren: Run) -> None:
