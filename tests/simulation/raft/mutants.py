@@ -1,12 +1,13 @@
 """Injects bugs into the engine, one at a time, and checks that the tests detect them.
 
 `python tests/simulation/raft/mutants.py [NAME…]` copies the package, applies one mutation, and runs
-the scripted scenarios and then random seeds until something fails. If a mutant survives, the tests
-miss that bug, so add a scenario. This takes a few minutes, so it is not part of `make test`.
+the unit tests, the scripted scenarios and then random seeds until something fails. If a mutant
+survives, the tests miss that bug, so add a scenario. This is the suite `mutants`.
 """
 # ruff: noqa: E501 - the places to change are quoted as they are
 
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -16,8 +17,11 @@ from dataclasses import dataclass
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[3]
-SECONDS = 60
-"""The duration of random faults for a mutant that the scenarios do not detect."""
+# From the fastest to the slowest. `more_seeds` runs as many seeds on the unchanged code.
+CHECKS = (
+    ("pytest", "-xq", "-p", "no:cacheprovider", "tests/unit/store/raft", "tests/simulation/raft"),
+    ("tests.simulation.log", "--seeds", "200", "--stop"),
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -390,36 +394,26 @@ def main(names: list[str]) -> int:
 def _try(mutant: Mutant) -> str:
     with tempfile.TemporaryDirectory() as directory:
         package = Path(directory) / "warren"
-        shutil.copytree(
-            ROOT / "agent/warren", package, ignore=shutil.ignore_patterns("__pycache__")
-        )
+        shutil.copytree(ROOT / "agent/warren", package)
         file = package / mutant.file
-        source = file.read_text()
-        if source.count(mutant.old) != 1:
-            return "STALE: the text to mutate does not occur exactly once"
-        file.write_text(source.replace(mutant.old, mutant.new))
-        environment = {**os.environ, "PYTHONPATH": directory, "PYTHONDONTWRITEBYTECODE": "1"}
-        scenarios = [sys.executable, "-m", "pytest", "-x", "-q", "-p", "no:cacheprovider"]
-        tests = [str(ROOT / "tests/simulation/raft"), str(ROOT / "tests/unit/store/raft")]
-        failure = _run([*scenarios, *tests], environment)
-        if failure:
-            return f"killed by {failure}"
-        seeds = [sys.executable, "-m", "tests.simulation.log"]
-        limits = ["--seeds", "100000", "--seconds", str(SECONDS), "--stop"]
-        failure = _run([*seeds, *limits], environment)
-        return f"killed by {failure}" if failure else "SURVIVED"
+        file.write_text(file.read_text().replace(mutant.old, mutant.new))
+        for check in CHECKS:
+            if failure := first_failure(check, {**os.environ, "PYTHONPATH": directory}):
+                return f"killed by {failure}"
+    return "SURVIVED"
 
 
-def _run(command: list[str], environment: dict[str, str]) -> str:
-    """Returns the output line that describes the failure, or "" if nothing failed."""
-    done = subprocess.run(
-        command, cwd=ROOT, env=environment, capture_output=True, text=True, check=False
-    )
+def first_failure(check: tuple[str, ...], environment: dict[str, str]) -> str:
+    """Runs a module, and returns the test or seed that failed, or "" if none did."""
+    command = [sys.executable, "-m", *check]
+    done = subprocess.run(command, cwd=ROOT, env=environment, capture_output=True, text=True)
     if done.returncode == 0:
         return ""
-    lines = [line for line in done.stdout.splitlines() if line.startswith(("FAILED", "seed"))]
-    name = lines[0].split(" - ")[0].removeprefix("FAILED ") if lines else "a crash"
-    return name.rpartition("::")[2][:70]
+    for line in done.stdout.splitlines():
+        if re.match(r"FAILED |seed \d", line):
+            return line.split(" - ")[0].rpartition("::")[2][:70]
+    # A syntax error or a missing module would otherwise kill every mutant.
+    raise RuntimeError(f"{check[0]} ended without a failed test:\n{done.stdout}{done.stderr}")
 
 
 if __name__ == "__main__":
