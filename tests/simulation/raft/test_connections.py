@@ -1,9 +1,11 @@
 """Tests multiple connections between two members, late hellos, and mistaken rejections."""
 
+from dataclasses import replace
+
 import pytest
 from warren.store.raft import elections
 from warren.store.raft.connections import ConnectionStage
-from warren.store.raft.messages import Hello, Refused
+from warren.store.raft.messages import Heartbeat, Hello, Refused
 from warren.store.raft.trust import MembershipView, StaleHello
 
 from tests.simulation.raft import controls
@@ -116,6 +118,21 @@ def test_a_member_that_lost_a_part_of_its_journal_is_caught_on_whichever_connect
 
     (reason,) = world.stopped.values()
     assert "the journal of n3 is older than its peers recorded" in reason
+
+
+def test_a_member_ignores_a_peer_whose_last_hello_it_rejected() -> None:
+    """The transport also closes the connection, so the test delivers the messages itself."""
+    world = controls.a_world()
+    node, hello = world.processes["n2"].node, world.processes["n1"].node.hello()
+    term = node.raft.term
+
+    node.check_hello(replace(hello, cluster_id="other"), node.membership_view())
+    node.receive("n1", Heartbeat(term=term + 1, round=0), world.now)
+    assert node.raft.term == term
+
+    node.check_hello(hello, node.membership_view())
+    node.receive("n1", Heartbeat(term=term + 1, round=0), world.now)
+    assert node.raft.term == term + 1
 
 
 def say_hello_late(world: World, node_id: str, peer: str) -> End:
