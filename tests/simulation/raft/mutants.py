@@ -19,7 +19,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[3]
 # From the fastest to the slowest. `more_seeds` runs as many seeds on the unchanged code.
 CHECKS = (
-    ("pytest", "-xq", "-p", "no:cacheprovider", "tests/unit/store/raft", "tests/simulation/raft"),
+    ("pytest", "-xq", "-p", "no:cacheprovider", "tests/unit/store", "tests/simulation/raft"),
     ("tests.simulation.log", "--seeds", "200", "--stop"),
 )
 
