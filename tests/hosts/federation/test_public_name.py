@@ -28,11 +28,16 @@ RATE = 3 if USES_VM else 50
 """The requests a second of each stream. An emulated ingress node cannot serve 50."""
 
 
+def image(site):
+    """Returns the image of nginx. The listen queue of the example's httpd overflows at `RATE`."""
+    return f"{site.registry}/web:1"
+
+
 def apply_example(site, directory, *options, without=""):
     """Applies the site's manifest, and returns the output."""
     text = (ROOT / f"examples/federation/public-name-{site.name}.yml").read_text()
     path = directory / f"{site.name}.yml"
-    path.write_text(text.replace("registry.example", site.registry).replace(without, ""))
+    path.write_text(text.replace("registry.example/hello:1", image(site)).replace(without, ""))
     done = run("warren", "--context", site.name, "apply", "-f", str(path), *options)
     return done.stdout + done.stderr
 
@@ -93,6 +98,7 @@ def clients(peered, tmp_path_factory):
     with peered.west.client() as west, peered.east.client() as east:
         try:
             for site in peered.east, peered.west:
+                run("tests/harness/images/web/build.sh", site.registry)
                 apply_example(site, directory)
             wait(lambda: west.get_import(SHOP).peering and east.get_import(SHOP).peering)
             yield west, east
@@ -125,10 +131,10 @@ def test_a_route_fails_over_and_back_without_a_reload_or_a_lost_request(peered, 
     streams = [Stream(urls=urls, rate=RATE, host=PLAIN, mode=mode) for mode in ("new", "keep")]
 
     with load(streams) as report:
-        deploy(client, {"name": SHOP, "image": site.hello, "replicas": 0})
+        deploy(client, {"name": SHOP, "image": image(site), "replicas": 0})
         wait(lambda: readiness(site, PLAIN) == {"503"})
         failed_over = responders(site, PLAIN)
-        deploy(client, {"name": SHOP, "image": site.hello, "replicas": 1})
+        deploy(client, {"name": SHOP, "image": image(site), "replicas": 1})
         wait(lambda: readiness(site, PLAIN) == {"200"})
 
     print(f"\n  {report}")
