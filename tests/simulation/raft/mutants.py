@@ -379,6 +379,10 @@ MUTANTS = (
 
 def main(names: list[str]) -> int:
     """Tests all mutants, or those whose name contains one of `names`."""
+    # These tests include test_mutants.py, which finds a mutation that no longer matches.
+    if failure := first_failure(CHECKS[0], dict(os.environ)):
+        print(f"{failure} fails without a mutation, so it would kill every mutant")
+        return 1
     chosen = [m for m in MUTANTS if not names or any(n in m.name for n in names)]
     survivors = []
     for mutant in chosen:
