@@ -106,8 +106,10 @@ def _process(stream: Stream, ssh_config: Path | None) -> Iterator[subprocess.Pop
             ["scp", "-q", "-F", str(ssh_config), str(GENERATOR), f"{stream.where}:/run/generator"],
             check=True,
         )
-        python = "/opt/warren/venv/bin/python3"
-        command = ["ssh", "-F", str(ssh_config), stream.where, python, "/run/generator", *options]
+        # The generator gets the priority of wireguard-go. With a lower one, it starves on a busy
+        # host, and its requests time out although their responses have arrived.
+        python = ["nice", "-n", "-10", "/opt/warren/venv/bin/python3"]
+        command = ["ssh", "-F", str(ssh_config), stream.where, *python, "/run/generator", *options]
     else:
         command = [sys.executable, str(GENERATOR), *options]
     # Linux divides CPU time between sessions first. In the test's session, a playbook could starve
