@@ -1,7 +1,7 @@
 """Checks that every register is linearizable, no write was lost, and all managers agree."""
 
 import time
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
 
@@ -12,9 +12,11 @@ from warren.model.nodes import NodeState
 from warren.model.views import ServiceView
 
 from tests.faults.chaos.registers import Registers, noted_read
-from tests.simulation.linearizability import unexplained
+from tests.simulation.linearizability import Operation, OperationKind, Value, unexplained
 
 EQUAL_WITHIN = 30.0
+SHOWN_OPERATIONS = 10
+"""The number of operations shown on each side of the first one that no order explains."""
 
 
 def failures(registers: Registers, connection: Connection) -> list[str]:
@@ -24,14 +26,34 @@ def failures(registers: Registers, connection: Connection) -> list[str]:
         different = difference(connection)
     except WarrenError as error:
         different = f"the cluster is not responding: {error}"
-    found = []
-    history = registers.history
-    for key, explained in unexplained(history).items():
-        count = sum(operation.key == key for operation in history)
-        found.append(
-            f"{key}: its {count} operations are not linearizable (at most {explained} are)"
-        )
+    found = violations(registers.history, registers.refused)
     return [*found, different] if different else found
+
+
+def violations(
+    history: Sequence[Operation], refused: Mapping[tuple[str, Value], WarrenError]
+) -> list[str]:
+    """Describes each register that is not linearizable, with the operations that show it."""
+    found = []
+    for key, explained in unexplained(history).items():
+        own = sorted((each for each in history if each.key == key), key=lambda o: o.called_at)
+        known = [each for each in own if each.returned_at is not None]
+        near = known[max(0, explained - SHOWN_OPERATIONS) : explained + SHOWN_OPERATIONS]
+        values = {each.value for each in near}
+        lines = [f"{key}: its {len(own)} operations are not linearizable (at most {explained} are)"]
+        lines += [
+            f"  {each.kind.value} {each.value} from {each.called_at:.3f} to "
+            + ("unknown" if each.returned_at is None else f"{each.returned_at:.3f}")
+            for each in own
+            if each in near or (each.kind is OperationKind.WRITE and each.value in values)
+        ]
+        lines += [
+            f"  write {value} failed with {error!r}"
+            for (register, value), error in refused.items()
+            if register == key and value in values
+        ]
+        found.append("\n".join(lines))
+    return found
 
 
 def ready_nodes(connection: Connection) -> set[tuple[str, datetime]]:

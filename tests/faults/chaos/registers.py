@@ -52,6 +52,8 @@ class Registers:
 
     def __init__(self, connection: Connection) -> None:
         self.errors: Counter[str] = Counter()
+        self.refused: dict[tuple[str, str | None], WarrenError] = {}
+        """The errors of the writes that must never be applied, by register and value."""
         self._connection = connection
         self._stop = threading.Event()
         self._lock = threading.Lock()
@@ -124,7 +126,8 @@ class Registers:
         except WarrenError as error:
             self._count(error)
             if not isinstance(error, OutcomeUnknown):
-                return  # the write was rejected and will never be applied
+                self.refused[key, value] = error
+                return
         self.note(
             Operation(
                 key=key, kind=OperationKind.WRITE, called_at=begin, returned_at=end, value=value
