@@ -4,11 +4,16 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+from warren.api import channels
+from warren.api.methods import METHODS
+from warren.client import daemon_pages
 from warren.model.errors import FailedPrecondition, Unavailable, WarrenError
 
 from tests.contract.support.manager_clusters import apply, leader_of, stale_services, three_managers
 from tests.contract.support.manager_processes import (
     Host,
+    hosts,
+    manager_token,
     members,
     wait_until,
 )
@@ -46,6 +51,26 @@ def test_the_error_reports_a_lost_quorum(three: list[Host]) -> None:
 
     expected = "Unavailable: no leader: a quorum (majority) of the managers must be reachable"
     wait_until(lambda: refusal() == expected, "the refusal")
+
+
+def test_a_new_manager_that_no_leader_has_reached_is_unavailable(tmp_path: Path) -> None:
+    with hosts(tmp_path, 2) as (first, new):
+        first.create()
+        first.start()
+        wait_until(first.cluster, "m1 serves")
+        new.join(manager_token(first), first)
+        first.kill()
+        new.start()
+        wait_until(lambda: "not yet a member" in new.log, "m2 serves")
+
+        with channels.for_user(f"unix:{new.config.socket_path}", None) as channel:
+            calls = [channel.unary_stream(each.path)(b"", timeout=1.5) for each in METHODS]
+            codes = {each.name: call.code().name for each, call in zip(METHODS, calls, strict=True)}
+        metrics = daemon_pages.read(new.config.metrics_socket_path, "/metrics")
+
+    assert [name for name, code in codes.items() if code == "INTERNAL"] == [], new.log
+    assert codes["ApplyService"] == codes["GetService"] == "UNAVAILABLE"
+    assert "warren_raft_is_leader 0" in metrics
 
 
 def test_a_manager_needed_for_quorum_is_not_removed(three: list[Host]) -> None:

@@ -161,7 +161,8 @@ class RaftNode:
 
     def known_version(self) -> int:
         """Returns the latest command set version that all members have reported in their Hello."""
-        return min(self._versions.get(node_id, 1) for node_id in self.log.configuration.ids)
+        ids = self.log.configuration.ids  # A new member has none until the leader reaches it.
+        return min((self._versions.get(node_id, 1) for node_id in ids), default=1)
 
     def hello(self) -> Hello:
         """Returns this member's Hello message."""
