@@ -27,4 +27,6 @@ bugfixes:
   - deploy-service.yml - fail if ``deploy_update`` is set without ``service`` or ``services``. It was ignored.
   - promote.yml, rollback.yml, rotate-secret.yml, run-job.yml - in check mode, the summary says what would happen.
   - warren_autolock - warn about managers that did not respond and may still be locked.
+  - A write that ends with an internal error of a manager says that its outcome is unknown. It was reported as failed,
+    although it may have been applied. A dry run that times out no longer says that it may have made a change.
   - The dashboard no longer confirms an action that changed nothing.

@@ -47,10 +47,12 @@ _CODES: tuple[tuple[type[errors.WarrenError], grpc.StatusCode], ...] = (
     (errors.CredentialsRefused, grpc.StatusCode.FAILED_PRECONDITION),
     (errors.ImageUnavailable, grpc.StatusCode.FAILED_PRECONDITION),
     (errors.AuthorityUnavailable, grpc.StatusCode.UNAVAILABLE),
+    (errors.InternalError, grpc.StatusCode.INTERNAL),
     (errors.PartlyApplied, grpc.StatusCode.INTERNAL),
     (errors.ProxyUnreachable, grpc.StatusCode.INTERNAL),
     (errors.DriverTimeout, grpc.StatusCode.INTERNAL),
     (errors.DriverError, grpc.StatusCode.INTERNAL),
+    (errors.WarrenError, grpc.StatusCode.UNKNOWN),
 )
 """The first match wins, so a subclass must come before its base class."""
 
@@ -64,11 +66,12 @@ _KINDS = {kind.__name__: kind for kind, _ in _CODES}
 _KIND_OF_CODE = {code: kind for kind, code in reversed(_CODES) if kind not in _MANAGER_ONLY}
 # A server that shuts down cancels the calls in progress.
 _KIND_OF_CODE[grpc.StatusCode.CANCELLED] = errors.Unavailable
+_KIND_OF_CODE[grpc.StatusCode.UNKNOWN] = errors.InternalError
 
 
 def code_of(error: errors.WarrenError) -> grpc.StatusCode:
     """Returns the gRPC status code for a Warren error."""
-    return next((code for kind, code in _CODES if isinstance(error, kind)), grpc.StatusCode.UNKNOWN)
+    return next(code for kind, code in _CODES if isinstance(error, kind))
 
 
 def metadata_of(error: errors.WarrenError) -> Metadata:

@@ -15,6 +15,7 @@ import grpc
 from warren.api import methods, status
 from warren.model.errors import (
     DeadlineExceeded,
+    InternalError,
     OutcomeUnknown,
     Unavailable,
     WarrenError,
@@ -40,12 +41,18 @@ class Attempts:
     """
 
     def __init__(
-        self, method: str, timeout: float | None, origin: str = "", duration: float = 0.0
+        self,
+        method: str,
+        timeout: float | None,
+        origin: str = "",
+        duration: float = 0.0,
+        *,
+        dry_run: bool = False,
     ) -> None:
         self.method = method
         self._duration = duration
         self._origin = ((status.ORIGIN_KEY, quote(origin)),) if origin else ()
-        self._is_write = methods.control(method).changes
+        self._is_write = methods.control(method).changes and not dry_run
         self._retryable = methods.control(method).repeatable
         self._deadline = None if timeout is None else time.monotonic() + timeout
         self._call_id = uuid.uuid4().hex
@@ -89,7 +96,7 @@ class Attempts:
         if isinstance(failure, DeadlineExceeded):
             self._attempt_timeout *= 2
         no_response = not status.is_from_manager(error) and not never_sent(error)
-        self._maybe_done |= no_response or isinstance(failure, OutcomeUnknown)
+        self._maybe_done |= no_response or isinstance(failure, OutcomeUnknown | InternalError)
         return failure
 
     def goes_on(self, error: grpc.RpcError, failure: WarrenError, pause: float) -> bool:
@@ -103,7 +110,7 @@ class Attempts:
 
     def told(self, failure: WarrenError) -> WarrenError:
         """Returns the error for the whole call: OutcomeUnknown if a write may have succeeded."""
-        lost = isinstance(failure, Unavailable | DeadlineExceeded)
+        lost = isinstance(failure, Unavailable | DeadlineExceeded | InternalError)
         if not (self._is_write and lost and self._maybe_done) or isinstance(
             failure, OutcomeUnknown
         ):

@@ -407,7 +407,10 @@ class Client(
         self, method: str, request: Any, *, timeout: float | None = None, duration: float = 0.0
     ) -> Any:
         self._fit(request)
-        attempts = Attempts(method, timeout or self._timeout, self._origin, duration)
+        dry_run = getattr(request, "dry_run", False)
+        attempts = Attempts(
+            method, timeout or self._timeout, self._origin, duration, dry_run=dry_run
+        )
 
         def ask(call: Any) -> Any:
             self._open_calls += 1
@@ -420,7 +423,7 @@ class Client(
             marks = dict(state.trailing_metadata() or ())
             self.mark = marks.get(context_fingerprint.KEY, self.mark)
             self._record_forwarding(marks.get(status.LEADER_KEY, ""))
-            if getattr(response, "changed", False) and not getattr(request, "dry_run", False):
+            if getattr(response, "changed", False) and not dry_run:
                 self.has_changed = True
             return response
 
@@ -510,10 +513,8 @@ class Client(
         failure: WarrenError,
     ) -> WarrenError:
         """Returns the error to raise, and moves an unresponsive manager to the end of the list."""
-        if status.is_from_manager(error):
+        if status.is_from_manager(error) or not isinstance(failure, DeadlineExceeded | Unavailable):
             return attempts.told(failure)
-        if not isinstance(failure, DeadlineExceeded | Unavailable):
-            return failure
         endpoint = self._endpoint
         self._rotate_endpoint()
         reason = diagnosis.explain(endpoint, self.connection)

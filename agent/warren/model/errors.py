@@ -12,9 +12,10 @@
      ├─ Unavailable             no manager responded, or no leader is known   (transient)
      │   └─ LeaderMoved         the manager is no longer the leader           (transient)
      ├─ DeadlineExceeded        the request timed out
-     │   └─ OutcomeUnknown      a write timed out, and may still take effect
+     │   └─ OutcomeUnknown      a write got no result, and may still take effect
      ├─ WaitFailed              the object will not reach the awaited state
      └─ DriverError             a system behind a driver failed
+         ├─ InternalError       a bug in a manager or in gRPC ended the call
          ├─ PartlyApplied       some items were rejected; the rest was applied
          ├─ DriverTimeout       a volume driver's call was killed             (transient)
          ├─ RuntimeUnavailable  the container runtime does not respond        (transient)
@@ -109,6 +110,10 @@ class WaitFailed(WarrenError):
 
 class DriverError(WarrenError):
     """A system behind a driver failed."""
+
+
+class InternalError(DriverError):
+    """A bug in a manager or in gRPC ended the call, possibly after it took effect."""
 
 
 class PartlyApplied(DriverError):

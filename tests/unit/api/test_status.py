@@ -6,6 +6,7 @@ from warren.api import status
 from warren.model import errors
 
 EVERY_KIND = [
+    errors.WarrenError("the call failed"),
     errors.InvalidInput("must be a string", path="web.ports[0].name"),
     errors.InvalidInput("is nothing"),
     errors.InvalidInput("must not be empty", path="web.env.GRÜSSE"),
@@ -22,6 +23,7 @@ EVERY_KIND = [
     errors.DeadlineExceeded("no response"),
     errors.WaitFailed("web.1 failed"),
     errors.DriverError("nft failed"),
+    errors.InternalError("internal error in the manager"),
     errors.DriverTimeout("it did not finish within 1m, and was killed"),
     errors.PartlyApplied("node w2 claims the subnet of this node"),
     errors.AuthorityUnavailable("the CA did not complete the order within 2 min"),
@@ -50,7 +52,7 @@ def test_every_kind_of_error_has_a_code() -> None:
         if isinstance(kind, type) and issubclass(kind, errors.WarrenError)
     }
 
-    assert kinds - {type(error) for error in EVERY_KIND} == {errors.WarrenError}
+    assert kinds == {type(error) for error in EVERY_KIND}
 
 
 @pytest.mark.parametrize(
@@ -61,6 +63,8 @@ def test_every_kind_of_error_has_a_code() -> None:
         (grpc.StatusCode.DEADLINE_EXCEEDED, errors.DeadlineExceeded),
         (grpc.StatusCode.FAILED_PRECONDITION, errors.FailedPrecondition),
         (grpc.StatusCode.INVALID_ARGUMENT, errors.InvalidInput),
+        (grpc.StatusCode.INTERNAL, errors.InternalError),
+        (grpc.StatusCode.UNKNOWN, errors.InternalError),
         (grpc.StatusCode.RESOURCE_EXHAUSTED, errors.WarrenError),
     ],
 )

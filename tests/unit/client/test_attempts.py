@@ -7,7 +7,15 @@ import pytest
 from warren.api import status
 from warren.api.methods import METHODS
 from warren.client.attempts import Attempts
-from warren.model.errors import DeadlineExceeded, OutcomeUnknown, Unavailable, WarrenError
+from warren.model.errors import (
+    Conflict,
+    DeadlineExceeded,
+    DriverError,
+    InternalError,
+    OutcomeUnknown,
+    Unavailable,
+    WarrenError,
+)
 
 
 class FakeRpcError(grpc.RpcError, grpc.Call):
@@ -48,6 +56,10 @@ SILENT = FakeRpcError(grpc.StatusCode.DEADLINE_EXCEEDED, "Deadline Exceeded")
 NO_LEADER = FakeRpcError(grpc.StatusCode.UNAVAILABLE, "no leader is known", "Unavailable")
 UNKNOWN = FakeRpcError(grpc.StatusCode.DEADLINE_EXCEEDED, "the leader changed", "OutcomeUnknown")
 CONFLICT = FakeRpcError(grpc.StatusCode.ABORTED, "web was changed", "Conflict")
+INTERNAL = FakeRpcError(grpc.StatusCode.INTERNAL, "internal error in the manager")
+FORWARDED = FakeRpcError(grpc.StatusCode.INTERNAL, "internal error in the manager", "InternalError")
+REMOVED = FakeRpcError(grpc.StatusCode.UNKNOWN, "Stream removed")
+DRIVER = FakeRpcError(grpc.StatusCode.INTERNAL, "the volume driver failed", "DriverError")
 
 CHANGES = [each.name for each in METHODS if each.changes and each.service == "Control"]
 
@@ -109,6 +121,12 @@ def test_a_hung_manager_does_not_use_up_the_timeout() -> None:
         ("ApplyNode", (BROKEN, NO_LEADER), OutcomeUnknown),
         ("ApplyNode", (SILENT,), OutcomeUnknown),
         ("ApplyNode", (UNKNOWN,), OutcomeUnknown),
+        ("ApplyNode", (SILENT, INTERNAL), OutcomeUnknown),
+        ("ApplyNode", (FORWARDED,), OutcomeUnknown),
+        ("ApplyNode", (REMOVED,), OutcomeUnknown),
+        ("ApplyNode", (SILENT, CONFLICT), Conflict),
+        ("ApplyNode", (DRIVER,), DriverError),
+        ("GetNode", (INTERNAL,), InternalError),
         ("GetNode", (SILENT,), DeadlineExceeded),
         ("GetNode", (BROKEN, NO_LEADER), Unavailable),
     ],

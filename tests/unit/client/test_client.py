@@ -16,10 +16,13 @@ from warren.client.answers import Executed, ServiceDeleted
 from warren.client.attempts import Attempts
 from warren.client.client import MAX_FORWARDED_CALLS
 from warren.client.connection import Connection, Credentials
+from warren.manager.api.services import ServicesApi
 from warren.model.errors import (
     FailedPrecondition,
+    InternalError,
     InvalidInput,
     NotFound,
+    OutcomeUnknown,
     Unavailable,
     WarrenError,
 )
@@ -54,6 +57,17 @@ def test_an_apply_returns_its_changes(client: Client) -> None:
     assert applied.changes == (Change(path="replicas", before="3", after="5"),)
     assert applied.after.image == "web:1"
     assert client.get_service("web").status.running == 5
+
+
+def test_a_write_that_ends_with_an_internal_error_has_an_unknown_outcome(client, monkeypatch):
+    monkeypatch.setattr(ServicesApi, "to_response", None)  # This fails after the commit.
+
+    with pytest.raises(InternalError):
+        client.apply_service(WEB, ("image",), dry_run=True)
+    with pytest.raises(OutcomeUnknown, match=r"internal error.*whether the change was made"):
+        client.apply_service(WEB, ("image",))
+
+    assert client.get_service("web").service.spec.image == "web:1"
 
 
 def test_a_dry_run_changes_nothing(client: Client) -> None:
