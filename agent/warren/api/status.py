@@ -62,6 +62,10 @@ _MANAGER_ONLY = (errors.OutcomeUnknown, errors.LeaderMoved)
 _UNKNOWN_TO_OLDER_RELEASE = "unknown field, known are "
 """The start of the error with which 0.1.0 and 0.2.0 reject a newer field."""
 
+INTERNAL_ERROR = "internal error in the manager; see the warren-manager log"
+_INTERNAL_ERRORS = (INTERNAL_ERROR, "the manager failed to answer: see the log of warren-manager")
+"""The messages of all releases. A follower up to 0.3.0 forwards them under another error class."""
+
 _KINDS = {kind.__name__: kind for kind, _ in _CODES}
 _KIND_OF_CODE = {code: kind for kind, code in reversed(_CODES) if kind not in _MANAGER_ONLY}
 # A server that shuts down cancels the calls in progress.
@@ -93,6 +97,8 @@ def error_from_status(
 ) -> errors.WarrenError:
     """Inverts `code_of` and `metadata_of`. Without Warren's metadata, it uses only the code."""
     message = details or f"the call failed ({code.name.lower()})"
+    if message in _INTERNAL_ERRORS:
+        return errors.InternalError(message)
     values = _texts(metadata)
     if code is grpc.StatusCode.UNIMPLEMENTED and ERROR_KEY not in values:
         message = (

@@ -137,6 +137,19 @@ def test_a_write_that_may_have_been_applied_has_an_unknown_outcome(
     assert type(final_error(method, *errors)) is kind
 
 
+@pytest.mark.parametrize(
+    ("name", "message"),
+    [
+        ("DriverError", "the manager failed to answer: see the log of warren-manager"),
+        ("PartlyApplied", "internal error in the manager; see the warren-manager log"),
+    ],
+)
+def test_an_internal_error_from_an_older_follower_has_an_unknown_outcome(name, message):
+    forwarded = FakeRpcError(grpc.StatusCode.INTERNAL, message, name)
+
+    assert type(final_error("ApplyNode", forwarded)) is OutcomeUnknown
+
+
 @pytest.mark.parametrize("method", CHANGES)
 def test_every_write_method_can_have_an_unknown_outcome(method: str) -> None:
     assert type(final_error(method, BROKEN)) is OutcomeUnknown

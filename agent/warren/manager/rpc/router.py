@@ -434,5 +434,4 @@ async def abort_with_error(
     if isinstance(error, WarrenError):
         await context.abort(status.code_of(error), str(error), status.metadata_of(error))
     logger.error("%s failed with an internal error", method, exc_info=error)
-    message = "internal error in the manager; see the warren-manager log"
-    await context.abort(grpc.StatusCode.INTERNAL, message)
+    await context.abort(grpc.StatusCode.INTERNAL, status.INTERNAL_ERROR)
