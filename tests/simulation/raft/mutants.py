@@ -371,8 +371,8 @@ MUTANTS = (
     Mutant(
         "new commands wait for nobody",
         f"{RAFT}/node.py",
-        "        return min(self._versions.get(node_id, 1)",
-        "        return max(self._versions.get(node_id, 1)",
+        "        return min((self._versions.get(node_id, 1)",
+        "        return max((self._versions.get(node_id, 1)",
     ),
 )
 
