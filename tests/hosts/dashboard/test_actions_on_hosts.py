@@ -14,6 +14,7 @@ from tests.browser.checks import check_page
 from tests.browser.conftest import HOSTILE
 from tests.harness.commands import run
 from tests.harness.shared import FLEET
+from tests.harness.waiting import wait_until
 from tests.terraform.gateway import Gateway
 
 pytestmark = pytest.mark.asyncio(loop_scope="session")
@@ -38,6 +39,12 @@ def settled(gateway: Gateway) -> dict[int, tuple[str, str]]:
     view = waits.wait_service(gateway.client, NAME, timeout=timedelta(seconds=60))
     tasks = zip(view.tasks, view.node_names, strict=True)
     return {task.slot: (task.id, node) for task, node in tasks if task.wanted}
+
+
+def has_cpu_usage(gateway: Gateway, node: str) -> bool:
+    """Returns whether the node has a CPU rate, which needs two samples since it booted."""
+    loads = gateway.ask("GET", "/usage/history?per_node=true")["nodes"]
+    return any(each["node"] == node and each["cpus"] is not None for each in loads)
 
 
 async def confirm(opened: Any, action: str, done: str) -> str:
@@ -73,6 +80,7 @@ async def test_a_service_is_scaled_and_restarted_and_its_node_is_drained(
 
         pinned = gateway.ask("GET", "/volumes/shop-data")["node"]  # Other tests need shop-db.
         slot, node = next((slot, at) for slot, (_, at) in restarted.items() if at != pinned)
+        wait_until(lambda: has_cpu_usage(gateway, node), seconds=90)
         await page.goto(f"/nodes/{node}")
         await expect(page.get_by_text(re.compile(r"of [\d.]+ used"))).to_be_visible()
         await check_page(opened, "hosts-node")
