@@ -1,14 +1,15 @@
 """Finds the writes that take something which other objects compete for.
 
 The API checks published ports, names in a stack, the TLS options of a host and the writers of a
-volume against all other objects, and a proxy against its callers and callees. The log checks only
-the version of the object that changes, so two such writes must not be decided on the same state.
+volume against all other objects, a proxy against its callers and callees, and dependencies and
+affinities for cycles. The log checks only the version of the object that changes, so two such
+writes must not be decided on the same state.
 """
 
 from collections.abc import Hashable
 
 from warren.core.traffic import call_pairs
-from warren.model import port_spans, stacks
+from warren.model import port_spans, slot_templates, stacks
 from warren.model.services import ServiceSpec
 from warren.state import commands as c
 from warren.state import mounts, provenances
@@ -30,6 +31,8 @@ def takes_any(state: ClusterState, command: c.Command | None) -> bool:
             if _changes_pairs(state, before, command.spec):
                 return True
             return bool(_claims(command.spec) - (_claims(before) if before else set()))
+        case c.SetRollout():
+            return command.rollout.backwards  # An abort restores the previous template.
         case c.PutVolume():
             return command.spec.name in state.volumes  # It may stop being shared.
         case _:
@@ -55,4 +58,8 @@ def _claims(spec: ServiceSpec) -> set[Hashable]:
             for route in spec.routes
         ),
         *mounts.writable_volumes(spec),
+        *slot_templates.per_slot_mounts(spec),
+        *spec.depends_on,
+        *(("placement.with", name) for name in spec.placement.with_),
+        *(("placement.apart_from", name) for name in spec.placement.apart_from),
     }

@@ -17,7 +17,7 @@ from warren.api import convert, status, warren_pb2
 from warren.model.errors import DeadlineExceeded, OutcomeUnknown, upgrade_needed
 from warren.state import apply, maps, versions
 from warren.state.cluster import ClusterState
-from warren.state.commands import Applied, Command, Outcome, Rejected
+from warren.state.commands import Applied, Batch, Command, Outcome, Rejected
 from warren.store.audit_file import AuditFile
 from warren.store.log import LogMember, LogMetrics, LogStatus, ReplicatedLog
 from warren.store.recent_states import RecentStates
@@ -71,6 +71,8 @@ class Store:
         self._state = self._replica.state
         self._status = log.status()
         self._changes = Watch(0)
+        self._abandoned = self._settled = 0
+        """The number of proposals that ended without an outcome, and how many `settle` covered."""
 
     async def start(self) -> None:
         """Starts the engine. Its on-disk log appears in `state` once a leader has made contact."""
@@ -149,7 +151,11 @@ class Store:
         try:
             done = await self._log.propose(data, timeout, key=key, version=version)
             outcome = convert.outcome_from_bytes(done)
+        except asyncio.CancelledError:
+            self._abandoned += 1
+            raise
         except DeadlineExceeded as error:
+            self._abandoned += 1
             message = f"{error.message}: it is unknown whether the change was applied"
             raise OutcomeUnknown(message) from error
         self._publish()
@@ -167,6 +173,17 @@ class Store:
         await self._log.read_barrier(BARRIER_TIMEOUT)
         self._publish()
         return self.state
+
+    async def settle(self) -> None:
+        """Works like `barrier`, but also waits for the proposals that ended without an outcome.
+
+        A barrier misses an entry that is not committed yet. The log keeps its order, so once a
+        later entry is applied, such a proposal either is in `state` or never will be.
+        """
+        if (abandoned := self._abandoned) > self._settled:
+            await self.propose(Batch(commands=()))
+            self._settled = abandoned
+        await self.barrier()
 
     async def add_member(self, member: LogMember, timeout: timedelta = PROPOSE_TIMEOUT) -> None:
         """Adds a manager to the log as a voter."""

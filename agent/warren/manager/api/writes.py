@@ -6,7 +6,8 @@ one: it commits only while this manager leads, in which case the state was curre
 outcome (a rejection, a dry run, no change) waits for a barrier first.
 
 A write that takes a port or anything else in `core/claims.py` waits for the previous such write,
-and is then decided again. The barrier before that covers the writes of an earlier leader.
+and is then decided again. `Store.settle` before that covers the writes of an earlier leader, and
+those whose call was canceled or timed out before their entry was committed.
 
 If an earlier attempt of the call already made the change, `decide` gets the state that the change
 was applied to. The log returns the first outcome for the call's key, so the response is the same.
@@ -208,7 +209,7 @@ async def _queued_write(write: _Write[A], *, exclusive: bool) -> A:
 
 async def _claiming_write(write: _Write[A]) -> A:
     async with write.context.claiming_write:
-        await write.context.store.barrier()
+        await write.context.store.settle()
         return await _attempt_write(write, may_claim=True)
 
 
