@@ -2,7 +2,7 @@
 
 The rules here involve a caller and a callee, so they look at the state after a whole change: a
 declaration may make a service strict before it gives the callers their proxies. Only what a change
-makes worse is refused. A rollback is never refused, and what it leaves behind becomes a warning in
+makes worse is refused. A rollback is exempt, and what it leaves behind becomes a warning in
 the status of the services. A cluster without proxies gets no output.
 """
 

@@ -1,6 +1,6 @@
 """Validates one service's identity, proxy, mutual TLS mode and traffic policy.
 
-A rollback restores only the task template and is never refused, so a stored spec can have a problem
+A rollback restores only the task template and is exempt here, so a stored spec can have a problem
 that an apply would have been refused for. `check` therefore rejects only new problems, which keeps
 such a service editable, and its status shows the others. `core/plans/service_mesh.py` has the rules
 that involve several services.

@@ -12,11 +12,12 @@ from warren.core.rollouts import actions, contexts, prepull, starts, views
 from warren.core.rollouts.contexts import RolloutContext
 from warren.core.specs import file_references
 from warren.manager import planning, time_slices
-from warren.manager.api import watches
+from warren.manager.api import service_checks, watches
 from warren.manager.api.writes import WriteIntent, WriteOptions, execute_write
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
 from warren.manager.leader.prepuller import ImagePrepuller
+from warren.manager.workers.task_files import SecretDecryptor
 from warren.model.errors import FailedPrecondition
 from warren.model.rollouts import Rollout, RolloutState
 from warren.model.services import Service
@@ -34,6 +35,7 @@ class RolloutsApi:
     def __init__(self, context: ManagerContext, prepuller: ImagePrepuller | None = None) -> None:
         self._context = context
         self._prepuller = prepuller
+        self._decryptor = SecretDecryptor(context.keyring)
 
     async def get_rollout(
         self, request: warren_pb2.GetRolloutRequest, caller: ApiCaller
@@ -155,6 +157,7 @@ class RolloutsApi:
             )
             file_references.require(state, command.spec, f"revision {command.revision}")
             started = after = apply(state, command)[0]
+            service_checks.check_rollback(self._decryptor, after, service.spec, command.revision)
             changing = after.services[request.service]
             summary = f"rollback of {request.service} to revision {command.revision} started"
             return WriteIntent(
@@ -219,6 +222,8 @@ class RolloutsApi:
             return self._unchanged(state, service, before)
         command = SetRollout(service=name, rollout=after, expected_version=before.version, now=now)
         then = apply(state, command)[0]
+        if after.backwards and not before.backwards:
+            service_checks.check_rollback(self._decryptor, then, service.spec, after.target)
         return WriteIntent(
             command=command,
             version=before.version,

@@ -22,14 +22,12 @@ from warren.core.specs import (
     image_metadata,
     image_volume_specs,
     pushed_specs,
-    registry_credentials,
-    secret_variable_specs,
     stateful_specs,
 )
 from warren.core.specs.image_metadata import ImageInspection
 from warren.core.specs.merging import SpecEdit
 from warren.manager import planning, time_slices
-from warren.manager.api import pages, route_certificates, watches
+from warren.manager.api import pages, route_certificates, service_checks, watches
 from warren.manager.api.writes import Decide, WriteIntent, WriteOptions, execute_write
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
@@ -41,7 +39,6 @@ from warren.model.autoscaling import AutoscaleStatus
 from warren.model.errors import WarrenError
 from warren.model.nodes import Node
 from warren.model.rollouts import UpdatePolicy
-from warren.model.secrets import FileKind
 from warren.model.services import Service, ServiceSpec
 from warren.model.sidecars import SIDECARS_MAX
 from warren.model.views import RolloutPlan, ServiceApplied, ServiceView
@@ -140,15 +137,10 @@ class ServicesApi:
                 else (state, ())
             )
             after = file_references.resolve(merged, before, request.fields, seen)
-            services.check(after, seen)
+            service_checks.check(self._decryptor, seen, before, after)
             autoscale_specs.check_route(after, seen, routed)
             if policy is not None:
                 services.check(replace(after, update=policy), seen)
-            for container in registry_credentials.changed_pulls(before, after):
-                if references.newest_number(state, FileKind.SECRET, container.registry_secret):
-                    value = self._decryptor.newest(state, container.registry_secret)
-                    registry_credentials.check_service(container, value)
-            secret_variable_specs.check_service(after, partial(self._decryptor.value, state))
             known = before.routes if before else ()
             route_certificates.check(self._decryptor, state, routes.of_service(after), known)
             edit = SpecEdit(before=before, after=after, version=version)
