@@ -10,6 +10,12 @@
   register: maintain_before
   failed_when: maintain_before is failed or not maintain_before.exists
 
+- name: Check that the node is not down
+  ansible.builtin.assert:
+    that: maintain_before.nodes[0].state != 'down'
+    fail_msg: node {{ maintain_node }} is down, so it and the remaining nodes were not maintained; check its host
+    quiet: true
+
 - name: Check that the other managers are healthy
   ansible.builtin.include_tasks: managers_healthy.yml
   vars:

@@ -112,6 +112,7 @@ options:
         O(availability=drain), until it has no tasks. On a timeout, the error lists the services
         that block the drain, and the node stays drained. Set it back to V(active) in a C(rescue)
         section.
+      - The module fails at once if the node goes down during the drain.
     type: bool
     default: false
   wait_conditions:
@@ -125,7 +126,7 @@ options:
   wait_drained:
     description:
       - With O(availability=drain), whether to wait until the node has no tasks. Unlike O(wait),
-        this also succeeds if the node is down or goes down.
+        this also succeeds if the node is down or goes down, unless it still has volumes to move.
     type: bool
     default: false
     version_added: 0.3.0
@@ -332,7 +333,7 @@ def present(module: WarrenModule) -> dict[str, Any]:
         timeout = timedelta(seconds=module.params["wait_timeout"])
         is_draining = applied.after.availability is Availability.DRAIN and not module.check_mode
         if is_draining and (wait or module.params["wait_drained"]):
-            drains.wait_drained(client, name, timeout=timeout, lease=lease)
+            drains.wait_drained(client, name, timeout=timeout, lease=lease, require_up=wait)
         if (wait or conditions) and not module.check_mode:
             view = node_readiness.wait_ready(client, name, timeout=timeout, conditions=conditions)
         else:

@@ -15,7 +15,7 @@ from typing import Any
 
 import pytest
 import yaml
-from warren.model.nodes import Availability
+from warren.model.nodes import Availability, NodeState
 from warren.model.services import Placement, ServiceSpec
 
 from tests.harness.in_memory.manager import InMemoryManager
@@ -100,6 +100,44 @@ def test_a_drain_that_would_leave_too_few_tasks_is_undone(
     assert "m1: not drained after 1s: web has 1 task (its replacement is pending" in played.output
     assert availabilities(manager) == {Availability.ACTIVE}
     assert sum(task.ready for task in manager.state.tasks_of("web")) == 3
+
+
+def test_a_node_that_goes_down_during_its_drain_fails_the_play_at_once(
+    maintain: Run, manager: InMemoryManager, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    monkeypatch.setattr("warren.core.cluster.nodes.RESTART_GRACE_PERIOD", timedelta())
+    manager.put(ServiceSpec(name="web", image="web:1", replicas=3))
+    manager.hosts.stop_tasks = False
+    work = {"ansible.builtin.command": f"touch {tmp_path}/done"}
+
+    with ThreadPoolExecutor() as pool:
+        run = pool.submit(maintain, work, maintain_nodes="m3,m2", maintain_drain_timeout=30)
+        wait_until(lambda: Availability.DRAIN in availabilities(manager))
+        polls = manager.calls.count("GetNode")
+        wait_until(lambda: manager.calls.count("GetNode") > polls + 1)
+        manager.disconnect("m3")
+    played = run.result()
+
+    assert played.code != 0
+    assert "the remaining nodes were skipped: m3: went down during the drain" in played.output
+    assert not (tmp_path / "done").exists()
+    assert availabilities(manager) == {Availability.ACTIVE}
+    assert "the lease is not free until" in played.output
+
+
+def test_a_node_that_is_already_down_is_not_drained(
+    maintain: Run, manager: InMemoryManager
+) -> None:
+    manager.crash("m3")
+    manager.wait_until(lambda state: state.nodes["m3"].status.state is NodeState.DOWN)
+
+    played = maintain(
+        {"ansible.builtin.command": "/bin/true"}, maintain_nodes="m3", maintain_drain_timeout=1
+    )
+
+    assert played.code != 0
+    assert "node m3 is down, so it and the remaining nodes were not maintained" in played.output
+    assert ("ApplyNode" in manager.calls, dict(manager.state.leases)) == (False, {})
 
 
 def test_a_pinned_task_stops_with_a_warning_also_in_check_mode(

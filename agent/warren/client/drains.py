@@ -12,7 +12,7 @@ from warren.client.answers import NodeApplied
 from warren.client.client import Client
 from warren.model.errors import DeadlineExceeded, Unavailable, WaitFailed
 from warren.model.leases import LeaseClaim
-from warren.model.nodes import Availability, NodeSpec
+from warren.model.nodes import Availability, NodeSpec, NodeState
 from warren.model.units import format_duration
 from warren.model.views import Departure, NodeView
 
@@ -77,14 +77,19 @@ def wait_drained(
     timeout: timedelta,
     lease: LeaseClaim | None = None,
     on_progress: Callable[[str], None] | None = None,
+    require_up: bool = False,
 ) -> NodeView:
     """Waits until a draining node has no tasks left, including tasks that are stopping.
 
     Raises WaitFailed after `timeout`, listing what blocks the drain; the node stays drained.
     `on_progress` receives the same description whenever it changes.
+
+    A node that goes down has no tasks either, because they count as lost. The wait then fails at
+    once with `require_up`, or if the node still has volumes to move.
     """
     started = renewed = time.monotonic()
     reason = reported = ""
+    was_up = False
     while True:
         try:
             view = client.get_node(name)
@@ -94,6 +99,10 @@ def wait_drained(
         except (Unavailable, DeadlineExceeded) as error:
             reason = error.message
         else:
+            if view.node.status.state is NodeState.DOWN:
+                _check_down_node(name, view, must_be_up=require_up and was_up)
+            else:
+                was_up = True
             reason = describe_remaining_tasks(view)
             if not reason:
                 return view
@@ -103,6 +112,14 @@ def wait_drained(
         if time.monotonic() > started + timeout.total_seconds():
             raise WaitFailed(f"{name}: not drained after {format_duration(timeout)}: {reason}")
         time.sleep(_POLL_INTERVAL)
+
+
+def _check_down_node(name: str, view: NodeView, *, must_be_up: bool) -> None:
+    advice = "check its host, and drain it again when it is ready"
+    if must_be_up:
+        raise WaitFailed(f"{name}: went down during the drain; {advice}")
+    if volumes := ", ".join(each.volume for each in view.departures if each.volume):
+        raise WaitFailed(f"{name}: is down, so its volumes cannot move: {volumes}; {advice}")
 
 
 def describe_remaining_tasks(view: NodeView) -> str:

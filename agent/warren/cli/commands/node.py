@@ -240,7 +240,7 @@ def update(options: Options) -> int:
 
 
 def drain(options: Options) -> int:
-    """Drains a node, and restores its availability if tasks remain after the timeout."""
+    """Drains a node, and restores its availability if it goes down or the timeout passes."""
     from warren.client import drains
 
     name, deadline = options.node, options.deadline
@@ -270,6 +270,7 @@ def drain(options: Options) -> int:
                 timeout=timeout,
                 lease=options.lease,
                 on_progress=lambda reason: common.print_stderr(f"{name}: {reason}"),
+                require_up=True,
             )
         except BaseException:  # This includes an interrupt by the user.
             if before is not Availability.DRAIN and not options.keep_drained:

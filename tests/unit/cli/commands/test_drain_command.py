@@ -1,9 +1,12 @@
 """Tests `warren node drain` against an in-memory manager."""
 
-from warren.model.nodes import Availability
+from concurrent.futures import ThreadPoolExecutor
+
+from warren.model.nodes import Availability, NodeState
 from warren.model.services import Placement, ServiceSpec
 
 from tests.harness.in_memory.manager import InMemoryManager
+from tests.modules.jobs import wait_until
 from tests.unit.cli.command import Run
 
 
@@ -51,6 +54,46 @@ def test_a_node_that_cannot_be_drained_takes_tasks_again(
         Availability.ACTIVE,
         Availability.DRAIN,
     )
+
+
+def test_a_node_that_goes_down_is_not_reported_as_drained(
+    warren: Run, manager: InMemoryManager
+) -> None:
+    manager.put(ServiceSpec(name="web", image="web:1", replicas=3))
+    manager.hosts.stop_tasks = False
+
+    with ThreadPoolExecutor() as pool:
+        drain = pool.submit(warren, "node", "drain", "m3")
+        wait_until(lambda: manager.calls.count("GetNode") > 1)
+        manager.crash("m3")
+    failed = drain.result()
+
+    assert (failed.code, failed.out) == (1, "")
+    assert "warren: m3: went down during the drain" in failed.err
+    assert manager.state.nodes["m3"].spec.availability is Availability.ACTIVE
+
+
+def test_a_node_that_is_already_down_can_be_drained(warren: Run, manager: InMemoryManager) -> None:
+    manager.crash("m3")
+    manager.wait_until(lambda state: state.nodes["m3"].status.state is NodeState.DOWN)
+
+    drained = warren("node", "drain", "m3")
+
+    assert (drained.code, drained.out) == (0, "m3: drained\n")
+
+
+def test_a_drain_does_not_wait_for_the_volumes_of_a_node_that_is_down(
+    warren: Run, manager: InMemoryManager
+) -> None:
+    warren("volume", "create", "data", "--node", "m3")
+    warren("service", "create", "pg", "pg:1", "--mount", "source=data,target=/data")
+    manager.crash("m3")
+    manager.wait_until(lambda state: state.nodes["m3"].status.state is NodeState.DOWN)
+
+    failed = warren("node", "drain", "m3", "--move-volumes", "--wait-timeout", "5s")
+
+    assert failed.code == 1
+    assert "warren: m3: is down, so its volumes cannot move: data;" in failed.err
 
 
 def test_a_drain_warns_about_tasks_without_a_replacement(
