@@ -6,11 +6,11 @@ can therefore be compared by looking only at the unshared parts, regardless of t
 and `assignment_deltas.py` turns the difference into a delta.
 """
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Generator, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import chain
 
-from warren.core import index
+from warren.core import decisions, index
 from warren.core.cluster import mesh
 from warren.core.federation import border_tables, imported_traffic
 from warren.core.images import copies
@@ -146,6 +146,11 @@ def build(state: ClusterState) -> Assignments:
 
 def advance(before: Assignments, state: ClusterState) -> Assignments:
     """Returns the assignments for another state, sharing unchanged objects with `before`."""
+    return decisions.complete(advance_steps(before, state))
+
+
+def advance_steps(before: Assignments, state: ClusterState) -> Generator[None, None, Assignments]:
+    """Works like `advance`, but yields after each service, since many nodes affect them all."""
     old = before.state
     if old is state:
         return before
@@ -160,6 +165,7 @@ def advance(before: Assignments, state: ClusterState) -> Assignments:
     for name in {**affected, **dict.fromkeys(others)}:
         own = tasks.tasks_of.get(name, {}).values()
         services = _with_traffic(services, state, name, own, references)
+        yield
     edges = edge_tables.advance(before.edges, state)
     changed = replace(before, tasks=tasks, services=services, references=references, edges=edges)
     if old.nodes is state.nodes and old.cluster is state.cluster and old.peerings is state.peerings:

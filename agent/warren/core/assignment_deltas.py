@@ -64,9 +64,11 @@ def needs_full_assignment(
     return not incremental or sent.state.nodes[node_id].spec.edge != (settings.edge is not None)
 
 
-def services_delta(sent: Assignments, newest: Assignments, *, incremental: bool) -> AssignmentDelta:
-    """Returns the service changes, which are the same for all nodes."""
-    changed, gone = _diff(sent.services, newest.services)
+def services_delta(
+    sent: Assignments, newest: Assignments, *, incremental: bool, among: Iterable[str] | None = None
+) -> AssignmentDelta:
+    """Returns the changes of all services, or of some of the changed ones, for any node."""
+    changed, gone = _diff(sent.services, newest.services, among)
     whole: list[ServiceTraffic] = []
     partial: list[EndpointChanges] = []
     for traffic in changed:
@@ -290,11 +292,13 @@ def reuse_unchanged(before: Assignment | None, after: Assignment) -> Assignment:
     return replace(after, services=services)
 
 
-def _diff(before: Mapping[str, T], after: Mapping[str, T]) -> tuple[tuple[T, ...], tuple[str, ...]]:
+def _diff(
+    before: Mapping[str, T], after: Mapping[str, T], among: Iterable[str] | None = None
+) -> tuple[tuple[T, ...], tuple[str, ...]]:
     """Returns the added or changed values and the removed keys, both sorted by key."""
     changed: list[T] = []
     gone: list[str] = []
-    for key in sorted(maps.changed_keys(before, after)):
+    for key in sorted(maps.changed_keys(before, after) if among is None else among):
         value = after.get(key)
         if value is None:
             gone.append(key)

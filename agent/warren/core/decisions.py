@@ -7,8 +7,11 @@ handover: the new leader computes the same result from the same data.
 from collections.abc import Generator, Iterable, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
+from typing import TypeVar
 
 from warren.state.commands import Command
+
+T = TypeVar("T")
 
 CLOCK_SKEW = timedelta(minutes=1)
 """The tolerated difference between the clocks of two leaders."""
@@ -33,14 +36,14 @@ Steps = Generator[None, None, Decision]
 """A computation like `Pauses` that returns a decision."""
 
 
-def complete(steps: Steps) -> Decision:
-    """Runs a computation without pausing, and returns its decision."""
+def complete(steps: Generator[None, None, T]) -> T:
+    """Runs a computation without pausing, and returns its result."""
     try:
         while True:
             next(steps)
     except StopIteration as end:
-        decision: Decision = end.value
-        return decision
+        result: T = end.value
+        return result
 
 
 def truncate(decision: Decision, count: int) -> Decision:

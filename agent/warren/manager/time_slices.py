@@ -7,7 +7,7 @@ fits in one slice never yields, so small clusters pay nothing.
 
 import asyncio
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Generator, Iterable
 from typing import TypeVar
 
 from warren.state.cluster import ClusterState
@@ -38,6 +38,18 @@ async def map_sliced(function: Callable[[T], R], items: Iterable[T]) -> list[R]:
         results.append(function(item))
         await slicer.checkpoint()
     return results
+
+
+async def run_sliced(steps: Generator[None, None, R]) -> R:
+    """Returns the result of a computation that yields wherever it may be paused."""
+    slicer = TimeSlicer()
+    try:
+        while True:
+            next(steps)
+            await slicer.checkpoint()
+    except StopIteration as end:
+        result: R = end.value
+        return result
 
 
 def detached(state: ClusterState) -> ClusterState:

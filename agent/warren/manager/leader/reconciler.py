@@ -13,13 +13,13 @@ from collections.abc import Mapping
 from dataclasses import fields
 from datetime import datetime, timedelta
 
-from warren.core.decisions import Decision, Steps
+from warren.core.decisions import Decision
 from warren.core.reconcile import Inputs, Reconciliation
 from warren.core.traffic import drain
 from warren.manager import log_entries
 from warren.manager.context import ManagerContext
 from warren.manager.leader.prepuller import ImagePrepuller
-from warren.manager.time_slices import TimeSlicer
+from warren.manager.time_slices import run_sliced
 from warren.manager.workers.liveness import NodeLiveness
 from warren.model.backoff import Backoff
 from warren.model.errors import WarrenError
@@ -78,7 +78,7 @@ class Reconciler:
             commands_version=self._context.store.commands_version,
         )
         applied = drain.applied_by_all(state, inputs.applied)
-        decision = await _run_in_slices(self._reconciliation.steps(state, inputs))
+        decision = await run_sliced(self._reconciliation.steps(state, inputs))
         self._liveness.awaited = decision.awaits
         if decision.awaits and drain.applied_by_all(state, inputs.applied) != applied:
             # Nodes reported during a pause, when their reports did not wake this loop yet.
@@ -116,18 +116,6 @@ class Reconciler:
         await wait_any_newer(
             (store.changes, changes), (self._liveness.updates, updates), timeout=timeout
         )
-
-
-async def _run_in_slices(steps: Steps) -> Decision:
-    """Runs a decision to its end. Pausing is safe, because the state that it reads is immutable."""
-    slicer = TimeSlicer()
-    try:
-        while True:
-            next(steps)
-            await slicer.checkpoint()
-    except StopIteration as end:
-        decision: Decision = end.value
-        return decision
 
 
 def _is_same(one: ClusterState, other: ClusterState) -> bool:

@@ -3,15 +3,19 @@
 Concatenating two serialized protobuf messages merges them. The parts that nodes share (services,
 peers and routes) are therefore encoded once per change, and appended to each node's own part. For
 full assignments, the encoding of each service and peer is cached until it changes.
+
+When many nodes fall silent or return, every service changes. The `prepare` methods therefore fill
+the caches in steps, between which the caller can let the event loop run.
 """
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import Generic, TypeVar
 
 from warren.api import convert, warren_pb2
 from warren.core import assignment_deltas
 from warren.core.assignment import Assignments
+from warren.core.decisions import Pauses, complete
 from warren.model.assignments import AssignmentDelta, Peer, ServiceTraffic
 from warren.model.edges import EdgeTable
 from warren.state import maps
@@ -32,21 +36,50 @@ class AssignmentEncoder:
         self._deltas: dict[tuple[int, bool], _SharedDelta] = {}
         """The shared parts of deltas to `_newest`, by the index sent before and `incremental`."""
 
-    def prepare(self, newest: Assignments) -> None:
-        """Encodes the shared parts of full assignments in advance."""
-        self._services.of(newest.services)
-        self._peers.of(newest.peers)
+    def prepare_full(self, newest: Assignments) -> Pauses:
+        """Encodes the shared parts of full assignments. Calls must not overlap."""
+        yield from self._services.update(newest.services)
+        yield from self._peers.update(newest.peers)
+
+    def prepare_changes(
+        self, sent: Assignments, newest: Assignments, *, incremental: bool
+    ) -> Pauses:
+        """Encodes the shared parts of a delta. They are cached, since most sessions are in step."""
+        if newest is not self._newest:
+            self._newest, self._deltas = newest, {}
+        deltas = self._deltas
+        if (sent.index, incremental) in deltas:
+            return
+        services = []
+        for name in sorted(maps.changed_keys(sent.services, newest.services)):
+            delta = assignment_deltas.services_delta(
+                sent, newest, incremental=incremental, among=(name,)
+            )
+            services.append(_encode_changes(delta))
+            yield
+        peers = assignment_deltas.peers_delta(sent, newest)
+        peers_gone = AssignmentDelta(base=0, index=0, peers_gone=peers.peers_gone)
+        if len(deltas) > _SHARED_DELTAS_MAX:
+            deltas.clear()
+        deltas[sent.index, incremental] = _SharedDelta(
+            all_nodes=b"".join((*services, _encode_changes(peers_gone))),
+            peers={
+                peer.node_id: _encode_changes(AssignmentDelta(base=0, index=0, peers=(peer,)))
+                for peer in peers.peers
+            },
+            edge_nodes=_encode_changes(assignment_deltas.edge_delta(sent, newest)),
+        )
 
     def full(self, newest: Assignments, node_id: str) -> bytes:
         """Returns the node's full assignment. Raises NotFound if the cluster has no such node."""
         own = newest.own_part(node_id)
         message = warren_pb2.ManagerMessage(assignment=convert.to_message(own))
-        peers = self._peers.of(newest.peers)
+        complete(self.prepare_full(newest))
         return b"".join(
             (
                 message.SerializeToString(),
-                *(data for peer_id, data in peers.items() if peer_id != node_id),
-                *self._services.of(newest.services).values(),
+                *(data for peer_id, data in self._peers.encodings.items() if peer_id != node_id),
+                *self._services.encodings.values(),
                 self._encode_edge(newest.edge) if own.edge is not None else b"",
             )
         )
@@ -58,7 +91,8 @@ class AssignmentEncoder:
 
         They form a delta when they are appended to its `delta_head`.
         """
-        shared = self._shared(sent, newest, incremental=incremental)
+        complete(self.prepare_changes(sent, newest, incremental=incremental))
+        shared = self._deltas[sent.index, incremental]
         own = assignment_deltas.node_delta(sent, newest, node_id)
         return b"".join(
             (
@@ -75,26 +109,6 @@ class AssignmentEncoder:
             message = warren_pb2.ManagerMessage(assignment=part)
             self._edge, self._encoded_edge = edge, message.SerializeToString()
         return self._encoded_edge
-
-    def _shared(
-        self, sent: Assignments, newest: Assignments, *, incremental: bool
-    ) -> "_SharedDelta":
-        """Returns the shared parts of a delta. They are cached, since most sessions are in step."""
-        if newest is not self._newest or len(self._deltas) > _SHARED_DELTAS_MAX:
-            self._newest, self._deltas = newest, {}
-        known = self._deltas.get((sent.index, incremental))
-        if known is None:
-            services = assignment_deltas.services_delta(sent, newest, incremental=incremental)
-            peers = assignment_deltas.peers_delta(sent, newest)
-            known = self._deltas[sent.index, incremental] = _SharedDelta(
-                all_nodes=_encode_changes(replace(services, peers_gone=peers.peers_gone)),
-                peers={
-                    peer.node_id: _encode_changes(AssignmentDelta(base=0, index=0, peers=(peer,)))
-                    for peer in peers.peers
-                },
-                edge_nodes=_encode_changes(assignment_deltas.edge_delta(sent, newest)),
-            )
-        return known
 
 
 def delta_head(*, base: int, index: int) -> bytes:
@@ -122,21 +136,24 @@ class _Encodings(Generic[_Named]):
     def __init__(self, encode: Callable[[_Named], bytes]) -> None:
         self._encode: Callable[[_Named], bytes] = encode
         self._values: Mapping[str, _Named] = {}
-        self._encodings: dict[str, bytes] = {}
+        self.encodings: dict[str, bytes] = {}
+        """The encodings by key, ordered by the names of their values."""
 
-    def of(self, values: Mapping[str, _Named]) -> Mapping[str, bytes]:
-        """Returns the encodings by key, ordered by the names of their values."""
-        encodings, is_sorted = self._encodings, True
+    def update(self, values: Mapping[str, _Named]) -> Pauses:
+        """Encodes the changed values. If it is abandoned after a step, nothing has changed."""
+        if values is self._values:
+            return
+        encodings, is_sorted = dict(self.encodings), True
         for key, was, value in maps.changes(self._values, values):
             if value is None:
                 del encodings[key]
             else:
                 encodings[key] = self._encode(value)
                 is_sorted &= was is not None and was.name == value.name
+            yield
         if not is_sorted:
-            self._encodings = dict(sorted(encodings.items(), key=lambda item: values[item[0]].name))
-        self._values = values
-        return self._encodings
+            encodings = dict(sorted(encodings.items(), key=lambda item: values[item[0]].name))
+        self._values, self.encodings = values, encodings
 
 
 def _encode_service(traffic: ServiceTraffic) -> bytes:

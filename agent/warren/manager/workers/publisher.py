@@ -7,6 +7,9 @@ the number of messages, so in a large cluster one round covers many changes.
 A round skips a session whose node is silent or that has not written its previous messages yet, so
 such a worker misses intermediate states instead of using up memory. A session's first message and
 all full assignments are sent by its own task instead, and only a few are in flight at a time.
+
+Only the loop advances the assignments, so that the round and all starting sessions share their
+encodings. Work that grows with the number of services runs in time slices.
 """
 
 import asyncio
@@ -16,9 +19,10 @@ from dataclasses import dataclass, field
 from typing import Literal
 
 from warren.api import certificates, convert, warren_pb2
-from warren.core import assignment, assignment_deltas
+from warren.core import assignment, assignment_deltas, decisions
 from warren.core.assignment import Assignments
 from warren.manager.context import ManagerContext, cluster_of
+from warren.manager.time_slices import run_sliced
 from warren.manager.workers import identities
 from warren.manager.workers.encoder import AssignmentEncoder, delta_head
 from warren.manager.workers.liveness import NodeLiveness
@@ -86,6 +90,12 @@ class AssignmentPublisher:
         self._decryptor = SecretDecryptor(context.keyring)
         self._encoder = AssignmentEncoder()
         self._newest: Assignments | None = None
+        self._advanced: Watch[None] = Watch(None)
+        """Fires when `_newest` changes."""
+        self._computing = asyncio.Lock()
+        """Held to advance `_newest` or to start a session from it. Otherwise, the time slices of
+        all starting sessions would add up in each iteration of the event loop.
+        """
         self._ready = asyncio.Event()
         self._subscribers: dict[Session, _Subscriber] = {}
         self._resumed: dict[bytes, Assignments] = {}
@@ -106,7 +116,7 @@ class AssignmentPublisher:
                     (store.changes, store.changes.count),
                     (self._unblocked, self._unblocked.count),
                 )
-                newest = self._advance()
+                newest = await self._advance()
                 messages = self.counts.messages.total()
                 await self._publish(published, newest)
                 published = newest
@@ -118,6 +128,7 @@ class AssignmentPublisher:
         finally:
             self._ready.clear()
             self._newest, self._resumed, self._encoder = None, {}, AssignmentEncoder()
+            self._advanced.set(None)
             for subscriber in self._subscribers.values():
                 subscriber.wake.set()
 
@@ -130,14 +141,17 @@ class AssignmentPublisher:
         files = SentFiles(self._decryptor, session.node_id)
         subscriber = self._subscribers[session] = _Subscriber(session=session, files=files)
         try:
+            # The first message must reflect the worker's report, which the state has by now.
+            index = self._context.store.state.index
+            while self._newest_for(subscriber).index < index:
+                await self._advanced.wait_newer(self._advanced.count)
             await self._start(subscriber)
             while True:
                 await subscriber.wake.wait()
                 self._require_alive(subscriber)
                 await session.wait_written()
                 subscriber.wake.clear()
-                self._require_alive(subscriber)
-                if self._needs_full(subscriber, self._advance()):
+                if self._needs_full(subscriber, self._newest_for(subscriber)):
                     await self._start(subscriber)
                 else:
                     self._unblocked.set(None)
@@ -163,7 +177,7 @@ class AssignmentPublisher:
 
         def prepare() -> Assignments:
             built = assignment.build(state)
-            encoder.prepare(built)
+            decisions.complete(encoder.prepare_full(built))
             return built
 
         self._newest = await self._context.plan_executor.run(prepare, len(state.tasks))
@@ -171,10 +185,13 @@ class AssignmentPublisher:
         self._ready.set()
         return self._newest
 
-    def _advance(self) -> Assignments:
+    async def _advance(self) -> Assignments:
         """Returns the assignments for the latest state."""
         assert self._newest is not None, "the loop is running"
-        self._newest = assignment.advance(self._newest, self._context.store.state)
+        async with self._computing:
+            steps = assignment.advance_steps(self._newest, self._context.store.state)
+            self._newest = await run_sliced(steps)
+        self._advanced.set(None)
         return self._newest
 
     async def _publish(self, published: Assignments, newest: Assignments) -> None:
@@ -197,7 +214,7 @@ class AssignmentPublisher:
             before = self.counts.sent_bytes.total()
             for subscriber in due[start : start + SLICE_SESSIONS]:
                 try:
-                    self._update(subscriber, newest)
+                    await self._update(subscriber, newest)
                 except Exception as error:  # noqa: BLE001 - it ends this session, not the leader
                     subscriber.error = error
                     subscriber.wake.set()
@@ -220,13 +237,13 @@ class AssignmentPublisher:
         pulling = (each for each in self._subscribers.values() if each.files.pull_secrets & secrets)
         return affected.union(each.session.node_id for each in pulling)
 
-    def _update(self, subscriber: _Subscriber, newest: Assignments) -> None:
+    async def _update(self, subscriber: _Subscriber, newest: Assignments) -> None:
         """Sends a delta if that is possible, and otherwise wakes the session's own task.
 
         Raises NotFound if the node has been removed.
         """
         sent = subscriber.sent
-        if sent is None or sent.index > newest.index or subscriber.error is not None:
+        if sent is None or subscriber.error is not None:
             return
         needs_full = self._needs_full(subscriber, newest)
         if newest.state.nodes[subscriber.session.node_id].status.silent_since is not None:
@@ -236,22 +253,22 @@ class AssignmentPublisher:
         if subscriber.is_skipped:
             subscriber.wake.set()
         else:
-            self._send(subscriber, sent, newest)
+            await self._send(subscriber, sent, newest)
 
     async def _start(self, subscriber: _Subscriber) -> None:
         """Sends a full assignment, or the delta with which a new session resumes."""
         session = subscriber.session
         async with self._starts:
-            self._require_alive(subscriber)
-            newest = self._advance()
-            resumed = self._resume(session, newest) if subscriber.sent is None else None
-            self._send(subscriber, resumed, newest)
+            async with self._computing:
+                newest = self._newest_for(subscriber)
+                resumed = await self._resume(session, newest) if subscriber.sent is None else None
+                await self._send(subscriber, resumed, newest)
             self.counts.resumed += resumed is not None
             with suppress(TimeoutError):
                 async with asyncio.timeout(START_SECONDS):
                     await session.wait_written()
 
-    def _resume(self, session: Session, newest: Assignments) -> Assignments | None:
+    async def _resume(self, session: Session, newest: Assignments) -> Assignments | None:
         """Returns the assignments that the worker has from its previous session, if known."""
         token = session.resume_token
         state = self._context.store.history.state(token)
@@ -260,7 +277,7 @@ class AssignmentPublisher:
         if token not in self._resumed:
             if len(self._resumed) >= _RESUMED_STATES_MAX:
                 return None
-            self._resumed[token] = assignment.advance(newest, state)
+            self._resumed[token] = await run_sliced(assignment.advance_steps(newest, state))
         needs_full = assignment_deltas.needs_full_assignment(
             self._resumed[token], newest, session.node_id, incremental=session.is_incremental
         )
@@ -273,11 +290,13 @@ class AssignmentPublisher:
             subscriber.sent, newest, session.node_id, incremental=session.is_incremental
         )
 
-    def _send(self, subscriber: _Subscriber, sent: Assignments | None, newest: Assignments) -> None:
+    async def _send(
+        self, subscriber: _Subscriber, sent: Assignments | None, newest: Assignments
+    ) -> None:
         """Sends what has changed since `sent`, or everything if that is None."""
         session = subscriber.session
         self.counts.updates += 1
-        message = self._encode(session, sent, newest)
+        message = await self._encode(session, sent, newest)
         _send_ca(session, newest.state)
         identities.send_trust(session, newest.state)
         for files in subscriber.files.updates(newest):
@@ -293,18 +312,27 @@ class AssignmentPublisher:
             self.counts.sent_bytes[kind] += len(message)
         self.record_progress(session)
 
-    def _encode(self, session: Session, sent: Assignments | None, newest: Assignments) -> bytes:
+    async def _encode(
+        self, session: Session, sent: Assignments | None, newest: Assignments
+    ) -> bytes:
         """Returns the session's next message, or nothing if no change affects its node."""
+        encoder, incremental = self._encoder, session.is_incremental
         if sent is None:
-            return self._encoder.full(newest, session.node_id)
-        changes = self._encoder.changes(
-            sent, newest, session.node_id, incremental=session.is_incremental
-        )
+            await run_sliced(encoder.prepare_full(newest))
+            return encoder.full(newest, session.node_id)
+        await run_sliced(encoder.prepare_changes(sent, newest, incremental=incremental))
+        changes = encoder.changes(sent, newest, session.node_id, incremental=incremental)
         if not changes and session.sent_index:
             return b""
         # A resumed session starts with a delta even if nothing has changed.
         base = session.sent_index or session.resume_index
         return delta_head(base=base, index=newest.index) + changes
+
+    def _newest_for(self, subscriber: _Subscriber) -> Assignments:
+        """Returns the loop's latest assignments, or raises the reason why the session must end."""
+        self._require_alive(subscriber)
+        assert self._newest is not None, "the loop is running"
+        return self._newest
 
     def _require_alive(self, subscriber: _Subscriber) -> None:
         """Raises the reason why the session must end, if there is one."""

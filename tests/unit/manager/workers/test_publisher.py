@@ -1,7 +1,7 @@
 """Counts the wake-ups, messages and bytes that a change costs, in a small and a large cluster."""
 
 import asyncio
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
 from copy import deepcopy
 from dataclasses import dataclass, replace
@@ -10,6 +10,7 @@ from datetime import timedelta
 import pytest
 from warren.api import convert, exposition, warren_pb2
 from warren.core import assignment
+from warren.manager import time_slices
 from warren.manager.workers import encoder, publisher
 from warren.manager.workers.dispatcher import Dispatcher
 from warren.manager.workers.liveness import NodeLiveness
@@ -31,6 +32,7 @@ from warren.state.commands import (
 from warren.state.versions import COMMANDS_VERSION
 from warren.testing.builders import NOON, a_node, a_service, a_task
 
+from tests.unit.manager.api.test_call_costs import cost_of
 from tests.unit.manager.manager_kit import Kit, ScriptedWorker, a_cluster_state, a_kit, publishing
 
 SIZES = pytest.mark.parametrize("size", [5, 120])
@@ -41,13 +43,17 @@ def no_pauses(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(publisher, "PAUSE_PER_MESSAGE", 0)
 
 
-def a_fleet(size: int) -> ClusterState:
-    """Returns a cluster in which `web` has one task on every node."""
+def a_fleet(size: int, services: Sequence[str] = ("web",)) -> ClusterState:
+    """Returns a cluster in which each service has one task on every node."""
     names = [f"w{number}" for number in range(1, size + 1)]
     return a_cluster_state(
         nodes=[a_node(name, number=number) for number, name in enumerate(names, start=1)],
-        services=[a_service("web", replicas=size, ports=(Port(target=80),))],
-        tasks=[a_task(slot, name) for slot, name in enumerate(names, start=1)],
+        services=[a_service(each, replicas=size, ports=(Port(target=80),)) for each in services],
+        tasks=[
+            a_task(slot, name, service=each)
+            for slot, name in enumerate(names, start=1)
+            for each in services
+        ],
     )
 
 
@@ -114,6 +120,10 @@ class Leader:
         command = SetTaskStatus(task_id=task.id, status=replace(task.status, **values))
         await self.kit.context.store.commit(command)
 
+    async def set_silent(self, name: str, *, silent: bool) -> None:
+        status = replace(self.kit.state.nodes[name].status, silent_since=NOON if silent else None)
+        await self.kit.context.store.commit(SetNodeStatus(node_id=name, status=status))
+
     async def write_nothing(self) -> None:
         await self.kit.context.store.propose(Batch(commands=()))
 
@@ -138,8 +148,8 @@ async def leading(kit: Kit) -> AsyncIterator[Leader]:
 
 
 @asynccontextmanager
-async def connected(size: int, **hello) -> AsyncIterator[Leader]:
-    async with a_kit(a_fleet(size)) as kit, leading(kit) as leader:
+async def connected(size: int, services=("web",), **hello) -> AsyncIterator[Leader]:
+    async with a_kit(a_fleet(size, services)) as kit, leading(kit) as leader:
         await leader.write_nothing()
         for name in kit.state.nodes:
             leader.connect(name, **hello)
@@ -240,6 +250,63 @@ async def test_a_silent_node_gets_one_delta_when_it_is_back() -> None:
         await leader.receive()
 
         assert (while_silent.deltas, leader.cost.deltas) == (2 + 2, 2 + 2 + 3)
+
+
+MANY_SERVICES = ("web", *(f"s{number}" for number in range(60)))
+
+
+@pytest.fixture
+def shortest_slices(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(time_slices, "SLICE_SECONDS", 0)
+
+
+@pytest.mark.usefixtures("shortest_slices")
+async def test_a_change_of_all_services_is_published_in_slices() -> None:
+    async with connected(10, MANY_SERVICES) as leader:
+        await leader.set_silent("w1", silent=True)
+
+        cost = await cost_of(leader.workers["w2"].hears())
+
+        assert len(cost.response.delta.endpoint_changes) == len(MANY_SERVICES)
+        assert cost.longest < cost.total / 4
+
+
+@pytest.mark.usefixtures("shortest_slices")
+@pytest.mark.parametrize("resumes", [True, False])
+async def test_a_returning_node_gets_what_it_missed_in_slices(resumes) -> None:
+    async with connected(10, MANY_SERVICES) as leader:
+        away = leader.workers.pop("w1")
+        away.leave()
+        await away.session
+        await leader.set_silent("w2", silent=True)
+        del leader.workers["w2"]
+        await leader.receive()
+
+        worker = leader.connect("w1", after=away if resumes else None)
+        cost = await cost_of(worker.hears())
+
+        assert cost.response.WhichOneof("message") == ("delta" if resumes else "assignment")
+        assert cost.longest < cost.total / 4
+
+
+@pytest.mark.usefixtures("shortest_slices")
+@pytest.mark.parametrize("resumes", [True, False])
+@pytest.mark.parametrize("iterations", range(0, 60, 5))
+async def test_a_change_during_the_start_of_a_session_reaches_it(iterations, resumes) -> None:
+    async with connected(3, MANY_SERVICES[:12]) as leader:
+        away = leader.workers.pop("w1")
+        away.leave()
+        await away.session
+        await leader.set_silent("w2", silent=True)
+        worker = leader.connect("w1", after=away if resumes else None)
+        for _ in range(iterations):
+            await asyncio.sleep(0)
+
+        await leader.set_status(3, health=Health.UNHEALTHY)
+
+        while (await worker.hears_assignment()).index < leader.kit.state.index:
+            pass
+        assert worker.assignment == assignment.build(leader.kit.state).of("w1")
 
 
 async def test_older_workers_get_whole_services_and_full_assignments() -> None:
