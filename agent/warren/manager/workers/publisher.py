@@ -14,7 +14,8 @@ encodings. Work that grows with the number of services runs in time slices.
 
 import asyncio
 from collections import Counter
-from contextlib import suppress
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass, field
 from typing import Literal
 
@@ -92,10 +93,7 @@ class AssignmentPublisher:
         self._newest: Assignments | None = None
         self._advanced: Watch[None] = Watch(None)
         """Fires when `_newest` changes."""
-        self._computing = asyncio.Lock()
-        """Held to advance `_newest` or to start a session from it. Otherwise, the time slices of
-        all starting sessions would add up in each iteration of the event loop.
-        """
+        self._is_computing: Watch[bool] = Watch(False)
         self._ready = asyncio.Event()
         self._subscribers: dict[Session, _Subscriber] = {}
         self._resumed: dict[bytes, Assignments] = {}
@@ -188,11 +186,27 @@ class AssignmentPublisher:
     async def _advance(self) -> Assignments:
         """Returns the assignments for the latest state."""
         assert self._newest is not None, "the loop is running"
-        async with self._computing:
+        async with self._computing():
             steps = assignment.advance_steps(self._newest, self._context.store.state)
             self._newest = await run_sliced(steps)
         self._advanced.set(None)
         return self._newest
+
+    @asynccontextmanager
+    async def _computing(self) -> AsyncIterator[None]:
+        """Lets one task at a time advance `_newest` or start a session from it.
+
+        Otherwise, the time slices of all starting sessions would add up in each iteration of the
+        event loop. A lock would admit only one waiter per iteration, even if it has nothing left
+        to compute, which is too few for a busy leader.
+        """
+        while self._is_computing.value:
+            await self._is_computing.wait_newer(self._is_computing.count)
+        self._is_computing.set(True)
+        try:
+            yield
+        finally:
+            self._is_computing.set(False)
 
     async def _publish(self, published: Assignments, newest: Assignments) -> None:
         """Runs one round, after the previous one has published `published`."""
@@ -259,7 +273,7 @@ class AssignmentPublisher:
         """Sends a full assignment, or the delta with which a new session resumes."""
         session = subscriber.session
         async with self._starts:
-            async with self._computing:
+            async with self._computing():
                 newest = self._newest_for(subscriber)
                 resumed = await self._resume(session, newest) if subscriber.sent is None else None
                 await self._send(subscriber, resumed, newest)

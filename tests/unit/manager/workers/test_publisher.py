@@ -309,6 +309,23 @@ async def test_a_change_during_the_start_of_a_session_reaches_it(iterations, res
         assert worker.assignment == assignment.build(leader.kit.state).of("w1")
 
 
+@pytest.mark.usefixtures("shortest_slices")
+async def test_sessions_that_wait_for_the_same_encoding_start_together() -> None:
+    async with connected(10, MANY_SERVICES[:12]) as leader:
+        await leader.set_silent("w1", silent=True)
+        silent = leader.workers.pop("w1")
+        await leader.receive()
+        for worker in leader.workers.values():
+            worker.leave()
+            await worker.session
+        workers = [leader.connect(name) for name in tuple(leader.workers)]
+        leader.workers["w1"] = silent
+
+        await workers[0].hears()
+
+        assert leader.cost.full == len(workers)
+
+
 async def test_older_workers_get_whole_services_and_full_assignments() -> None:
     async with connected(5, incremental=False) as leader:
         await leader.set_status(3, health=Health.UNHEALTHY)
