@@ -10,6 +10,7 @@ attempt numbers, and all of them are in one sandbox.
     any                 init container, EXITED with 0  none: it stays as the proof that it has run
     any                 init container, other exit     InspectExit: a failed attempt of the task
     any                 init container, past timeout   Stop
+    STARTING, of a job  EXITED                         InspectExit: a failed attempt of the task
     any                 EXITED                         InspectExit: it alone restarts, with backoff
     any                 unhealthy                      Stop
     STARTING, RUNNING   the first that is not ready    Start if it has no container, else Wait
@@ -100,14 +101,16 @@ def after(
         return lifecycle.after(task.template, progress, event, now)
     known = progress.sidecars.get(container, SidecarProgress())
     label = f"{task.name}/{container}"
+    blocks_start = progress.status.state is TaskState.STARTING
     match event:
         case AttemptChecked() if sidecar.health is not None and event.attempt == known.attempt:
             checks = health.record_result(
                 sidecar.health, known.checks, event.outcome, event.started_at
             )
             return _with(progress, container, replace(known, checks=checks))
-        case AttemptEnded() if sidecar.once:
-            exit_code = event.instance.exit_code if event.instance else None
+        case AttemptEnded() if sidecar.once or (blocks_start and task.run):
+            # An exit with 0 has failed too, and must not be reported as the task's result.
+            exit_code = (event.instance.exit_code or None) if event.instance else None
             status = replace(progress.status, exit_code=exit_code, last_log=event.last_log)
             reason = _explain_exit(task, sidecar, known, event)
             return _fail_task(task, replace(progress, status=status), container, reason, now)
@@ -115,7 +118,7 @@ def after(
             reason = _explain_exit(task, sidecar, known, event)
             known = _back_off(task.template.restart, known, f"{label}: {reason}", now)
             return _with(progress, container, replace(known, last_log=event.last_log))
-        case StartFailed() if progress.status.state is TaskState.STARTING:
+        case StartFailed() if blocks_start:
             return _fail_task(task, progress, container, event.reason, now)
         case StartFailed():
             policy = restart.for_failed_start(task.template.restart)
@@ -148,7 +151,7 @@ def status_of(task: Task, progress: TaskProgress, instances: tuple[Instance, ...
         return replace(status, state=TaskState.STOPPING, failures=failures, address=running.address)
     if running is not None:  # Other nodes must know the address to admit its connections.
         status = replace(status, address=running.address)
-    if not task.run:  # A job's backoff_limit is for its own container.
+    if not task.run:  # Those that count toward a job's backoff_limit are failed attempts.
         failures = sum(each.failures for each in progress.sidecars.values())
         status = replace(status, failures=status.failures + failures)
     return _with_waiting_reason(task, status, _members(task, progress, instances))
@@ -292,7 +295,8 @@ def _start(context: TaskContext, task: Task, members: Iterable[_Member]) -> Acti
     member = next(waited, None)
     if member is None or member.current is not None:
         return Wait()
-    is_restart = member.previous is not None and not member.spec.once
+    # A job's sidecar waits for the next attempt, so that each of its failed starts counts.
+    is_restart = member.previous is not None and not (member.spec.once or task.run)
     if not (is_running or is_restart or state is TaskState.STARTING):
         return Wait()  # The images may be missing, or the task is backing off.
     at = member.progress.retry_at

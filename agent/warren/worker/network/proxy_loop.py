@@ -2,7 +2,8 @@
 
 A change is applied at once. Without one, the state is applied again every few seconds, which is one
 round trip and shows that the proxy still responds. `core/proxies/watchdog.py` decides when silence
-means that it must be restarted. A proxy that rejects a change keeps serving what it has.
+means that it must be restarted. A proxy that rejects a change keeps serving what it has. One that
+has nothing to serve yet becomes unhealthy, so that its task does not wait forever.
 """
 
 import asyncio
@@ -60,6 +61,8 @@ class ProxyOwner:
     """A task, with the callbacks of its runner."""
 
     task: Task
+    has_served: bool
+    """True if this attempt of the proxy has ever served, also under an earlier agent."""
     on_checked: Callable[[AttemptChecked], None]
     on_problem: Callable[[], None]
 
@@ -107,6 +110,10 @@ class ProxyLoop:
         while True:
             if problem := await self._sync():
                 self._record_problem(problem)
+                if self.has_timed_out and not self.owner.has_served:
+                    self._report(
+                        HealthResult(healthy=False, output=problem, at=self._context.now())
+                    )
                 await retrying.wait(self._changed.wait())
                 continue
             retrying.succeeded()

@@ -243,8 +243,12 @@ class TaskRunner:
             controller.remove(self._task_id)
         elif task is not None:
             stops = isinstance(step.action, lifecycle.Stop) and step.action.instance == instance
-            on_checked = partial(self._on_check_result, proxies.CONTAINER)
-            owner = ProxyOwner(task=task, on_checked=on_checked, on_problem=self._changed.set)
+            owner = ProxyOwner(
+                task=task,
+                has_served=sidecars.checks_of(step.progress, proxies.CONTAINER).been_good,
+                on_checked=partial(self._on_check_result, proxies.CONTAINER),
+                on_problem=self._changed.set,
+            )
             controller.track(owner, None if stops else instance)
 
     def _health_checks(self) -> Mapping[str, HealthCheck]:

@@ -379,6 +379,38 @@ async def test_a_rejected_change_shows_in_the_task_and_is_retried(tmp_path: Path
 
 
 @in_virtual_time
+async def test_a_proxy_that_never_serves_fails_a_job_and_counts_for_a_service(
+    tmp_path: Path,
+) -> None:
+    job = replace(with_proxy(2, restart=NEVER), run=1)
+    node = Node(tmp_path, FIRST, job)
+    node.driver.failures |= dict.fromkeys((FIRST.id, job.id), DriverError("rejected"))
+
+    async with node.agent():
+        await asyncio.sleep(20)
+
+    served, ran = (node.reporter.latest[each.id] for each in (FIRST, job))
+    assert (served.state, served.failures) == (TaskState.STARTING, 1)
+    assert (ran.state, ran.failures) == (TaskState.FAILED, 1)
+    assert ran.message == f"{job.name}/proxy: rejected"
+
+
+@in_virtual_time
+async def test_a_new_agent_keeps_a_serving_proxy_that_rejects_its_state(tmp_path: Path) -> None:
+    node = Node(tmp_path, FIRST)
+    async with node.agent():
+        node.driver.failures[FIRST.id] = DriverError("rejected")
+
+    async with node.agent():
+        await asyncio.sleep(30)
+
+    assert (node.status(FIRST)[1:], node.runtime.stops) == (
+        (Health.NONE, "web.1/proxy: rejected"),
+        [],
+    )
+
+
+@in_virtual_time
 async def test_a_task_is_ready_only_while_its_proxy_serves_a_valid_certificate(
     tmp_path: Path,
 ) -> None:

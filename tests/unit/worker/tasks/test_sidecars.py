@@ -318,6 +318,62 @@ async def test_a_job_completes_after_its_sidecars_have_stopped(tmp_path: Path) -
     assert seen[-1].exit_code == 0
 
 
+@pytest.mark.parametrize(
+    ("program", "reason"),
+    [(Program(exit_code=1), "exit code 1"), (Program(stop_exit_code=0), "unhealthy: ")],
+    ids=["exits", "stays up"],
+)
+@pytest.mark.parametrize("restart", [NEVER, RestartPolicy(max_attempts=2)], ids=["0", "2"])
+@in_virtual_time
+async def test_a_sidecar_that_never_becomes_healthy_uses_up_the_attempts_of_a_job(
+    tmp_path: Path, program: Program, reason: str, restart: RestartPolicy
+) -> None:
+    runtime, prober = RecordingRuntime(), FakeProber()
+    runtime.programs["tunnel:1",], prober.listeners = program, {}
+    task = with_sidecars(CHECKED, run=1, restart=restart)
+
+    async with an_agent(tmp_path, runtime, [task], prober=prober) as agent:
+        await asyncio.sleep(60)
+
+    status, attempts = agent.status(task), restart.max_attempts + 1
+    assert (status.state, status.failures) == (TaskState.FAILED, attempts)
+    assert status.message.startswith(f"{task.name}/tunnel: {reason}")
+    assert status.exit_code == program.exit_code
+    assert [each.container for each in runtime.orders] == ["tunnel"] * attempts
+
+
+@in_virtual_time
+async def test_a_sidecar_that_ends_with_the_process_of_a_job_adds_no_failure(
+    tmp_path: Path,
+) -> None:
+    runtime, task = RecordingRuntime(), with_sidecars(TUNNEL, run=1)
+
+    async with an_agent(tmp_path, runtime, [task]) as agent:
+        await asyncio.sleep(1)
+        runtime.exit(task.id, 1)
+        runtime.exit(task.id, 1, container="tunnel")
+        await asyncio.sleep(10)
+
+    assert (agent.status(task).state, agent.status(task).failures) == (TaskState.RUNNING, 1)
+
+
+@in_virtual_time
+async def test_a_sidecar_that_never_becomes_healthy_fails_a_rollout_but_not_the_task(
+    tmp_path: Path,
+) -> None:
+    prober, task = FakeProber(), with_sidecars(CHECKED, restart=NEVER)
+    prober.listeners = {}
+
+    async with an_agent(tmp_path, RecordingRuntime(), [task], prober=prober) as agent:
+        await asyncio.sleep(10)
+        waiting = replace(task, status=agent.status(task))
+        prober.listeners = None
+        await asyncio.sleep(10)
+
+    assert (waiting.status.state, failures.is_failing(waiting)) == (TaskState.STARTING, True)
+    assert agent.status(task).state is TaskState.RUNNING
+
+
 @in_virtual_time
 async def test_a_job_with_sidecars_is_not_repeated_after_a_reboot(tmp_path: Path) -> None:
     task = with_sidecars(TUNNEL, run=1, restart=NEVER)
