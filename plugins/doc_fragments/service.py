@@ -338,6 +338,11 @@ options:
           - Require a pushed image, as in a service.
         type: bool
         default: false
+      optional:
+        description:
+          - Let the task start and stay ready while this sidecar fails.
+        type: bool
+        default: false
   stateful:
     description:
       - Give each slot a stable identity, with one task at a time, DNS names that

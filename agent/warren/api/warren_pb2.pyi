@@ -2229,6 +2229,7 @@ class Sidecar(_message.Message):
     REGISTRY_SECRET_FIELD_NUMBER: _builtins.int
     ARCHITECTURES_FIELD_NUMBER: _builtins.int
     PUSHED_FIELD_NUMBER: _builtins.int
+    OPTIONAL_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     image: _builtins.str
     once: _builtins.bool
@@ -2237,6 +2238,7 @@ class Sidecar(_message.Message):
     stop_signal: _builtins.str
     registry_secret: _builtins.str
     pushed: _builtins.bool
+    optional: _builtins.bool
     @_builtins.property
     def timeout(self) -> _duration_pb2.Duration: ...
     @_builtins.property
@@ -2281,10 +2283,11 @@ class Sidecar(_message.Message):
         registry_secret: _builtins.str = ...,
         architectures: _abc.Iterable[_builtins.str] | None = ...,
         pushed: _builtins.bool = ...,
+        optional: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_health", b"_health", "health", b"health", "resources", b"resources", "security", b"security", "timeout", b"timeout"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_health", b"_health", "architectures", b"architectures", "args", b"args", "command", b"command", "configs", b"configs", "env", b"env", "health", b"health", "image", b"image", "mounts", b"mounts", "name", b"name", "once", b"once", "pushed", b"pushed", "registry_secret", b"registry_secret", "resources", b"resources", "secrets", b"secrets", "security", b"security", "stop_signal", b"stop_signal", "timeout", b"timeout", "user", b"user", "working_dir", b"working_dir"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_health", b"_health", "architectures", b"architectures", "args", b"args", "command", b"command", "configs", b"configs", "env", b"env", "health", b"health", "image", b"image", "mounts", b"mounts", "name", b"name", "once", b"once", "optional", b"optional", "pushed", b"pushed", "registry_secret", b"registry_secret", "resources", b"resources", "secrets", b"secrets", "security", b"security", "stop_signal", b"stop_signal", "timeout", b"timeout", "user", b"user", "working_dir", b"working_dir"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__health: _TypeAlias = _typing.Literal["health"]  # noqa: Y015
     _WhichOneofArgType__health: _TypeAlias = _typing.Literal["_health", b"_health"]  # noqa: Y015

@@ -33,6 +33,7 @@ class Feature(Enum):
     PROXIES = "sidecar proxies"
     PEERING = "cluster peering"
     IMAGE_VOLUMES = "reporting image volumes"
+    OPTIONAL_SIDECARS = "optional sidecars"
 
 
 ALL_FEATURES = tuple(sorted(each.value for each in Feature))
@@ -46,6 +47,8 @@ def required_features(template: TaskTemplate) -> tuple[Feature, ...]:
     found = [each for view in containers.containers_of(template) for each in _iter_features(view)]
     if template.sidecars:
         found.append(Feature.SIDECARS)
+    if any(each.optional for each in template.sidecars):
+        found.append(Feature.OPTIONAL_SIDECARS)
     if template.proxy is not None:
         found.append(Feature.PROXIES)
     elif template.identity is not None:

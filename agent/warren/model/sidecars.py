@@ -81,3 +81,6 @@ class Sidecar:
         FieldDoc("CPU architectures of the image; by default read from the registry"),
     ] = ()
     pushed: Annotated[bool, FieldDoc("require a pushed image, as in a service")] = False
+    optional: Annotated[
+        bool, FieldDoc("let the task start and stay ready while this sidecar fails")
+    ] = False

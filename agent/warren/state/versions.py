@@ -66,6 +66,7 @@ from warren.model.services import (
     ServiceSpec,
     TaskTemplate,
 )
+from warren.model.sidecars import Sidecar
 from warren.model.tasks import Preemption, Task, TaskStatus
 from warren.model.volumes import MountSpec, Volume
 from warren.state.cluster import ClusterState
@@ -256,6 +257,7 @@ FIELDS_SINCE: dict[tuple[type, str], int] = {
     **{(ConfigSpec, name): 6 for name in ("export_to", "from_", "delay")},
     **{(kind, "imported"): 6 for kind in (VersionedSecret, VersionedConfig)},
     **{(ServiceSpec, name): 7 for name in ("keep_image_volumes", "disposable_paths")},
+    (Sidecar, "optional"): 7,
     (TaskStatus, "image_volumes"): 7,
     (NodeDescription, "reserved_ports"): 7,
 }

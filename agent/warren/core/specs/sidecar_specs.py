@@ -47,6 +47,9 @@ def _check_sidecar(sidecar: Sidecar, path: str) -> None:
     if sidecar.once and sidecar.health is not None:
         message = "cannot be combined with once: an init container is done when it exits with 0"
         raise InvalidInput(message, path=f"{path}.health")
+    if sidecar.once and sidecar.optional:
+        message = "cannot be combined with once: make the command exit with 0 to ignore its failure"
+        raise InvalidInput(message, path=f"{path}.optional")
     if sidecar.timeout and not sidecar.once:
         raise InvalidInput("is only valid with once: true", path=f"{path}.timeout")
     if sidecar.health is not None and sidecar.health.port == 0:

@@ -17,14 +17,16 @@ attempt numbers, and all of them are in one sandbox.
     STARTING            all are ready                  Start the own container in their sandbox
 
 A sidecar is ready when it runs and is healthy, and an init container when it has exited with 0.
+An optional sidecar starts in its turn, but nothing waits for it, and its failures are only shown.
 The task's proxy is a sidecar too (`proxy_sidecar.py`), but is killed at once if it is unhealthy.
 `status_of` combines all containers into the status that the task reports.
 """
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
+from warren.core import names
 from warren.core.tasks import health, lifecycle, restart
 from warren.core.tasks.lifecycle import (
     Action,
@@ -100,8 +102,8 @@ def after(
     if sidecar is None:
         return lifecycle.after(task.template, progress, event, now)
     known = progress.sidecars.get(container, SidecarProgress())
-    label = f"{task.name}/{container}"
-    blocks_start = progress.status.state is TaskState.STARTING
+    label = _label(task, sidecar)
+    blocks_start = progress.status.state is TaskState.STARTING and not sidecar.optional
     match event:
         case AttemptChecked() if sidecar.health is not None and event.attempt == known.attempt:
             checks = health.record_result(
@@ -116,7 +118,10 @@ def after(
             return _fail_task(task, replace(progress, status=status), container, reason, now)
         case AttemptEnded():
             reason = _explain_exit(task, sidecar, known, event)
-            known = _back_off(task.template.restart, known, f"{label}: {reason}", now)
+            policy = task.template.restart
+            if sidecar.optional:  # Without a delay, its restarts would keep the others waiting.
+                policy = restart.for_failed_start(policy)
+            known = _back_off(policy, known, f"{label}: {reason}", now)
             return _with(progress, container, replace(known, last_log=event.last_log))
         case StartFailed() if blocks_start:
             return _fail_task(task, progress, container, event.reason, now)
@@ -137,6 +142,11 @@ def checks_of(progress: TaskProgress, container: str) -> health.HealthRecord:
     return progress.sidecars.get(container, SidecarProgress()).checks
 
 
+def is_optional(task: Task, container: str) -> bool:
+    """Returns whether the task stays ready without the named container."""
+    return any(each.optional for each in task.template.sidecars if each.name == container)
+
+
 def status_of(task: Task, progress: TaskProgress, instances: tuple[Instance, ...]) -> TaskStatus:
     """Returns the status to report, which takes the sidecars into account."""
     status = progress.status
@@ -151,16 +161,18 @@ def status_of(task: Task, progress: TaskProgress, instances: tuple[Instance, ...
         return replace(status, state=TaskState.STOPPING, failures=failures, address=running.address)
     if running is not None:  # Other nodes must know the address to admit its connections.
         status = replace(status, address=running.address)
+    members = _members(task, progress, instances)
+    required = [each for each in members if not each.spec.optional]
     if not task.run:  # Those that count toward a job's backoff_limit are failed attempts.
-        failures = sum(each.failures for each in progress.sidecars.values())
+        failures = sum(each.progress.failures for each in required)
         status = replace(status, failures=status.failures + failures)
-    return _with_waiting_reason(task, status, _members(task, progress, instances))
+    status = _with_waiting_reason(task, status, required)
+    return _with_optional_problems(task, status, [each for each in members if each.spec.optional])
 
 
 def _with_waiting_reason(task: Task, status: TaskStatus, members: Iterable[_Member]) -> TaskStatus:
     is_running = status.state is TaskState.RUNNING
-    waited = (m for m in members if not m.is_ready and not (m.spec.once and is_running))
-    member = next(waited, None)
+    member = next(_unready(members, status.state), None)
     if member is None or not (is_running or status.state is TaskState.STARTING):
         return status
     name, known = member.spec.name, member.progress
@@ -179,6 +191,43 @@ def _with_waiting_reason(task: Task, status: TaskStatus, members: Iterable[_Memb
     return replace(status, message=message)
 
 
+def _with_optional_problems(
+    task: Task, status: TaskStatus, members: Iterable[_Member]
+) -> TaskStatus:
+    """Returns the status with the failing optional sidecars, unless the task is not ready."""
+    failing = [each for each in members if _problem(task, each)]
+    is_healthy = status.health in (Health.NONE, Health.HEALTHY)
+    if not failing or status.state is not TaskState.RUNNING or not is_healthy:
+        return status
+    message = "; ".join(_problem(task, each) for each in failing)
+    return replace(status, message=message, last_log=failing[-1].progress.last_log)
+
+
+def _problem(task: Task, member: _Member) -> str:
+    """Returns what is or recently was wrong with an optional sidecar, or ""."""
+    known, label = member.progress, _label(task, member.spec)
+    if known.checks.health is Health.UNHEALTHY:
+        return f"{label}: {health.explain(known.checks)}"
+    if not member.is_ready and known.checks.output:
+        return f"{label}: not healthy yet: {known.checks.output}"
+    if known.failures and not known.message:
+        return f"{label}: restarted after {names.count(known.failures, 'failure')}"
+    return known.message
+
+
+def _label(task: Task, spec: Sidecar) -> str:
+    return f"optional sidecar {spec.name}" if spec.optional else f"{task.name}/{spec.name}"
+
+
+def _unready(members: Iterable[_Member], state: TaskState) -> Iterator[_Member]:
+    """Yields the members that are not ready, up to the first that the later ones wait for."""
+    for member in members:
+        if not member.is_ready and not (member.spec.once and state is TaskState.RUNNING):
+            yield member
+            if not member.spec.optional:
+                return
+
+
 # ------------------------------------------------------------------ running
 
 
@@ -195,11 +244,12 @@ def _run(context: TaskContext, task: Task, action: Action) -> TaskStep:
     leftover = next((i for i in context.instances if i.container and i not in kept), None)
     if leftover is not None:
         return TaskStep(progress=progress, action=_disposal_action(task, leftover, GRACE_MIN))
-    wanted = [*(_supervise(context, task, m) for m in members), _start(context, task, members)]
+    wanted = [_supervise(context, task, member) for member in members]
+    wanted += [_start(context, task, member) for member in _unready(members, progress.status.state)]
     sandbox_id = _sandbox_of(context.instances)
     if isinstance(action, Wait):
         wanted.append(action)
-    elif all(member.is_ready for member in members):
+    elif all(member.is_ready or member.spec.optional for member in members):
         wanted.append(replace(action, sandbox_id=sandbox_id))
     wanted += [_poll_soon(member, context.now) for member in members]
     return TaskStep(progress=progress, action=_most_urgent(wanted))
@@ -276,6 +326,8 @@ def _supervise(context: TaskContext, task: Task, member: _Member) -> Action:
     elif known.checks.health is Health.UNHEALTHY:
         if spec.name == proxies.CONTAINER:  # It is frozen, and the task's calls hang meanwhile.
             return Stop(instance=current, grace=timedelta())
+        if spec.optional:  # The task stays ready, and nothing else is supervised during a stop.
+            return _disposal_action(task, current, GRACE_MIN)
         has_traffic = context.receives and context.progress.status.state is TaskState.RUNNING
         since = min(known.checks.since or now, now)
         stop_at = since + task.template.drain_delay if has_traffic else now
@@ -287,17 +339,14 @@ def _supervise(context: TaskContext, task: Task, member: _Member) -> Action:
     return _disposal_action(task, current, task.template.stop_grace_period)
 
 
-def _start(context: TaskContext, task: Task, members: Iterable[_Member]) -> Action:
-    """Returns the action that starts the first sidecar that is not ready, if it is due."""
+def _start(context: TaskContext, task: Task, member: _Member) -> Action:
+    """Returns the action that starts a sidecar, if it has no container and is due."""
     state, now = context.progress.status.state, context.now
-    is_running = state is TaskState.RUNNING
-    waited = (m for m in members if not m.is_ready and not (m.spec.once and is_running))
-    member = next(waited, None)
-    if member is None or member.current is not None:
+    if member.current is not None:
         return Wait()
     # A job's sidecar waits for the next attempt, so that each of its failed starts counts.
     is_restart = member.previous is not None and not (member.spec.once or task.run)
-    if not (is_running or is_restart or state is TaskState.STARTING):
+    if not (is_restart or state in (TaskState.STARTING, TaskState.RUNNING)):
         return Wait()  # The images may be missing, or the task is backing off.
     at = member.progress.retry_at
     longest = restart.for_failed_start(task.template.restart).max_delay

@@ -403,10 +403,10 @@ class TaskRunner:
                 assert_never(action)
 
     async def _stop(self, action: lifecycle.Stop) -> None:
+        task, instance, controller = self._task, action.instance, self._context.proxies
         # A draining task is already out of the load balancer. A lost one is not, so wait for that.
-        if self._task is not None and self._ports:
-            await self._context.wait_withdrawn(self._task)
-        instance, controller = action.instance, self._context.proxies
+        if task is not None and self._ports and not sidecars.is_optional(task, instance.container):
+            await self._context.wait_withdrawn(task)
         if instance.container == proxies.CONTAINER and action.grace and controller is not None:
             await controller.wait_idle(self._task_id)
         await self._context.runtime.stop(instance, signal=action.signal, grace=action.grace)

@@ -50,6 +50,7 @@ def put_secret(warren: Run, tmp_path: Path) -> Callable[[str], None]:
         ([TUNNEL | {"name": "proxy"}], "[0].name: the name proxy is reserved for Warren"),
         ([TUNNEL | {"name": f"s{n}"} for n in range(33)], ": has 33 entries, but at most 32"),
         ([TUNNEL | {"once": True, "health": {"tcp": {"port": 1}}}], "[0].health: cannot be"),
+        ([TUNNEL | {"once": True, "optional": True}], "[0].optional: cannot be combined with once"),
         ([TUNNEL | {"timeout": "1m"}], "[0].timeout: is only valid with once: true"),
         ([TUNNEL | {"health": {"tcp": {}}}], "[0].health.tcp.port: is required in a sidecar"),
         ([TUNNEL | {"health": {}}], "[0].health: requires one of http, tcp, exec"),

@@ -34,6 +34,12 @@ def test_an_older_agent_gets_no_task_with_sidecars():
     assert message == "every node needs an agent upgrade for sidecars (1 of 1)"
 
 
+def test_an_agent_that_would_wait_for_an_optional_sidecar_gets_no_such_task():
+    message = why_pending(a_sidecar(optional=True), features=("sidecars",))
+
+    assert message == "every node needs an agent upgrade for optional sidecars (1 of 1)"
+
+
 def test_a_node_without_haproxy_gets_no_task_with_a_proxy():
     service, node = a_service(proxy=ProxySettings()), a_node("w1", features=())
     state = a_state(nodes=[node], services=[service], tasks=[a_task(1)])

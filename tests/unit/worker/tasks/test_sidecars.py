@@ -35,6 +35,7 @@ TUNNEL = Sidecar(name="tunnel", image="tunnel:1")
 CHECKED = replace(TUNNEL, health=HealthCheck(tcp=TcpCheck(port=5432), interval=SECOND))
 MIGRATE = Sidecar(name="migrate", image="migrate:1", once=True)
 SHIPPER = Sidecar(name="shipper", image="shipper:1")
+EXPORTER = replace(CHECKED, name="exporter", image="exporter:1", optional=True)
 SUCCEEDS = Program(exit_code=0)
 NEVER = RestartPolicy(condition=RestartCondition.NONE)
 
@@ -504,3 +505,85 @@ async def test_a_tmpfs_with_a_source_is_shared_and_outlives_restarts(tmp_path: P
     ]
     assert mounted == {"shared.work", "tunnel+0.1", "1.1"}
     assert tmpfs_of(tmp_path, task) == set()
+
+
+@pytest.mark.parametrize(
+    ("program", "reason"),
+    [(Program(exit_code=1), "exit code 1; restarting in "), (Program(), "unhealthy: ")],
+    ids=["exits", "stays up"],
+)
+@pytest.mark.parametrize("run", [0, 1], ids=["service", "job"])
+@in_virtual_time
+async def test_a_failing_optional_sidecar_is_reported_and_the_task_stays_ready(
+    tmp_path: Path, program: Program, reason: str, run: int
+) -> None:
+    runtime, prober = RecordingRuntime(), FakeProber()
+    runtime.programs["exporter:1",], prober.listeners = program, {}
+    restart = replace(NEVER, delay=timedelta())
+    task, seen = with_sidecars(EXPORTER, TUNNEL, run=run, restart=restart), []
+
+    async with an_agent(tmp_path, runtime, [task], prober=prober) as agent:
+        for _ in range(60):
+            await asyncio.sleep(0.5)
+            seen.append(replace(task, status=agent.status(task)))
+
+    assert runtime.story[:3] == ["start exporter", "start tunnel", "start web"]
+    assert set(runtime.story[3:]) - {"stop exporter"} == {"start exporter"}
+    assert {(each.ready, failures.is_failing(each)) for each in seen} == {(True, False)}
+    messages = [each.status.message.removeprefix("optional sidecar exporter: ") for each in seen]
+    assert all(messages)
+    assert any(each.startswith(reason) for each in messages)
+
+
+@in_virtual_time
+async def test_an_optional_sidecar_that_could_not_start_joins_the_task_later(
+    tmp_path: Path,
+) -> None:
+    runtime, task = RecordingRuntime(), with_sidecars(EXPORTER, restart=NEVER)
+    runtime.fail_next("start", DriverError("no such user"))
+
+    async with an_agent(tmp_path, runtime, [task]) as agent:
+        messages = []
+        for seconds in (0.5, 5, task.template.restart.window.total_seconds()):
+            await asyncio.sleep(seconds)
+            messages.append(agent.status(task).message)
+
+    assert runtime.story == ["start web", "start exporter"]
+    assert len({each.sandbox_id for each in await runtime.instances()}) == 1
+    assert messages == [
+        "optional sidecar exporter: no such user; restarting in 1s",
+        "optional sidecar exporter: restarted after 1 failure",
+        "",
+    ]
+
+
+@in_virtual_time
+async def test_an_unhealthy_optional_sidecar_is_stopped_without_draining_the_task(
+    tmp_path: Path,
+) -> None:
+    async def never_withdrawn(_: Task) -> None:
+        await asyncio.Event().wait()
+
+    runtime, prober = RecordingRuntime(), FakeProber()
+    task, prober.listeners = with_sidecars(EXPORTER, drain_delay=60 * SECOND), {}
+
+    async with an_agent(tmp_path, runtime, [task], prober=prober, wait_withdrawn=never_withdrawn):
+        await asyncio.sleep(6)
+
+    assert [grace for _, _, grace in runtime.stops] == [2 * SECOND]
+
+
+@in_virtual_time
+async def test_an_optional_sidecar_does_not_hide_the_failure_of_another(tmp_path: Path) -> None:
+    runtime, task = RecordingRuntime(), with_sidecars(EXPORTER, TUNNEL)
+    runtime.programs["exporter:1",] = Program(exit_code=1)
+
+    async with an_agent(tmp_path, runtime, [task]) as agent:
+        await asyncio.sleep(20)
+        runtime.exit(task.id, 2, container="tunnel")
+        await asyncio.sleep(0.5)
+        down = agent.status(task)
+        await asyncio.sleep(2)
+
+    assert down.message == "not ready: web.1/tunnel: exit code 2; restarting in 1s"
+    assert replace(task, status=agent.status(task)).ready
