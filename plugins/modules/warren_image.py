@@ -22,16 +22,29 @@ options:
     description:
       - Name of the image in the cluster, such as V(shop:1.5). The default tag is V(latest).
       - With O(state=absent), this can also be a digest, which removes the image with all its names.
+      - With O(state=pruned), this is a name without a tag, such as V(shop), and omitting it prunes
+        all repositories. The other states require it.
     type: str
-    required: true
   state:
     description:
       - V(present) pushes the image. V(absent) removes the name, and with its last name the image.
       - An image cannot be removed while a service or one of its kept revisions needs it. The error
         lists them.
+      - V(pruned) removes the images that nothing needs, except for those that O(keep) or
+        O(older_than) protects.
     type: str
-    choices: [present, absent]
+    choices: [present, absent, pruned]
     default: present
+  keep:
+    description: With O(state=pruned), the number of newest images that stay in each repository.
+    type: int
+    default: 10
+    version_added: 0.4.0
+  older_than:
+    description: With O(state=pruned), images that were pushed more recently than this stay.
+    type: str
+    default: 1d
+    version_added: 0.4.0
   source:
     description:
       - Name or ID of a local image, or path of an OCI layout, an OCI archive or the output of
@@ -86,6 +99,12 @@ EXAMPLES = r"""
   warren.core.warren_image:
     name: shop:1.1
     state: absent
+
+- name: Remove all but the five newest versions of an image
+  warren.core.warren_image:
+    name: shop
+    state: pruned
+    keep: 5
 """
 
 RETURN = r"""
@@ -119,6 +138,12 @@ nodes:
   returned: success with O(state=present)
   type: list
   elements: str
+removed:
+  description: The images that were removed, or would be in check mode, as in C(warren image ls).
+  returned: success with O(state=pruned)
+  type: list
+  elements: dict
+  version_added: 0.4.0
 duration:
   description: Time that the module took, in seconds.
   returned: always
@@ -146,15 +171,19 @@ except ImportError as error:
 
 def main() -> None:
     """Runs the module."""
+    states = {"present": present, "absent": absent, "pruned": pruned}
     module = WarrenModule(
         {
-            "name": {"type": "str", "required": True},
-            "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
+            "name": {"type": "str"},
+            "state": {"type": "str", "choices": list(states), "default": "present"},
+            "keep": {"type": "int", "default": 10},
+            "older_than": {"type": "str", "default": "1d"},
             "source": {"type": "str"},
             "builder": {"type": "str", "choices": ["auto", "docker", "podman", "buildah"]},
-        }
+        },
+        required_if=[("state", "present", ["name"]), ("state", "absent", ["name"])],
     )
-    run(module, lambda: absent(module) if module.params["state"] == "absent" else present(module))
+    run(module, lambda: states[module.params["state"]](module))
 
 
 def present(module: WarrenModule) -> dict[str, Any]:
@@ -185,6 +214,23 @@ def absent(module: WarrenModule) -> dict[str, Any]:
         changed = client.delete_pushed_image(name, dry_run=module.check_mode)
     before = f"{name.partition('@')[0]}@{found.image.digest}\n" if found and changed else ""
     return {"changed": changed, "diff": _diff(name, before, "")}
+
+
+def pruned(module: WarrenModule) -> dict[str, Any]:
+    """Removes old images."""
+    from warren.client import image_reports
+
+    name = module.params["name"]
+    with module.client() as client:
+        views = client.prune_pushed_images(
+            () if name is None else (name,),
+            keep=module.params["keep"],
+            older_than=module.duration("older_than"),
+            dry_run=module.check_mode,
+        )
+    before = "".join(f"{view.image.label}@{view.image.digest}\n" for view in views)
+    removed = image_reports.pruned(views)
+    return {"changed": bool(views), "removed": removed, "diff": _diff(name or "list", before, "")}
 
 
 def _diff(name: str, before: str, after: str) -> dict[str, str]:

@@ -47,3 +47,25 @@ def test_an_image_is_removed_once(call: Call, manager: InMemoryManager, tmp_path
     assert checked["diff"] == removed["diff"]
     assert removed["diff"]["before"] == f"{pushed['reference']}\n"
     assert manager.state.images == {}
+
+
+def test_check_mode_predicts_a_prune(call: Call, manager: InMemoryManager, tmp_path: Path) -> None:
+    pushes = (
+        task("warren_image", {"name": name, "source": str(an_archive(tmp_path, version))})
+        for version, name in enumerate(("tools:1", "tools:2", "shop:1", "shop:2"))
+    )
+    pruned = {"name": "shop", "state": "pruned", "keep": 1, "older_than": "0s"}
+
+    *_, old, _, by_default, checked, removed, again = call(
+        *pushes,
+        task("warren_image", {"state": "pruned"}),
+        task("warren_image", pruned, check=True),
+        task("warren_image", pruned),
+        task("warren_image", pruned),
+    ).results
+
+    changed = [each["changed"] for each in (by_default, checked, removed, again)]
+    assert changed == [False, True, True, False]
+    assert (checked["diff"], checked["removed"]) == (removed["diff"], removed["removed"])
+    assert removed["diff"]["before"] == f"{old['reference']}\n"
+    assert len(manager.state.images) == 3

@@ -151,6 +151,7 @@ METHODS: tuple[Method, ...] = (
     Method("Control", "GetPushedImage", READERS),
     Method("Control", "ListPushedImages", READERS),
     Method("Control", "DeletePushedImage", DEPLOYERS, changes=True),
+    Method("Control", "PrunePushedImages", DEPLOYERS, changes=True),
     Method("Control", "MeasureUsage", READERS),
     Method("Control", "MeasureTraffic", READERS),
     Method("Control", "GetUsageHistory", READERS),

@@ -18069,6 +18069,73 @@ class DeletePushedImageResponse(_message.Message):
 Global___DeletePushedImageResponse: _TypeAlias = DeletePushedImageResponse  # noqa: Y015
 
 @_typing.final
+class PrunePushedImagesRequest(_message.Message):
+    """Removes the pushed images that nothing needs, except for the newest and the recent ones."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    REPOSITORIES_FIELD_NUMBER: _builtins.int
+    KEEP_FIELD_NUMBER: _builtins.int
+    OLDER_THAN_FIELD_NUMBER: _builtins.int
+    DRY_RUN_FIELD_NUMBER: _builtins.int
+    keep: _builtins.int
+    """The newest images to keep in each repository, by default 10."""
+    dry_run: _builtins.bool
+    @_builtins.property
+    def repositories(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """Names without a tag. By default, all are pruned."""
+
+    @_builtins.property
+    def older_than(self) -> _duration_pb2.Duration:
+        """The minimum age, by default one day."""
+
+    def __init__(
+        self,
+        *,
+        repositories: _abc.Iterable[_builtins.str] | None = ...,
+        keep: _builtins.int | None = ...,
+        older_than: _duration_pb2.Duration | None = ...,
+        dry_run: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_keep", b"_keep", "_older_than", b"_older_than", "keep", b"keep", "older_than", b"older_than"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_keep", b"_keep", "_older_than", b"_older_than", "dry_run", b"dry_run", "keep", b"keep", "older_than", b"older_than", "repositories", b"repositories"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__keep: _TypeAlias = _typing.Literal["keep"]  # noqa: Y015
+    _WhichOneofArgType__keep: _TypeAlias = _typing.Literal["_keep", b"_keep"]  # noqa: Y015
+    _WhichOneofReturnType__older_than: _TypeAlias = _typing.Literal["older_than"]  # noqa: Y015
+    _WhichOneofArgType__older_than: _TypeAlias = _typing.Literal["_older_than", b"_older_than"]  # noqa: Y015
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__keep) -> _WhichOneofReturnType__keep | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__older_than) -> _WhichOneofReturnType__older_than | None: ...
+
+Global___PrunePushedImagesRequest: _TypeAlias = PrunePushedImagesRequest  # noqa: Y015
+
+@_typing.final
+class PrunePushedImagesResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    IMAGES_FIELD_NUMBER: _builtins.int
+    CHANGED_FIELD_NUMBER: _builtins.int
+    changed: _builtins.bool
+    @_builtins.property
+    def images(self) -> _containers.RepeatedCompositeFieldContainer[Global___PushedImageView]: ...
+    def __init__(
+        self,
+        *,
+        images: _abc.Iterable[Global___PushedImageView] | None = ...,
+        changed: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["changed", b"changed", "images", b"images"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___PrunePushedImagesResponse: _TypeAlias = PrunePushedImagesResponse  # noqa: Y015
+
+@_typing.final
 class MeasureUsageRequest(_message.Message):
     """Measures the current resource usage of tasks, limited to `services` and their nodes if set. The
     response is one message per node, in order of arrival.

@@ -469,6 +469,11 @@ class ControlStub:
                 request_serializer=warren_dot_api_dot_warren__pb2.DeletePushedImageRequest.SerializeToString,
                 response_deserializer=warren_dot_api_dot_warren__pb2.DeletePushedImageResponse.FromString,
                 _registered_method=True)
+        self.PrunePushedImages = channel.unary_unary(
+                '/warren.v1.Control/PrunePushedImages',
+                request_serializer=warren_dot_api_dot_warren__pb2.PrunePushedImagesRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.PrunePushedImagesResponse.FromString,
+                _registered_method=True)
         self.MeasureUsage = channel.unary_stream(
                 '/warren.v1.Control/MeasureUsage',
                 request_serializer=warren_dot_api_dot_warren__pb2.MeasureUsageRequest.SerializeToString,
@@ -1214,6 +1219,12 @@ class ControlServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def PrunePushedImages(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def MeasureUsage(self, request, context):
         """Missing associated documentation comment in .proto file."""
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
@@ -1913,6 +1924,11 @@ def add_ControlServicer_to_server(servicer, server):
                     servicer.DeletePushedImage,
                     request_deserializer=warren_dot_api_dot_warren__pb2.DeletePushedImageRequest.FromString,
                     response_serializer=warren_dot_api_dot_warren__pb2.DeletePushedImageResponse.SerializeToString,
+            ),
+            'PrunePushedImages': grpc.unary_unary_rpc_method_handler(
+                    servicer.PrunePushedImages,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.PrunePushedImagesRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.PrunePushedImagesResponse.SerializeToString,
             ),
             'MeasureUsage': grpc.unary_stream_rpc_method_handler(
                     servicer.MeasureUsage,
@@ -4474,6 +4490,33 @@ class Control:
             '/warren.v1.Control/DeletePushedImage',
             warren_dot_api_dot_warren__pb2.DeletePushedImageRequest.SerializeToString,
             warren_dot_api_dot_warren__pb2.DeletePushedImageResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def PrunePushedImages(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/PrunePushedImages',
+            warren_dot_api_dot_warren__pb2.PrunePushedImagesRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.PrunePushedImagesResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -131,6 +131,7 @@ class ControlStub:
     GetPushedImage: _grpc.UnaryUnaryMultiCallable[_warren_pb2.GetPushedImageRequest, _warren_pb2.PushedImageView]
     ListPushedImages: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ListPushedImagesRequest, _warren_pb2.ListPushedImagesResponse]
     DeletePushedImage: _grpc.UnaryUnaryMultiCallable[_warren_pb2.DeletePushedImageRequest, _warren_pb2.DeletePushedImageResponse]
+    PrunePushedImages: _grpc.UnaryUnaryMultiCallable[_warren_pb2.PrunePushedImagesRequest, _warren_pb2.PrunePushedImagesResponse]
     MeasureUsage: _grpc.UnaryStreamMultiCallable[_warren_pb2.MeasureUsageRequest, _warren_pb2.NodeUsage]
     MeasureTraffic: _grpc.UnaryUnaryMultiCallable[_warren_pb2.MeasureTrafficRequest, _warren_pb2.ServiceGraph]
     GetUsageHistory: _grpc.UnaryUnaryMultiCallable[_warren_pb2.GetUsageHistoryRequest, _warren_pb2.UsageHistory]
@@ -286,6 +287,7 @@ class ControlAsyncStub(ControlStub):
     GetPushedImage: _aio.UnaryUnaryMultiCallable[_warren_pb2.GetPushedImageRequest, _warren_pb2.PushedImageView]  # type: ignore[assignment]
     ListPushedImages: _aio.UnaryUnaryMultiCallable[_warren_pb2.ListPushedImagesRequest, _warren_pb2.ListPushedImagesResponse]  # type: ignore[assignment]
     DeletePushedImage: _aio.UnaryUnaryMultiCallable[_warren_pb2.DeletePushedImageRequest, _warren_pb2.DeletePushedImageResponse]  # type: ignore[assignment]
+    PrunePushedImages: _aio.UnaryUnaryMultiCallable[_warren_pb2.PrunePushedImagesRequest, _warren_pb2.PrunePushedImagesResponse]  # type: ignore[assignment]
     MeasureUsage: _aio.UnaryStreamMultiCallable[_warren_pb2.MeasureUsageRequest, _warren_pb2.NodeUsage]  # type: ignore[assignment]
     MeasureTraffic: _aio.UnaryUnaryMultiCallable[_warren_pb2.MeasureTrafficRequest, _warren_pb2.ServiceGraph]  # type: ignore[assignment]
     GetUsageHistory: _aio.UnaryUnaryMultiCallable[_warren_pb2.GetUsageHistoryRequest, _warren_pb2.UsageHistory]  # type: ignore[assignment]
@@ -960,6 +962,13 @@ class ControlServicer(metaclass=_abc_1.ABCMeta):
         request: _warren_pb2.DeletePushedImageRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_warren_pb2.DeletePushedImageResponse, _abc.Awaitable[_warren_pb2.DeletePushedImageResponse]]: ...
+
+    @_abc_1.abstractmethod
+    def PrunePushedImages(
+        self,
+        request: _warren_pb2.PrunePushedImagesRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.PrunePushedImagesResponse, _abc.Awaitable[_warren_pb2.PrunePushedImagesResponse]]: ...
 
     @_abc_1.abstractmethod
     def MeasureUsage(

@@ -1,5 +1,6 @@
 """Converts pushed images to the plain data that the CLI and the modules return."""
 
+from collections.abc import Iterable
 from typing import Any
 
 from warren.model.pushed_images import ImagePush, PushedImageView
@@ -18,6 +19,11 @@ def image(view: PushedImageView, name: str) -> dict[str, Any]:
         "used_by": list(view.used_by),
         "problem": view.problem,
     }
+
+
+def pruned(views: Iterable[PushedImageView]) -> list[dict[str, Any]]:
+    """Returns one report for each removed image, under its first name."""
+    return [image(view, next(iter(view.image.names), "")) for view in views]
 
 
 def push(pushed: ImagePush) -> dict[str, Any]:

@@ -1,10 +1,11 @@
 """The `Client` methods for the images that are pushed to the cluster."""
 
 from abc import abstractmethod
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from dataclasses import replace
+from datetime import timedelta
 from typing import TYPE_CHECKING
 
 from warren.api import convert, warren_pb2
@@ -20,6 +21,8 @@ from warren.model.errors import (
     Unsupported,
 )
 from warren.model.pushed_images import (
+    PRUNE_AGE,
+    PRUNE_KEEP,
     ImageBlob,
     ImageContent,
     ImagePush,
@@ -117,6 +120,27 @@ class PushedImageCalls(RpcCalls):
         kept revision needs the image.
         """
         return self._rpc_changed("DeletePushedImage", name=name, dry_run=dry_run)
+
+    def prune_pushed_images(
+        self,
+        repositories: Sequence[str] = (),
+        *,
+        keep: int = PRUNE_KEEP,
+        older_than: timedelta = PRUNE_AGE,
+        dry_run: bool = False,
+    ) -> tuple[PushedImageView, ...]:
+        """Removes and returns the old images that nothing needs, by default in all repositories.
+
+        The newest `keep` images of each repository stay, and so do those younger than `older_than`.
+        """
+        return self._rpc_list(
+            "PrunePushedImages",
+            PushedImageView,
+            repositories=list(repositories),
+            keep=keep,
+            older_than=older_than,
+            dry_run=dry_run,
+        )
 
     def last_copy_warnings(self, node: str) -> tuple[str, ...]:
         """Returns a warning for each needed image that has no available copy without this node."""

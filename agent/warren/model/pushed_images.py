@@ -5,7 +5,7 @@ store of the nodes that hold a copy, and never enter the log.
 """
 
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import datetime, timedelta
 from enum import Enum
 
 from warren.model import image_names
@@ -15,6 +15,9 @@ COPIES = 2
 IMAGES_MAX = 1000
 NAMES_MAX = 100
 """The maximum number of names of one image."""
+PRUNE_KEEP = 10
+PRUNE_AGE = timedelta(days=1)
+"""The defaults of a prune. The age protects an image between its push and its first apply."""
 BLOBS_MAX = 2000
 SOURCE_HASHES_MAX = 8
 UNBUILT_DIGEST = "sha256:" + "0" * 64

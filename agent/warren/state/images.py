@@ -1,11 +1,19 @@
 """Finds pushed images by reference, and the services that need them."""
 
 from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
 
-from warren.model import containers
 from warren.model.pushed_images import UNBUILT_DIGEST, PushedImage, pushed_name
 from warren.model.services import Service, TaskTemplate
 from warren.state.cluster import ClusterState
+
+
+@dataclass(frozen=True, slots=True)
+class _Users:
+    """The cached result of `users`. A prune asks for it once for each image that it removes."""
+
+    services: Mapping[str, Service] | None = None
+    by_digest: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
 
 
 def find(state: ClusterState, reference: str) -> PushedImage | None:
@@ -29,12 +37,27 @@ def digests_in(template: TaskTemplate) -> tuple[str, ...]:
     """Returns the digests of the pushed images of all containers of a template."""
     if not template.pushed and not template.sidecars:
         return ()
-    views = containers.containers_of(template)
-    return tuple(digest_of(view.image) for view in views if view.pushed)
+    own = (template.image,) if template.pushed else ()
+    return tuple(map(digest_of, (*own, *(each.image for each in template.sidecars if each.pushed))))
+
+
+def needs(state: ClusterState) -> Mapping[str, tuple[str, ...]]:
+    """Returns `users`, and a task for each image that only live tasks still need.
+
+    A task can outlive its revision or run. Only such a template creates tasks, so checking `users`
+    again when the log applies a removal is enough.
+    """
+    found = dict(users(state))
+    for task in state.tasks.values():
+        for digest in () if task.status.state.terminal else digests_in(task.template):
+            found.setdefault(digest, (f"task {task.name}",))
+    return found
 
 
 def users(state: ClusterState) -> Mapping[str, tuple[str, ...]]:
-    """Returns what needs each pushed image, by digest. Images that nothing needs are omitted."""
+    """Returns the services, revisions and runs that need each pushed image, by digest."""
+    if (known := state.cache.newest(_Users)).services is state.services:
+        return known.by_digest
     found: dict[str, dict[str, None]] = {}
     for name in sorted(state.services):
         current = digests_in(state.services[name].spec)
@@ -42,7 +65,8 @@ def users(state: ClusterState) -> Mapping[str, tuple[str, ...]]:
             for digest in digests_in(template):
                 text = f"service {name}" if digest in current else user
                 found.setdefault(digest, {})[text] = None
-    return {digest: tuple(each) for digest, each in found.items()}
+    by_digest = {digest: tuple(each) for digest, each in found.items()}
+    return state.cache.keep(_Users(state.services, by_digest)).by_digest
 
 
 def _templates(service: Service) -> Iterator[tuple[str, TaskTemplate]]:

@@ -2,17 +2,14 @@
 
 import argparse
 import sys
-from typing import TYPE_CHECKING
 
 from warren.cli import common
 from warren.cli.common import Options, Subparsers
 from warren.cli.output import listing
 from warren.cli.output.progress import ProgressLine
 from warren.model.errors import FailedPrecondition, InvalidInput, NotFound
-from warren.model.units import format_bytes_short
-
-if TYPE_CHECKING:
-    from warren.model.pushed_images import ImagePush, PushedImageView
+from warren.model.pushed_images import PRUNE_AGE, PRUNE_KEEP, ImagePush, PushedImageView
+from warren.model.units import format_bytes_short, format_duration
 
 HEADERS = ("NAME", "DIGEST", "SIZE", "ARCHITECTURES", "PUSHED", "COPIES", "USED BY")
 
@@ -52,6 +49,29 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--dry-run", action="store_true", help="show what would be removed without removing it"
     )
+    parser = common.add_command(
+        commands, shared, "prune", "remove old pushed images that nothing needs", prune
+    )
+    parser.add_argument(
+        "repository", nargs="*", metavar="REPOSITORY", help="name without a tag (default: all)"
+    )
+    parser.add_argument(
+        "--keep",
+        type=int,
+        default=PRUNE_KEEP,
+        metavar="N",
+        help=f"keep the newest N images of each repository (default: {PRUNE_KEEP})",
+    )
+    parser.add_argument(
+        "--older-than",
+        type=common.duration,
+        default=PRUNE_AGE,
+        metavar="DURATION",
+        help=f"keep images that were pushed more recently (default: {format_duration(PRUNE_AGE)})",
+    )
+    parser.add_argument(
+        "--dry-run", action="store_true", help="show what would be removed without removing it"
+    )
 
 
 def push(options: Options) -> int:
@@ -83,7 +103,7 @@ def push(options: Options) -> int:
     return 0
 
 
-def _summary(pushed: "ImagePush", *, dry_run: bool) -> str:
+def _summary(pushed: ImagePush, *, dry_run: bool) -> str:
     nodes = ", ".join(pushed.nodes)
     if not pushed.changed:
         return f"{pushed.reference}: unchanged; it is on {nodes}"
@@ -109,7 +129,7 @@ def ls(options: Options) -> int:
     return 0
 
 
-def _row(name: str, view: "PushedImageView") -> tuple[str, ...]:
+def _row(name: str, view: PushedImageView) -> tuple[str, ...]:
     return (
         name,
         view.image.short_digest,
@@ -135,3 +155,22 @@ def rm(options: Options) -> int:
             else:
                 print(f"{name}: {'would be removed' if options.dry_run else 'removed'}")
     return int(failed)
+
+
+def prune(options: Options) -> int:
+    """Removes old images, and prints each of them."""
+    from warren.client import image_reports
+
+    with common.client(options) as client:
+        views = client.prune_pushed_images(
+            options.repository,
+            keep=options.keep,
+            older_than=options.older_than,
+            dry_run=options.dry_run,
+        )
+    if options.output != "table":
+        return common.show_data(options, image_reports.pruned(views))
+    result = "would be removed" if options.dry_run else "removed"
+    lines = [f"{', '.join(each.image.names) or each.image.label}: {result}" for each in views]
+    print("\n".join(lines) or "no images to remove")
+    return 0

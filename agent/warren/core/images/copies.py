@@ -6,6 +6,7 @@ copies than it needs, and maintaining one node after another does not move it ar
 """
 
 import hashlib
+from collections import Counter
 from collections.abc import Collection, Container, Iterator, Mapping
 from dataclasses import dataclass
 from datetime import datetime, timedelta
@@ -147,16 +148,22 @@ def candidates(state: ClusterState, digest: str, excluded: Container[str] = ()) 
     that hold the fewest bytes do. The digest breaks ties, so that concurrent copies spread out.
     """
     usable = [node for node in state.nodes.values() if node.id not in excluded and can_hold(node)]
-    held: dict[str, int] = {}
-    for image in state.images.values() if usable else ():
-        for node_id in image.holders:
-            held[node_id] = held.get(node_id, 0) + image.size
+    held = held_bytes(state)
 
     def rank(node: Node) -> tuple[bool, int, bytes]:
         tie = hashlib.sha256(f"{digest} {node.id}".encode()).digest()
-        return NodeRole.WORKER not in node.spec.roles, held.get(node.id, 0), tie
+        return NodeRole.WORKER not in node.spec.roles, held[node.id], tie
 
     return sorted(usable, key=rank)
+
+
+def held_bytes(state: ClusterState) -> Counter[str]:
+    """Returns the total size of each node's copies, by node ID. Shared layers count each time."""
+    held = Counter[str]()
+    for image in state.images.values():
+        for node_id in image.holders:
+            held[node_id] += image.size
+    return held
 
 
 def unused_since(
@@ -164,7 +171,7 @@ def unused_since(
 ) -> Mapping[str, datetime]:
     """Returns since when each image has had no name and no user, given the previous result."""
     unnamed = [each for each in state.images.values() if not each.names and not each.removing]
-    users = images.users(state) if unnamed else {}
+    users = images.needs(state) if unnamed else {}
     return {
         each.digest: max(known.get(each.digest, now), min(each.pushed_at, now))
         for each in unnamed

@@ -1,10 +1,10 @@
 """Validates a push or a removal, and chooses the nodes that receive an image."""
 
 import re
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from datetime import datetime
 
-from warren.core.images import copies
+from warren.core.images import copies, views
 from warren.core.placement import architectures
 from warren.model import containers, image_names, image_trees
 from warren.model.errors import FailedPrecondition, InvalidInput
@@ -27,6 +27,8 @@ from warren.state.commands import RemoveImage
 _NAME_LENGTH_MAX = 255
 _METADATA_BYTES_MAX = 8192
 """The limit on the text in a record, which every manager keeps in memory."""
+_IMBALANCE_MAX = 5
+"""The lead over the emptiest node, in sizes of the pushed image, at which a node is crowded."""
 
 
 def check_request(name: str, content: ImageContent, source_hash: str) -> None:
@@ -66,9 +68,11 @@ def check_architectures(state: ClusterState, name: str, built_for: Sequence[str]
 def check_limits(state: ClusterState, name: str, digest: str) -> None:
     """Raises FailedPrecondition if the cluster has no room for another record or name."""
     image = state.images.get(digest)
-    if image is None and len(state.images) >= IMAGES_MAX:
-        message = f"the cluster already has {IMAGES_MAX} images; remove some with warren image rm"
-        raise FailedPrecondition(message)
+    # A removed image has a record for as long as one of its holders is down.
+    if image is None and len(list(views.stored(state))) >= IMAGES_MAX:
+        raise FailedPrecondition(
+            f"the cluster already has {IMAGES_MAX} images; remove old ones with warren image prune"
+        )
     if image is not None and name not in image.names and len(image.names) >= NAMES_MAX:
         message = f"this image already has {NAMES_MAX} names; remove some with warren image rm"
         raise FailedPrecondition(message)
@@ -88,6 +92,26 @@ def receivers(state: ClusterState, name: str, digest: str, current: str) -> list
     for image in (*related[:1], *latest[:1]):
         likely += [each for each in image.holders if each in usable][:COPIES]
     return [usable[node_id] for node_id in dict.fromkeys((*likely, *usable))]
+
+
+def holder_order(
+    state: ClusterState, content: ImageContent, missing: Mapping[str, Sequence[str]]
+) -> list[str]:
+    """Sorts the candidates that have reported their `missing` blobs. The first two get a copy.
+
+    The client uploads to the node that lacks the least. The second copy travels over the mesh, so
+    it gives up shared layers to avoid a crowded node. Later versions then follow it there.
+    """
+    ranked = copies.candidates(state, content.digest)
+    sizes, held = {blob.digest: blob.size for blob in content.blobs}, copies.held_bytes(state)
+    limit = held[ranked[0].id] + _IMBALANCE_MAX * sum(sizes.values())
+
+    def lacking(node: Node) -> tuple[int, int]:
+        return sum(sizes.get(each, 0) for each in missing[node.id]), len(missing[node.id])
+
+    first, *others = sorted((node for node in ranked if node.id in missing), key=lacking)
+    others.sort(key=lambda node: (NodeRole.WORKER not in node.spec.roles, held[node.id] >= limit))
+    return [node.id for node in (first, *others)]
 
 
 def record(
@@ -170,7 +194,7 @@ def removal(state: ClusterState, reference: str) -> RemoveImage | None:
     names = (pushed_name(reference),) if is_name else image.names
     users = [user for name in names for user in services_naming(state, name, pushed=True)]
     if names == image.names:
-        users += images.users(state).get(image.digest, ())
+        users += images.needs(state).get(image.digest, ())
     if users:
         needed_by = ", ".join(dict.fromkeys(users))
         raise FailedPrecondition(f"image {reference} is needed by {needed_by}")

@@ -19,7 +19,7 @@ def views(
 ) -> tuple[PushedImageView, ...]:
     """Returns the views by name. `failures` holds the last error of a copy, by digest."""
     ordered = sorted(selected, key=lambda image: (not image.names, image.names, image.digest))
-    users, wanted = images.users(state) if ordered else {}, wanted_copies(state)
+    users, wanted = images.needs(state) if ordered else {}, wanted_copies(state)
     return tuple(
         PushedImageView(
             image=image,
@@ -71,7 +71,7 @@ def warnings(state: ClusterState) -> tuple[str, ...]:
 def check_node_removal(state: ClusterState, node: Node) -> None:
     """Raises FailedPrecondition if the node has the last copy of an image that something needs."""
     own = [image for image in stored(state) if tuple(copies.holders(state, image)) == (node,)]
-    users = images.users(state) if own else {}
+    users = images.needs(state) if own else {}
     if needed := sorted(image.label for image in own if image.digest in users):
         raise FailedPrecondition(
             f"{node.spec.name} has the last copy of {', '.join(needed)}: start the node and drain "

@@ -13,8 +13,9 @@ from dataclasses import dataclass, field
 from datetime import timedelta
 
 from warren.api import convert, warren_pb2
-from warren.core.images import copies, pushes, views
-from warren.manager.api.writes import WriteIntent, WriteOptions, execute_write
+from warren.core import names
+from warren.core.images import copies, pruning, pushes, views
+from warren.manager.api.writes import WriteIntent, WriteOptions, execute_write, transaction
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
 from warren.manager.leader.image_keeper import ImageKeeper
@@ -23,6 +24,8 @@ from warren.model.errors import FailedPrecondition, NotFound, Unavailable, Warre
 from warren.model.nodes import Node
 from warren.model.pushed_images import (
     COPIES,
+    PRUNE_AGE,
+    PRUNE_KEEP,
     HoldAction,
     HoldOrder,
     ImageContent,
@@ -33,7 +36,7 @@ from warren.model.pushed_images import (
 )
 from warren.state import images
 from warren.state.cluster import ClusterState
-from warren.state.commands import PutImage
+from warren.state.commands import PutImage, RemoveImage
 
 logger = logging.getLogger(__name__)
 
@@ -122,7 +125,7 @@ class PushedImagesApi:
     async def _collect_offers(
         self, state: ClusterState, push: _Push, current: str
     ) -> tuple[list[_Offer], int]:
-        """Returns nodes with room, those that lack the least first, and how many need a copy."""
+        """Returns nodes with room, best first, and how many need a copy."""
         nodes = pushes.receivers(state, push.name, push.content.digest, current)
         if not nodes:
             raise FailedPrecondition(
@@ -137,14 +140,8 @@ class PushedImagesApi:
             offers += filter(None, await asyncio.gather(*(self._offer(push, n) for n in asked)))
         if len(offers) < wanted:
             raise push.error(wanted)
-        sizes = {blob.digest: blob.size for blob in push.content.blobs}
-        ranked = [node.id for node in copies.candidates(state, push.content.digest)]
-
-        def rank(offer: _Offer) -> tuple[int, int, int]:
-            size = sum(sizes.get(digest, 0) for digest in offer.missing)
-            return size, len(offer.missing), ranked.index(offer.node.id)
-
-        return sorted(offers, key=rank), wanted
+        order = pushes.holder_order(state, push.content, {o.node.id: o.missing for o in offers})
+        return sorted(offers, key=lambda offer: order.index(offer.node.id)), wanted
 
     async def _offer(self, push: _Push, node: Node) -> _Offer | None:
         order = HoldOrder(action=HoldAction.MISSING, blobs=push.content.blobs, dry_run=push.dry_run)
@@ -255,6 +252,35 @@ class PushedImagesApi:
 
         options = WriteOptions(caller=caller, dry_run=request.dry_run)
         return await execute_write(self._context, options, decide)
+
+    async def prune_pushed_images(
+        self, request: warren_pb2.PrunePushedImagesRequest, caller: ApiCaller
+    ) -> warren_pb2.PrunePushedImagesResponse:
+        """Removes old images that nothing needs, in one transaction."""
+        has_age, now = request.HasField("older_than"), self._context.now()
+        rule = pruning.PruneRule(
+            repositories=tuple(request.repositories),
+            keep=request.keep if request.HasField("keep") else PRUNE_KEEP,
+            older_than=request.older_than.ToTimedelta() if has_age else PRUNE_AGE,
+        )
+        pruning.check(rule)
+
+        def decide(
+            state: ClusterState, _: WriteOptions
+        ) -> WriteIntent[warren_pb2.PrunePushedImagesResponse]:
+            old = pruning.select(state, rule, now)
+            commands = tuple(RemoveImage(digest=each.digest, names=each.names) for each in old)
+            return WriteIntent(
+                command=transaction(self._context, caller, commands) if old else None,
+                version=state.index,
+                respond=lambda changed, _: warren_pb2.PrunePushedImagesResponse(
+                    images=map(convert.to_message, views.views(state, old, {})), changed=changed
+                ),
+                summary=f"{names.count(len(old), 'image')} pruned",
+            )
+
+        options = WriteOptions(caller=caller, dry_run=request.dry_run)
+        return await execute_write(self._context, options, decide, exclusive=True)
 
 
 def _result(

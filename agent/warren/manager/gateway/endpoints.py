@@ -166,6 +166,7 @@ ENDPOINTS: tuple[RestEndpoint, ...] = (
     _get("/images", "ListImages"),
     _post("/images/prune", "PruneImages"),
     _get("/pushed-images", "ListPushedImages"),
+    _post("/pushed-images/prune", "PrunePushedImages"),
     _get("/pushed-images/{name}", "GetPushedImage"),
     _delete("/pushed-images/{name}", "DeletePushedImage"),
     _get("/usage", "MeasureUsage"),

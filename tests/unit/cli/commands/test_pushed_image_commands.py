@@ -1,6 +1,7 @@
 """Tests `warren image` against an in-memory manager, whose workers store blobs as real ones do."""
 
 import json
+from collections import Counter
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -64,6 +65,17 @@ def test_only_missing_layers_travel_and_a_dry_run_predicts_them(
     assert LAYER_BYTES < second["sent_bytes"] < 1.05 * LAYER_BYTES
     assert (second["previous_digest"], second["nodes"]) == (first["digest"], first["nodes"])
     assert planned == second
+
+
+def test_many_versions_spread_over_the_nodes_and_still_send_only_their_own_layer(
+    push: Push,
+) -> None:
+    pushed = [push(version, f"shop:{version}") for version in range(1, 15)]
+
+    copies = Counter(node for each in pushed for node in each["nodes"])
+    assert sorted(copies) == sorted(NODES)
+    assert max(copies.values()) - min(copies.values()) <= 5
+    assert max(each["sent_bytes"] for each in pushed[1:]) < 1.05 * LAYER_BYTES
 
 
 def test_another_name_sends_nothing_and_is_removed_alone(

@@ -60,7 +60,7 @@ EXEMPT = {
         *("ApplySecret", "DeleteSecret", "ApplyConfig", "DeleteConfig"),
         *("ApplyImport", "DeleteImport", "ApplyRanking", "DeleteRanking"),
         *("ApplyCustomResourceDefinition", "DeleteCustomResourceDefinition"),
-        *("PushImage", "UploadBlob", "DeletePushedImage", "PruneImages"),
+        *("PushImage", "UploadBlob", "DeletePushedImage", "PrunePushedImages", "PruneImages"),
         *("TakeLease", "RenewLease", "ReleaseLease"),
     ),
     "it operates the cluster": (
