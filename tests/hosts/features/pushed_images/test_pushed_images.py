@@ -1,8 +1,9 @@
-"""Runs the example of docs/pushing-images.md, and then a second push and the removal."""
+"""Runs the example of docs/pushing-images.md, and then a second push, the removal and a prune."""
 
 import json
 import random
 import shutil
+from datetime import timedelta
 from pathlib import Path
 
 import pytest
@@ -68,3 +69,24 @@ def test_a_pushed_image_runs_everywhere_and_stays_while_it_is_needed(client, pla
     remove_service(client, "pushed-shop")
     assert warren("image", "rm", *digests).returncode == 0
     assert [client.find_pushed_image(each) for each in digests] == [None, None]
+
+
+def test_a_prune_keeps_the_newest_image_and_the_one_that_a_rollback_needs(client, tmp_path):
+    name, archive = "pruned-shop", tmp_path / "shop.tar"
+    try:
+        for version in range(11, 15):
+            write_image(archive, version)
+            assert warren("image", "push", archive, "--name", f"{name}:{version}").returncode == 0
+        warren("service", "create", name, f"{name}:11", "--monitor", "0s")
+        warren("service", "update", name, "--image", f"{name}:13")
+
+        pruned = warren("image", "prune", name, "--keep", "1", "--older-than", "0s")
+        rolled_back = warren("rollout", "rollback", name)
+
+        assert pruned.stdout == f"{name}:12: removed\n", pruned.stderr
+        assert client.find_pushed_image(f"{name}:12") is None
+        assert rolled_back.returncode == 0, rolled_back.stderr
+        assert warren("exec", "-n", name, "--", "/busybox", "cat", "/version").stdout == "11"
+    finally:
+        remove_service(client, name)
+        client.prune_pushed_images([name], keep=0, older_than=timedelta())

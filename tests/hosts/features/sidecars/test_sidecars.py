@@ -105,3 +105,53 @@ def test_a_job_completes_and_its_sidecar_answers_from_first_to_last(client):
         wait_until(lambda: answers() == [f"{name}.2.1"] * 2, seconds=30)
     finally:
         remove_service(client, name)
+
+
+@pytest.mark.parametrize(
+    ("script", "reason"),
+    [("exit 1", "exit code 1"), ("trap exit TERM; busybox sleep 999 & wait", "unhealthy: ")],
+    ids=["exits", "stays up"],
+)
+def test_a_job_fails_if_its_sidecar_never_becomes_healthy(client, script, reason):
+    name = f"job-{uuid.uuid4().hex[:6]}"
+    check = {"tcp": {"port": 5432}, "interval": "1s"}
+    tunnel = shell(script) | {"name": "tunnel", "health": check}
+    job = shell("true") | {"name": name, "job": {"backoff_limit": 1}, "sidecars": [tunnel]}
+    try:
+        deploy(client, job, wait=False)
+
+        client.run_job(name)
+
+        wait_until(lambda: not client.get_run(name, 1).run.live, seconds=TIMEOUT.total_seconds())
+        ended = client.get_run(name, 1).run
+        assert (ended.state, ended.failures) == (RunState.FAILED, 2)
+        assert f"/tunnel: {reason}" in ended.reason
+    finally:
+        remove_service(client, name)
+
+
+def test_a_service_stays_ready_while_its_optional_sidecars_fail(client):
+    name = f"optional-{uuid.uuid4().hex[:6]}"
+    check = {"tcp": {"port": 9100}, "interval": "1s"}
+    failing = {
+        "missing": shell("") | {"command": ["/missing"]},
+        "crashing": shell("echo cannot connect; exit 1"),
+        "unhealthy": shell("busybox sleep 999") | {"health": check},
+    }
+    sidecars = [keys | {"name": each, "optional": True} for each, keys in failing.items()]
+    service = shell(SERVE.format("/etc", 8080)) | {"name": name, "ports": [{"target": 8080}]}
+
+    def shows_unhealthy_sidecar():
+        (task,) = client.get_service(name).tasks
+        assert (task.ready, task.status.failures) == (True, 0)
+        return "optional sidecar unhealthy: unhealthy: " in task.status.message
+
+    try:
+        deploy(client, service | {"sidecars": sidecars, "restart": {"delay": "5s"}})
+
+        wait_until(shows_unhealthy_sidecar, seconds=60)
+        assert "optional sidecar missing: " in warren("ps", name)
+        assert "optional sidecar crashing: " in warren("service", "inspect", name, "-o", "json")
+        assert run_in_task(client, name, "busybox wget -qO- localhost:8080/hostname") == f"{name}.1"
+    finally:
+        remove_service(client, name)
