@@ -343,6 +343,7 @@ options:
           - Let the task start and stay ready while this sidecar fails.
         type: bool
         default: false
+        version_added: 0.4.0
   stateful:
     description:
       - Give each slot a stable identity, with one task at a time, DNS names that

@@ -82,5 +82,5 @@ class Sidecar:
     ] = ()
     pushed: Annotated[bool, FieldDoc("require a pushed image, as in a service")] = False
     optional: Annotated[
-        bool, FieldDoc("let the task start and stay ready while this sidecar fails")
+        bool, FieldDoc("let the task start and stay ready while this sidecar fails", since="0.4.0")
     ] = False
