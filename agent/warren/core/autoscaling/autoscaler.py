@@ -15,6 +15,7 @@ from datetime import datetime, timedelta
 from warren.core.autoscaling import loads, rates, windows
 from warren.core.autoscaling.loads import Load, Readings, Samples
 from warren.core.autoscaling.windows import History
+from warren.core.placement import eligibility
 from warren.model.autoscaling import AutoscaleMetric, AutoscalePolicy, AutoscaleStatus, ScalingStep
 from warren.model.services import Service
 from warren.model.units import format_duration
@@ -199,9 +200,29 @@ def _next_count(
     if demand.recommended == current:
         return current, _with_bound(demand, current)
     highest = max(each.replicas for each in windows.within(history, now, policy.scale_down_window))
-    if hold := _scale_down_hold(state, demand, highest, now):
+    if hold := _scale_down_hold(demand, highest, now):
         return current, f"{hold}: {demand.summary}"
-    return highest, _with_bound(demand, highest)
+    replicas, unready = _smaller_count(state, demand.service, highest)
+    if unready:
+        name = f"{demand.service.spec.name}.{unready}"
+        return current, f"not scaling down while {name} is not ready: {demand.summary}"
+    return replicas, _with_bound(demand, replicas)
+
+
+def _smaller_count(state: ClusterState, service: Service, needed: int) -> tuple[int, int]:
+    """Returns the lowest count that leaves enough ready tasks, or a slot that prevents any step.
+
+    The highest slots are removed. A lower one that has found no node does not prevent that, because
+    it may be waiting for their room.
+    """
+    silent = eligibility.silent_nodes(state)
+    wanted = [task for task in state.tasks_of(service.spec.name) if task.wanted]
+    ready = sorted({task.slot for task in wanted if task.ready and task.node_id not in silent})
+    count = ready[needed - 1] if len(ready) >= needed else service.spec.replicas
+    unready = set(range(1, count + 1)).difference(ready)
+    if count < service.spec.replicas:
+        unready.intersection_update(t.slot for t in wanted if t.node_id or not t.status.message)
+    return count, min(unready, default=0)
 
 
 def _with_bound(demand: _Demand, replicas: int) -> str:
@@ -212,7 +233,7 @@ def _with_bound(demand: _Demand, replicas: int) -> str:
     return demand.summary
 
 
-def _scale_down_hold(state: ClusterState, demand: _Demand, replicas: int, now: datetime) -> str:
+def _scale_down_hold(demand: _Demand, replicas: int, now: datetime) -> str:
     """Returns why the count must not fall to `replicas` yet, or an empty string."""
     service, last = demand.service, demand.service.last_scaling
     if service.live_rollout is not None:
@@ -222,10 +243,6 @@ def _scale_down_hold(state: ClusterState, demand: _Demand, replicas: int, now: d
     if replicas >= demand.current or is_too_soon:
         window = format_duration(demand.policy.scale_down_window)
         return f"waiting for the load to stay low for {window}"
-    # The highest slots are removed, so the remaining ones must be able to take the load.
-    ready = {task.slot for task in loads.ready_tasks(state, service.spec)}
-    if unready := next((slot for slot in range(1, replicas + 1) if slot not in ready), 0):
-        return f"not scaling down while {service.spec.name}.{unready} is not ready"
     return ""
 
 

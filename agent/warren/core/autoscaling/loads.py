@@ -1,7 +1,8 @@
 """Derives the load of an autoscaled service from the readings of nodes and Prometheus.
 
-A load is a total for the whole service, in the unit of its target. Only ready tasks are counted. A
-load that is not complete is a lower bound, so it can justify more tasks but never fewer.
+A load is a total for the whole service, in the unit of its target. Only ready tasks are counted,
+and each slot only once, because a rollout's second task in a slot is no additional load. A load
+that is not complete is a lower bound, so it can justify more tasks but never fewer.
 """
 
 from collections.abc import Iterable, Mapping
@@ -16,7 +17,7 @@ from warren.model.autoscaling import PrometheusTarget, QueryResult
 from warren.model.nodes import Node, NodeState
 from warren.model.resources import Resources
 from warren.model.services import Service, ServiceSpec
-from warren.model.tasks import Task
+from warren.model.tasks import Health, Task
 from warren.model.usages import NodeUsage, TaskUsage
 from warren.state import routes
 from warren.state.cluster import ClusterState
@@ -139,35 +140,46 @@ def _cpu(
     if not basis:
         return Load(metric=CPU, target=target, problem=_NO_BASIS)
     tasks = ready_tasks(state, spec)
-    counters = {
-        f"{task.id} {used.restarts}": Counter(at=at, value=used.usage.cpu_seconds)
-        for task in tasks
-        if (used := readings.tasks.get(task.id)) and (at := _measured_at(readings, task.node_id))
-    }
+    slots, counters = {}, {}
+    for task in tasks:
+        if (used := readings.tasks.get(task.id)) and (at := _measured_at(readings, task.node_id)):
+            key = f"{task.id} {used.restarts}"
+            slots[key], counters[key] = task.slot, Counter(at=at, value=used.usage.cpu_seconds)
     rate = rates.advance(samples, Sample(at=now, counters=counters))
-    limit = spec.resources.limits.cpus * len(counters)
+    cpus = sum(_by_slot((slots[key], each) for key, each in rate.by_counter.items()).values())
+    measured = len(set(slots.values()))
+    is_saturated = 0 < _SATURATION * spec.resources.limits.cpus * measured <= cpus
+    if is_saturated:  # Overload makes tasks fail their checks. They would be saturated too.
+        cpus += cpus / measured * len(_failing_slots(state, spec) - {task.slot for task in tasks})
     return Load(
         metric=CPU,
         target=target,
-        is_saturated=0 < _SATURATION * limit <= (rate.per_second or 0),
-        total=None if rate.per_second is None else 100 * rate.per_second / basis,
+        is_saturated=is_saturated,
+        total=100 * cpus / basis if rate.by_counter else None,
         is_complete=rate.is_complete and len(counters) == len(tasks),
         problem=_unmeasured(state, tasks, readings),
         samples=rate.samples,
     )
 
 
+def _failing_slots(state: ClusterState, spec: ServiceSpec) -> set[int]:
+    wanted = (task for task in state.tasks_of(spec.name) if task.wanted)
+    return {t.slot for t in wanted if t.status.failures or t.status.health is Health.UNHEALTHY}
+
+
+def _by_slot(usages: Iterable[tuple[int, float]]) -> Mapping[int, float]:
+    """Returns the usage of the busiest task in each slot."""
+    return dict(sorted(usages))
+
+
 def _memory(state: ClusterState, spec: ServiceSpec, readings: Readings) -> Load:
-    """Counts each slot once, because a rollout's second task in a slot is no additional load."""
     assert spec.autoscale is not None
     target, basis = spec.autoscale.memory_percent, memory_basis(spec)
     if not basis:
         return Load(metric=MEMORY, target=target, problem=_NO_BASIS)
     tasks = ready_tasks(state, spec)
-    by_slot: dict[int, int] = {}
-    for task in tasks:
-        if used := readings.tasks.get(task.id):
-            by_slot[task.slot] = max(by_slot.get(task.slot, 0), used.usage.memory_bytes)
+    found = ((task.slot, readings.tasks.get(task.id)) for task in tasks)
+    by_slot = _by_slot((slot, used.usage.memory_bytes) for slot, used in found if used)
     problem = _unmeasured(state, tasks, readings)
     return Load(
         metric=MEMORY,

@@ -34,6 +34,7 @@ class Rate:
 
     per_second: float | None
     """The sum over the counters that have two readings, or None if none has."""
+    by_counter: Mapping[str, float]
     is_complete: bool
     samples: tuple[Sample, ...]
 
@@ -41,21 +42,22 @@ class Rate:
 def advance(samples: tuple[Sample, ...], latest: Sample) -> Rate:
     """Returns the rate up to `latest`. It is a lower bound if it is not complete."""
     if not samples:
-        return Rate(per_second=None, is_complete=False, samples=(latest,))
+        return Rate(per_second=None, by_counter={}, is_complete=False, samples=(latest,))
     previous = samples[-1]
     continuing = [key for key in latest.counters if _continues(previous, latest, key)]
     is_unbroken = len(continuing) == len(latest.counters) == len(previous.counters)
     recent = tuple(each for each in samples if latest.at - each.at <= PERIOD)
     kept = (recent or (previous,)) if is_unbroken else ()
     first = kept[0] if kept else previous
-    pairs = [(first.counters[key], latest.counters[key]) for key in continuing]
-    rates = [
-        (new.value - old.value) / (new.at - old.at).total_seconds()
-        for old, new in pairs
+    pairs = {key: (first.counters[key], latest.counters[key]) for key in continuing}
+    rates = {
+        key: (new.value - old.value) / (new.at - old.at).total_seconds()
+        for key, (old, new) in pairs.items()
         if new.at > old.at
-    ]
+    }
     return Rate(
-        per_second=sum(rates) if rates else None,
+        per_second=sum(rates.values()) if rates else None,
+        by_counter=rates,
         is_complete=is_unbroken and 0 < len(rates) == len(pairs),
         samples=(*kept, latest),
     )

@@ -14,7 +14,7 @@ from warren.model.resources import ResourceLimits, ResourceReservations, Resourc
 from warren.model.routes import Route
 from warren.model.services import Bytes, Service
 from warren.model.sidecars import Sidecar
-from warren.model.tasks import Health, Task
+from warren.model.tasks import Health, Task, TaskState
 from warren.model.usages import NodeUsage, TaskUsage, Usage
 from warren.state.cluster import ClusterState
 from warren.testing.builders import a_node, a_service, a_spec, a_state, a_task, at
@@ -192,3 +192,25 @@ def test_a_proxy_adds_to_the_memory_basis_but_is_none_by_itself() -> None:
 
     assert with_proxy == loads.memory_basis(plain) + 16 * 2**20
     assert loads.memory_basis(a_spec(proxy=ProxySettings())) == 0
+
+
+def test_cpu_counts_the_busier_task_of_a_slot_that_has_two() -> None:
+    new = a_task(1, "w1", revision=2)
+    state = a_world(a_web(cpu_percent=50), ONE, TWO, new)
+
+    found = measured((state, used(2 * n, (ONE, n), (new, 2 * n), (TWO, n))) for n in range(2))
+
+    assert totals(found)[-1] == (300, True)
+
+
+@pytest.mark.parametrize(
+    ("cpus", "total"), [(4, 1600), (1, 200)], ids=["saturated", "not saturated"]
+)
+def test_a_failing_task_counts_as_saturated_if_the_ready_ones_are(cpus, total) -> None:
+    failing = a_task(2, "w2", state=TaskState.RESTARTING, failures=1)
+    starting = a_task(3, "w2", health=Health.STARTING)
+    state = a_world(a_web(cpu_percent=50), ONE, failing, starting)
+
+    found = measured((state, used(2 * n, (ONE, 2 * n * cpus))) for n in range(2))
+
+    assert totals(found)[-1] == (total, True)
