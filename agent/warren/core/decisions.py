@@ -5,10 +5,11 @@ handover: the new leader computes the same result from the same data.
 """
 
 from collections.abc import Generator, Iterable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from typing import TypeVar
 
+from warren.core.images.pulls import ImagePull
 from warren.state.commands import Command
 
 T = TypeVar("T")
@@ -28,6 +29,10 @@ class Decision:
     """
     awaits: frozenset[int] = frozenset()
     """The log indexes that could change the decision once all nodes have applied one of them."""
+    pulls: tuple[ImagePull, ...] = field(default=(), compare=False)
+    """The images that nodes must pull before tasks can stop for their successors."""
+    reserves: bool = field(default=False, compare=False)
+    """True if the commands reserve room, which the next controller must not count on."""
 
 
 Pauses = Generator[None, None, None]
@@ -75,6 +80,8 @@ def merge_decisions(decisions: Iterable[Decision]) -> Decision:
         commands=tuple(command for each in decisions for command in each.commands),
         wake_at=earliest(each.wake_at for each in decisions),
         awaits=frozenset().union(*(each.awaits for each in decisions)),
+        pulls=tuple(pull for each in decisions for pull in each.pulls),
+        reserves=any(each.reserves for each in decisions),
     )
 
 

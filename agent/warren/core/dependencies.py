@@ -37,13 +37,15 @@ _GOALS = {
     _COMPLETED: "to complete",
 }
 
+_ROLLOUT_WAITS = {RolloutState.PAUSED: "is paused", RolloutState.WAITING: "waits for promotion"}
+
 
 class StartGate:
     """Holds back pending tasks during one scheduling decision."""
 
     def __init__(self, state: ClusterState) -> None:
         self._state = state
-        self._reasons: dict[tuple[str, int, int], str] = {}
+        self._reasons: dict[tuple[str, int], str] = {}
 
     def reason(self, task: Task) -> str:
         """Returns why the task must not be placed yet, or ""."""
@@ -52,22 +54,23 @@ class StartGate:
         service = self._state.services[task.service]
         if not service.spec.depends_on:
             return ""
-        key = task.service, task.revision, task.run
+        key = task.service, task.run
         if key not in self._reasons:
-            tasks = self._state.tasks_of(task.service)
-            is_first = not _has_started(tasks, task.run) or (
-                task.revision == service.revision and is_at_start(service.live_rollout, tasks)
-            )
+            is_first = not _has_started(self._state.tasks_of(task.service), task.run)
             self._reasons[key] = waiting_reason(self._state, service.spec) if is_first else ""
         return self._reasons[key]
 
 
 def waiting_reason(state: ClusterState, spec: ServiceSpec) -> str:
     """Returns a message about the first dependency that is not met, or ""."""
-    for dependency in spec.depends_on:
-        if reason := blocker(state, dependency, spec.name):
-            return f"waiting for {goal(dependency)}: {reason}"
-    return ""
+    found = unmet(state, spec)
+    return f"waiting for {goal(found[0])}: {found[1]}" if found is not None else ""
+
+
+def unmet(state: ClusterState, spec: ServiceSpec) -> tuple[Dependency, str] | None:
+    """Returns the first dependency that is not met, with its blocker."""
+    blockers = ((each, blocker(state, each, spec.name)) for each in spec.depends_on)
+    return next((each for each in blockers if each[1]), None)
 
 
 def goal(dependency: Dependency) -> str:
@@ -91,18 +94,38 @@ def is_waiting(state: ClusterState, service: Service) -> bool:
     tasks = state.tasks_of(service.spec.name)
     if service.spec.is_job:
         return any(not _has_started(tasks, run.number) for run in service.live_runs)
-    if is_at_start(service.live_rollout, tasks):
+    if is_at_start(service.live_rollout, tasks) and not _is_paused(service):
         return True
     return not _has_started(tasks, 0) and bool(eligibility.slot_numbers(state, service, tasks))
 
 
 def is_at_start(rollout: Rollout | None, tasks: Iterable[Task]) -> bool:
     """Returns whether a rollout has not changed a task or run a hook yet. Rollbacks never wait."""
-    if rollout is None or rollout.state is not RolloutState.RUNNING or rollout.rollback:
+    if rollout is None or rollout.state not in (RolloutState.RUNNING, RolloutState.PAUSED):
+        return False
+    if rollout.rollback or rollout.from_revision == rollout.to_revision:
         return False
     if rollout.batches or rollout.batch or rollout.job_run or rollout.prepared or rollout.ending:
         return False
     return not any(t.node_id and t.wanted and t.revision == rollout.to_revision for t in tasks)
+
+
+def holds_rollout(state: ClusterState, service: Service, tasks: Iterable[Task]) -> bool:
+    """Returns whether the rollout's new revision must not start yet, not even in an empty slot.
+
+    A paused rollout has yet to check its dependencies, whatever their state is.
+    """
+    spec, rollout = service.spec, service.live_rollout
+    if rollout is not None and rollout.prepares:
+        return True
+    awaits_file = bool(files.waiting_reason(state, spec))
+    if not (awaits_file or spec.depends_on) or not is_at_start(rollout, tasks):
+        return False
+    return awaits_file or _is_paused(service) or unmet(state, spec) is not None
+
+
+def _is_paused(service: Service) -> bool:
+    return service.rollout is not None and service.rollout.state is RolloutState.PAUSED
 
 
 def decide(state: ClusterState, now: datetime, among: TasksByService) -> Decision:
@@ -166,7 +189,7 @@ def blocker(state: ClusterState, dependency: Dependency, dependent: str) -> str:
         case DependencyCondition.SERVICE_HEALTHY:
             is_met = any(task.ready for task in wanted)
             if is_met and other.rollout is not None and not other.rollout.decided:
-                return "its rollout has not finished"
+                return f"its rollout {_ROLLOUT_WAITS.get(other.rollout.state, 'has not finished')}"
         case _:
             is_met = False
     return "" if is_met else _task_blocker(wanted or [t for t in current if t not in done])

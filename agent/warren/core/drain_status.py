@@ -1,13 +1,13 @@
 """Reports which tasks remain on a draining node, and what they are waiting for.
 
-`orchestrator.py` moves the tasks according to their update policies: it waits for a ready
-replacement, or keeps as many slots available as the service requires. This module only reports the
-progress to clients that wait for the drain.
+`orchestrator.py` moves the tasks, and `disruptions.py` decides when they may stop. This module only
+reports the progress to clients that wait for the drain.
 """
 
 from collections.abc import Sequence
+from dataclasses import replace
 
-from warren.core import amounts, names
+from warren.core import amounts, disruptions, names
 from warren.core.images import views as image_views
 from warren.core.placement import eligibility, pinning, slots
 from warren.core.placement.headroom import Headroom
@@ -82,25 +82,29 @@ def reason(state: ClusterState, tasks: Sequence[Task]) -> str:
         return f"waiting for run {task.run} to finish"
     if volume := pinning.awaited_volume(state, service, task):
         return f"waiting for volume {volume} to move"
-    if service.spec.stateful:
-        return _stateful_reason(state, service, task)
     replacements = [
         each for each in state.tasks_of(task.service) if _is_replacement(state, each, task)
     ]
     if not replacements:
-        return _availability_message(state, service)
+        return _obstacle(state, service, task) or _availability_message(state, service)
     replacement = max(replacements, key=lambda each: each.created_at)
     if not replacement.node_id and (pin := pinning.for_task(state, service, task)):
         return f"{pin.reason}, and {_availability_message(state, service)}"
-    return _progress(state, replacement)
+    is_in_the_way = not replacement.node_id and Headroom(
+        state=state, service=service
+    ).must_stop_first(task)
+    return (is_in_the_way and _obstacle(state, service, task)) or _progress(state, replacement)
 
 
-def _stateful_reason(state: ClusterState, service: Service, task: Task) -> str:
-    """Returns why the task keeps running. Its slot has no replacement until it has stopped."""
-    obstacle = Headroom(state=state, service=service).obstacle(slots.Slot(task.slot, (task,)))
-    if obstacle and pinning.for_task(state, service, task) is None:
-        return f"its replacement could not be placed: {obstacle}"
-    return _availability_message(state, service)
+def _obstacle(state: ClusterState, service: Service, task: Task) -> str:
+    """Returns why no successor could follow a task that must stop first, or ""."""
+    if disruptions.drain_disruption(state, service, task) is not None:
+        return ""
+    budget = replace(disruptions.budget_of(state, service, task.status.since), pulled=())
+    refusal = budget.refusal([task], disruptions.Replacement(service.revision))
+    if isinstance(refusal, disruptions.NoNode):
+        return f"its replacement could not be placed: {refusal}"
+    return str(refusal) if isinstance(refusal, disruptions.NoImage) else ""
 
 
 def _is_replacement(state: ClusterState, other: Task, task: Task) -> bool:

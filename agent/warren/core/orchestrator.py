@@ -14,15 +14,13 @@ worker. Any other task that is desired to run is *old*.
     the revision FAILED permanently    -> do nothing until there is another revision
     not in a slot, or service removed  -> stop
     its drain deadline has passed      -> stop
+    it is leaving, and keeps failing   -> stop once the fresh task has a node
     drained, and pinned to its node    -> stop, unless an explicit `min_healthy` forbids it
 
 An old task stops before its replacement exists only if the update order says so or the replacement
-could not be placed otherwise, and only while `min_healthy` slots stay available. The update order
-applies to revision changes: a leaving task that cannot stop first gets its replacement first.
-Tasks on silent nodes may be dead or alive, and `min_healthy` must hold in both cases.
-
-A slot of a stateful service gets a new task only when its previous one has ended. A ready task
-stops only within `min_healthy`, and only if its successor could be placed or a drain requires it.
+could not be placed otherwise. The update order applies to revision changes: a leaving task that
+cannot stop first gets its replacement first. A slot of a stateful service gets a new task only when
+its previous one has ended. `disruptions.py` decides whether an old task may stop.
 
 A task that may be receiving traffic is stopped by setting it to DRAINING, and `traffic/drain.py`
 does the rest. All progress is stored in the state, so a new leader continues where the previous one
@@ -37,22 +35,29 @@ from datetime import datetime
 
 from warren.core import image_volumes, index, restarts, slot_order, slot_volumes
 from warren.core.decisions import Decision, earliest, merge_decisions
+from warren.core.disruptions import (
+    Disruption,
+    DisruptionBudget,
+    Eviction,
+    Replacement,
+    drain_disruption,
+)
 from warren.core.index import TasksByService
-from warren.core.placement import eligibility, pinning, slots
-from warren.core.placement.headroom import Headroom
+from warren.core.placement import eligibility, slots
 from warren.core.placement.slots import Slot, is_expendable, is_stable
-from warren.core.rollouts import capacity, desired_revisions
+from warren.core.rollouts import desired_revisions
 from warren.core.rollouts.desired_revisions import DesiredRevision
 from warren.core.traffic import drain
 from warren.model import slot_templates
-from warren.model.nodes import Availability
-from warren.model.rollouts import UpdatePolicy
 from warren.model.services import Service, TaskTemplate
 from warren.model.tasks import Task, TaskState, TaskStatus
 from warren.state.cluster import ClusterState
 from warren.state.commands import Command, CreateTask
 
 NewId = Callable[[], str]
+
+_HOPELESS_FAILURES = 3
+"""The number of consecutive failures after which a task is not worth keeping on a drained node."""
 
 
 def decide(
@@ -62,15 +67,17 @@ def decide(
     unreported: Collection[str] = (),
     among: TasksByService | None = None,
     limit: int = sys.maxsize,
+    pulled: Container[str] | None = None,
 ) -> Decision:
     """Creates and stops tasks for the services in `among` or for all services.
 
     Jobs are skipped, because `jobs/runs.py` manages their tasks. Once a service has `limit`
-    commands, its remaining slots are left for the next decision.
+    commands, its remaining slots are left for the next decision. `pulled` is as in
+    `DisruptionBudget`.
     """
     among = index.all_services(state) if among is None else among
     decisions = [
-        decide_service(state, service, tasks.values(), now, new_id, unreported, limit)
+        decide_service(state, service, tasks.values(), now, new_id, unreported, limit, pulled)
         for name, tasks in sorted(among.items())
         if (service := state.services.get(name)) is not None and not service.spec.is_job
     ]
@@ -85,10 +92,11 @@ def decide_service(
     new_id: NewId,
     unreported: Collection[str] = (),
     limit: int = sys.maxsize,
+    pulled: Container[str] | None = None,
 ) -> Decision:
     """Returns the decision for one service, given all of its tasks."""
     groups = slots.group_by_slot(state, service, tasks)
-    return decide_slots(state, service, groups, now, new_id, unreported, limit)
+    return decide_slots(state, service, groups, now, new_id, unreported, limit, pulled)
 
 
 def decide_slots(
@@ -99,15 +107,19 @@ def decide_slots(
     new_id: NewId,
     unreported: Collection[str] = (),
     limit: int = sys.maxsize,
+    pulled: Container[str] | None = None,
 ) -> Decision:
     """Returns the decision for one service whose tasks are already grouped by slot."""
     within, beyond = groups
     leaving = eligibility.leaving_nodes(state)
     all_slots = [_unsettle_if_leaving(slot, leaving) for slot in within] if leaving else within
+    budget = DisruptionBudget(
+        state=state, service=service, slots=all_slots, now=now, unreported=unreported, pulled=pulled
+    )
     reconciler = _SlotReconciler(
         state=state,
         service=service,
-        slots=all_slots,
+        budget=budget,
         leaving=leaving,
         now=now,
         new_id=new_id,
@@ -120,11 +132,18 @@ def decide_slots(
             break
         if task.wanted or slots.has_ended_permanently(task):
             reconciler.stop(task)
-    for slot, desired in desired_revisions.for_slots(service, all_slots):
+    unsettled = desired_revisions.for_slots(state, service, all_slots)
+    # The room of a task whose successor is ready may save another slot from stopping first.
+    for slot, desired in sorted(unsettled, key=lambda each: not _has_spare_task(each[0])):
         if len(reconciler.commands) >= limit:
             break
         reconciler.reconcile(slot, desired)
-    decision = Decision(commands=tuple(reconciler.commands), wake_at=earliest(reconciler.wake_ups))
+    decision = Decision(
+        commands=tuple(reconciler.commands),
+        wake_at=earliest(reconciler.wake_ups),
+        pulls=tuple(budget.pulls),
+        reserves=budget.has_promised,
+    )
     if decision.commands:
         return decision
     return merge_decisions((decision, restarts.decide(service, all_slots, now, unreported)))
@@ -139,10 +158,14 @@ def obsolete_tasks(state: ClusterState, service: Service) -> frozenset[str]:
     else:
         within, beyond = slots.group_by_slot(state, service, tasks)
         found = list(beyond)
-        for slot, desired in desired_revisions.for_slots(service, within):
+        for slot, desired in desired_revisions.for_slots(state, service, within):
             kept = desired.revision, desired.alongside, desired.fallback
             found += (task for task in slot.wanted if task.revision not in kept)
     return frozenset(task.id for task in found if task.status.state is TaskState.PENDING)
+
+
+def _has_spare_task(slot: Slot) -> bool:
+    return len(slot.wanted) > 1 and all(task.ready for task in slot.wanted)
 
 
 def _unsettle_if_leaving(slot: Slot, leaving: Container[str]) -> Slot:
@@ -158,7 +181,7 @@ class _SlotReconciler:
 
     state: ClusterState
     service: Service
-    slots: Sequence[Slot]
+    budget: DisruptionBudget
     leaving: Container[str]
     """The IDs of the nodes that should no longer run tasks."""
     now: datetime
@@ -168,18 +191,10 @@ class _SlotReconciler:
     """The numbers of the slots that wait for a lower slot to become ready."""
     commands: list[Command] = field(default_factory=list)
     wake_ups: list[datetime | None] = field(default_factory=list)
-    stopped: int = 0
-    """The number of slots that lose their running task before they have a replacement."""
-    stop_budgets: dict[frozenset[str], int] = field(default_factory=dict)
-    """The results of `_stop_budget`, which goes over all slots."""
-    templates: dict[int, TaskTemplate | None] = field(default_factory=dict)
-    """A cache of templates by revision, so that the tasks of a revision share one object."""
-    room: Headroom = field(init=False)
     initial_status: TaskStatus = field(init=False)
     """The initial status of a new task."""
 
     def __post_init__(self) -> None:
-        self.room = Headroom(state=self.state, service=self.service)
         self.initial_status = TaskStatus(state=TaskState.PENDING, since=self.now)
 
     def reconcile(self, slot: Slot, desired: DesiredRevision) -> None:
@@ -209,43 +224,62 @@ class _SlotReconciler:
             old = None
         if found.undecided:
             return
+        replacement = Replacement(desired.revision, fresh or found.completed)
         if found.completed or (fresh is not None and is_stable(fresh, self.now, self.unreported)):
             if old is not None and not (desired.keep_old and old.revision != desired.revision):
-                self.stop(old)
+                self._disrupt(old, replacement)
         elif fresh is not None or found.failed:
-            self._wait(fresh, old)
-        elif self.service.spec.stateful or (old is not None and image_volumes.awaits_saving(old)):
-            self._replace_in_turn(slot, old, desired.revision)
-        elif desired.stop_first and self._stops_first(slot, old, desired.revision):
-            # A ready task is not stopped while no node could start its replacement.
-            if not (slot.served and self.room.blocked(slot)):
-                self._stop_if_allowed(old)
+            if old is not None:
+                self._wait(old, replacement)
         else:
-            if old is not None and self.room.must_stop_first(old) and not self._may_free_device():
-                self._stop_if_allowed(old)
+            self._begin_replacing(slot, old, desired)
+
+    def _begin_replacing(self, slot: Slot, old: Task | None, desired: DesiredRevision) -> None:
+        """Creates the slot's new task, stops its old one, or both."""
+        replacement = Replacement(desired.revision)
+        if self.service.spec.stateful or (old is not None and image_volumes.awaits_saving(old)):
+            if old is not None:
+                self._make_way(old, replacement, must_stop=True)
+            elif not slot.leaving and not any(task.node_id for task in slot.wanted):
+                self._create(slot, desired.revision)
+        elif not (desired.stop_first and self._stop_first(slot, old, replacement)):
+            if old is not None and self.budget.room.must_stop_first(old):
+                self._disrupt(old, replacement)
             self._create(slot, desired.revision)
 
-    def _replace_in_turn(self, slot: Slot, old: Task | None, revision: int) -> None:
-        """Stops the old task of a stateful slot, or creates its successor once it has ended."""
+    def _stop_first(self, slot: Slot, old: Task | None, replacement: Replacement) -> bool:
+        """Applies `order: stop_first`, and returns whether the new task must wait."""
         if old is None:
-            if not slot.leaving and not any(task.node_id for task in slot.wanted):
-                self._create(slot, revision)
-        elif not old.ready:
-            # Its successor could not start anywhere before the drain has moved the volume.
-            is_current = old.revision == revision and not old.leaving
-            if not (is_current and pinning.awaited_volume(self.state, self.service, old)):
-                self.stop(old)
-        elif self._can_stop(old) and (not self.room.obstacle(slot) or self._drain_pinning(old)):
-            self._stop_if_allowed(old)
+            return slot.leaving
+        if not self._is_leaving(old):
+            self._disrupt(old, replacement)
+            return True
+        return old.revision != replacement.revision and self._disrupt(old, replacement)
 
-    def _may_free_device(self) -> bool:
-        """Returns whether a slot has two tasks with devices, one of which this decision may stop.
+    def _wait(self, old: Task, replacement: Replacement) -> None:
+        """Waits for the successor to become stable, unless the old task is in its way or down."""
+        fresh = replacement.successor
+        if fresh is not None and fresh.status.state is TaskState.PENDING:
+            self._make_way(old, replacement, must_stop=self.budget.room.must_stop_first(old))
+        elif self._is_leaving(old) and not old.ready and old.status.failures >= _HOPELESS_FAILURES:
+            self._disrupt(old, Eviction())
+        elif fresh is not None:
+            moment = slots.stable_at(fresh, self.unreported)
+            self.wake_ups.append(moment if moment is not None and moment > self.now else None)
 
-        `_wait` then decides in the next decision whether another old task must stop first.
-        """
-        if not self.service.spec.resources.reservations.device_amounts:
+    def _make_way(self, old: Task, replacement: Replacement, *, must_stop: bool) -> None:
+        """Stops a task that blocks its successor, or that a drain has no other node for."""
+        if must_stop and self._disrupt(old, replacement):
+            return
+        if (disruption := drain_disruption(self.state, self.service, old)) is not None:
+            self._disrupt(old, disruption)
+
+    def _disrupt(self, old: Task, disruption: Disruption) -> bool:
+        """Stops the task if it may be stopped, and returns whether it has."""
+        if self.budget.refusal([old], disruption):
             return False
-        return any(len(slot.wanted) > 1 for slot in self.slots)
+        self.stop(old, disruption)
+        return True
 
     def _is_overdue(self, old: Task) -> bool:
         """Returns whether the drain deadline of the task's node has passed."""
@@ -262,72 +296,6 @@ class _SlotReconciler:
         if len(tasks) != 1:
             return False
         return tasks[0].revision == revision and not self._is_leaving(tasks[0])
-
-    def _wait(self, fresh: Task | None, old: Task | None) -> None:
-        """Waits for the fresh task to become stable, and stops the old one if that blocks its
-        placement.
-        """
-        if old is None or fresh is None:
-            return
-        moment = slots.stable_at(fresh, self.unreported)
-        self.wake_ups.append(moment if moment is not None and moment > self.now else None)
-        if fresh.status.state is not TaskState.PENDING:
-            return
-        if self.room.must_stop_first(old):
-            self._stop_if_allowed(old)
-        else:
-            self._stop_if_pinned(old)
-
-    def _stop_if_pinned(self, old: Task) -> None:
-        """Stops a pinned task, because a drain does not wait for a replacement that cannot be
-        placed.
-        """
-        pinned = self._drain_pinning(old)
-        if pinned is None:
-            return
-        if pinned.by_port or self._policy.min_healthy:
-            self._stop_if_allowed(old)
-        else:
-            self.stop(old)
-
-    def _drain_pinning(self, old: Task) -> pinning.Pinning | None:
-        """Returns why the task cannot move, if its node is being drained."""
-        node = self.state.nodes.get(old.node_id)
-        if node is None or node.spec.availability is not Availability.DRAIN:
-            return None
-        return pinning.for_task(self.state, self.service, old)
-
-    def _stops_first(self, slot: Slot, old: Task | None, revision: int) -> bool:
-        if old is None:
-            return slot.leaving
-        if not self._is_leaving(old):
-            return True
-        return old.revision != revision and self._can_stop(old)
-
-    def _stop_if_allowed(self, old: Task | None) -> None:
-        if old is None or not self._can_stop(old):
-            return
-        self.stopped += old.status.state is TaskState.RUNNING
-        self.stop(old)
-
-    def _can_stop(self, old: Task) -> bool:
-        if old.status.state is not TaskState.RUNNING:
-            return True
-        silent = eligibility.silent_nodes(self.state)
-        # Stopping a task on a silent node costs capacity only if the silent nodes are alive.
-        return self.stopped < self._stop_budget(frozenset() if old.node_id in silent else silent)
-
-    def _stop_budget(self, dead: frozenset[str]) -> int:
-        """Returns the number of available slots above the minimum, if the given nodes are dead."""
-        if dead not in self.stop_budgets:
-            floor = capacity.min_available(self._policy, self.slots, self.room)
-            self.stop_budgets[dead] = capacity.available_slots(self.slots, dead) - floor
-        return self.stop_budgets[dead]
-
-    @property
-    def _policy(self) -> UpdatePolicy:
-        rollout = self.service.live_rollout
-        return rollout.policy if rollout is not None else self.service.spec.policy
 
     def _classify(self, slot: Slot, tasks: Sequence[Task], revision: int) -> "_SlotTasks":
         fresh: list[Task] = []
@@ -351,13 +319,14 @@ class _SlotReconciler:
                     undecided |= any(task.ready for task in candidates[1:])
                 else:
                     surplus += candidates[1:]
-        completed = not fresh and slot.ended(revision, TaskState.COMPLETE)
-        is_down = completed and self._needs_running_successor()
+        exits = (t for t in slot.final if t.status.state is TaskState.COMPLETE)
+        completed = None if fresh else next((t for t in exits if t.revision == revision), None)
+        is_down = completed is not None and self._needs_running_successor()
         return _SlotTasks(
             fresh=fresh[0] if fresh else None,
             old=old[0] if old else None,
             failed=is_down or (not fresh and slot.ended(revision, TaskState.FAILED)),
-            completed=completed and not is_down,
+            completed=None if is_down else completed,
             undecided=undecided,
             surplus=surplus,
         )
@@ -399,7 +368,7 @@ class _SlotReconciler:
         )
 
     def _create(self, slot: Slot, revision: int) -> None:
-        template = self._template(revision)
+        template = self.budget.template(revision)
         if template is None or not self._is_eligible(slot, template) or slot.number in self.waiting:
             return
         if template.stateful:
@@ -426,11 +395,6 @@ class _SlotReconciler:
         )
         self.commands.append(CreateTask(task=task))
 
-    def _template(self, revision: int) -> TaskTemplate | None:
-        if revision not in self.templates:
-            self.templates[revision] = desired_revisions.template_for(self.service, revision)
-        return self.templates[revision]
-
     def _is_eligible(self, slot: Slot, template: TaskTemplate) -> bool:
         """Returns False if the slot is a global service's node that is not eligible for the
         template.
@@ -438,8 +402,9 @@ class _SlotReconciler:
         node = self.state.node_named(slot.node) if slot.node else None
         return node is None or eligibility.is_eligible(self.state, template, node)
 
-    def stop(self, task: Task) -> None:
-        """Stops the task permanently."""
+    def stop(self, task: Task, disruption: Disruption | None = None) -> None:
+        """Stops the task. Without a disruption, it is not needed, or a user has asked for that."""
+        self.budget.spend(task, disruption)
         self.commands += drain.stop(self.service, task, self.now)
 
 
@@ -454,7 +419,8 @@ class _SlotTasks:
     old: Task | None
     failed: bool
     """True if a task of the revision failed permanently."""
-    completed: bool
+    completed: Task | None
+    """The task of the revision that has done its work."""
     undecided: bool
     """True if one of several apparently ready tasks must stop, but their status may be stale."""
     surplus: list[Task]

@@ -2,8 +2,9 @@
 
 Each slot retains its newest `task_history` ended tasks. It also always retains the tasks that
 explain why it is empty: the last FAILED or COMPLETE task of each desired revision. Without them,
-the orchestrator would recreate the task forever. The history of a removed slot stays available for
-an hour. `jobs/history.py` handles jobs.
+the orchestrator would recreate the task forever. A vacant slot retains its last task, which
+`placement/reservations.py` needs. The history of a removed slot stays available for an hour.
+`jobs/history.py` handles jobs.
 """
 
 from collections import defaultdict
@@ -14,7 +15,7 @@ from warren.core import index
 from warren.core.decisions import Decision, earliest, merge_decisions
 from warren.core.index import TasksByService
 from warren.core.jobs import history
-from warren.core.placement import eligibility
+from warren.core.placement import eligibility, vacancies
 from warren.model.services import Service
 from warren.model.tasks import DesiredState, Task, TaskState
 from warren.state.cluster import ClusterState
@@ -69,10 +70,13 @@ def decide_service(
         if task.status.state.terminal:
             ended[task.slot].append(task)
     within = eligibility.slot_numbers(state, service, tasks) if ended else ()
+    vacant = vacancies.of_tasks(tasks) if ended else {}
     commands: list[Command] = []
     wake_ups: list[datetime] = []
     for slot in sorted(ended):
         kept = _retained(service, ended[slot], kept_of_slot)
+        if slot in within and (last := vacant.get(slot)) is not None:
+            kept.append(last)
         if slot not in within:
             wake_ups += (
                 t.status.since + REMOVED_SLOT_RETENTION for t in kept if not _is_expired(t, now)

@@ -61,6 +61,8 @@ class Inputs:
     """The nodes that this leader knows only from the log, because they have not reported yet."""
     prepulls: Mapping[str, PrepullStatus] = field(default_factory=dict)
     """The rollouts and volume moves that wait for their images, by ID."""
+    pulled: frozenset[str] | None = None
+    """The keys of the decisions' pulls that have succeeded, or None to assume that all do."""
     commands_version: int = COMMANDS_VERSION
     """The newest version of the command set that all managers support."""
 
@@ -153,6 +155,7 @@ class _Pass:
                 applied=drain.applied_by_all(self._state, inputs.applied),
                 unreported=inputs.unreported,
                 prepulls=inputs.prepulls,
+                pulled=inputs.pulled,
                 commands_version=inputs.commands_version,
             )
         )
@@ -202,15 +205,20 @@ class _Pass:
         count = self._command_count
         yield from self._fill(group, self._apply(vips.decide(self._state, group.decisions)))
         for controller in self._controllers():
-            found = []
+            found: list[Decision] = []
+            affected: deque[str] = deque()
             for name, own in sorted(group.decisions.items()):
                 decision = controller(self._state, {name: self._queue.tasks_of(name)})
-                if decision != _NOTHING:
+                if decision != _NOTHING or decision.pulls:
                     own.append(decision)
                     found.append(decision)
+                if decision.reserves:
+                    affected += self._apply(merge_decisions(found))
+                    found.clear()
                 yield
             if found:
-                yield from self._fill(group, self._apply(merge_decisions(found)))
+                affected += self._apply(merge_decisions(found))
+            yield from self._fill(group, affected)
         if self._command_count > count:
             self._queue.postpone(group.decisions)
             return
@@ -228,7 +236,9 @@ class _Pass:
             lambda state, among: rollout.decide(
                 state, now, inputs.applied, unreported, among, inputs.prepulls
             ),
-            lambda state, among: orchestrator.decide(state, now, new_id, unreported, among, limit),
+            lambda state, among: orchestrator.decide(
+                state, now, new_id, unreported, among, limit, inputs.pulled
+            ),
             lambda state, among: dependencies.decide(state, now, among),
             lambda state, among: cron.decide(state, now, among, inputs.commands_version),
             lambda state, among: truncate(runs.decide(state, now, new_id, among), limit),

@@ -9,6 +9,7 @@ lower slot on a dead node would otherwise keep all others from recovering.
 
 from collections.abc import Collection, Sequence
 
+from warren.core.placement import vacancies
 from warren.core.placement.slots import Slot
 from warren.model.services import Service, SlotOrder
 from warren.model.tasks import Task, TaskState
@@ -27,12 +28,8 @@ def waiting_slots(
     first = next((slot for slot in within if not _is_up(slot, unreported)), None)
     if first is None:
         return frozenset()
-    rollout = service.live_rollout
-    replaced = {
-        task.slot
-        for task in state.tasks_of(service.spec.name)
-        if task.status.state.terminal and task.node_id and task.status.since > service.updated_at
-    }.union(rollout.batch if rollout is not None else ())
+    vacant = vacancies.for_state(state).get(service.spec.name, {})
+    replaced = {slot for slot, last in vacant.items() if vacancies.is_being_replaced(service, last)}
     empty = (slot.number for slot in within if slot.number > first.number and not slot.wanted)
     return frozenset(empty) - replaced
 

@@ -371,6 +371,8 @@ def _first_blocker(
         drains = drain.is_draining(leaving[0])
         doing = f"is {_draining_message(leaving[0])}" if drains else "has not stopped yet"
         return f"{leaving[0].name} on {names.node_name(state, leaving[0])} {doing}"
+    for task in (each for each in wanted if each.leaving and each.node_id):
+        return f"{task.name} cannot be replaced yet: {drain_status.reason(state, [task])}"
     return ""
 
 

@@ -20,7 +20,7 @@ predicted commands are never committed, the next comparison queues their service
 """
 
 from collections.abc import Collection, Iterable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from operator import attrgetter
 
@@ -52,6 +52,7 @@ class SessionFacts:
     """The log index that all ready nodes have applied."""
     unreported: frozenset[str] = frozenset()
     prepulls: Mapping[str, PrepullStatus] = field(default_factory=dict)
+    pulled: frozenset[str] | None = None
     commands_version: int = 0
 
 
@@ -142,9 +143,7 @@ class WorkQueue:
         before, self._facts = self._facts, facts
         if facts.commands_version != before.commands_version:
             self._queue(self._state.services)
-        elif facts.applied < before.applied or (
-            (facts.unreported, facts.prepulls) != (before.unreported, before.prepulls)
-        ):
+        elif facts.applied < before.applied or replace(facts, applied=before.applied) != before:
             self._queue(self._unsteady)
         elif facts.applied > before.applied:
             self._queue(self._awaits)

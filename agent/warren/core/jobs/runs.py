@@ -34,6 +34,7 @@ from warren.core.index import TasksByService, all_services
 from warren.core.placement import eligibility
 from warren.core.traffic import drain
 from warren.model.jobs import Concurrency, LostAction, RunState
+from warren.model.rollouts import RolloutState
 from warren.model.services import Run, Service
 from warren.model.tasks import Task, TaskState
 from warren.model.units import format_duration
@@ -195,10 +196,13 @@ def _rollback_reason(state: ClusterState, run: Run) -> str:
     """
     kind, _, rest = run.key.partition(":")
     wanted, _, when = rest.partition("/")
-    if kind != "rollout" or when.startswith("on_rollback/"):
+    if kind != "rollout":
         return ""
     newest = (service.rollout for service in state.services.values())
     found = next((each for each in newest if each is not None and each.id == wanted), None)
+    if when.startswith("on_rollback/"):
+        has_ended = found is not None and found.state is RolloutState.ROLLED_BACK
+        return f"rollout {wanted} has stopped waiting for it" if has_ended else ""
     return f"rollout {wanted} is rolling back: {found.reason}" if found and found.backwards else ""
 
 

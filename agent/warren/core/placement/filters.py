@@ -9,6 +9,7 @@ from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Protocol as TypingProtocol
+from typing import TypeVar
 
 from warren.core.placement import (
     affinity_filters,
@@ -32,6 +33,8 @@ from warren.model.services import NetworkMode, Port, TaskTemplate
 from warren.model.tasks import DesiredState, Task
 from warren.state import mounts
 from warren.state.cluster import ClusterState
+
+K = TypeVar("K")
 
 _DETAILED_FILTERS = (architectures.SupportsArchitecture, device_filters.HasDevices)
 """The filters whose explanation describes the nodes that they rejected."""
@@ -92,6 +95,14 @@ class NodeInfo:
         self._reserve(task, ports, -1)
         self.count(task.service, task.revision, -1, wanted=task.desired is DesiredState.RUNNING)
 
+    def cover(self, later: "NodeInfo") -> None:
+        """Raises the usage to what the node will have later, wherever that is more."""
+        self.memory = max(self.memory, later.memory)
+        self.millicpus = max(self.millicpus, later.millicpus)
+        self.host_ports = _highest(self.host_ports, later.host_ports)
+        self.devices = _highest(self.devices, later.devices)
+        self.live_by_service = _highest(self.live_by_service, later.live_by_service)
+
     def _reserve(self, task: Task, ports: Sequence[Port], sign: int) -> None:
         reserved = containers.reservations(task.template)
         self.memory += sign * reserved.memory
@@ -114,6 +125,10 @@ class NodeInfo:
             key = name, revision
             self.wanted[name] = self.wanted.get(name, 0) + tasks
             self.wanted_of_revision[key] = self.wanted_of_revision.get(key, 0) + tasks
+
+
+def _highest(one: Mapping[K, int], other: Mapping[K, int]) -> dict[K, int]:
+    return {**one, **{key: max(count, one.get(key, 0)) for key, count in other.items()}}
 
 
 def node_infos(
@@ -329,9 +344,13 @@ def resource_filters(template: TaskTemplate) -> tuple[Filter, ...]:
 
 
 def node_filters(template: TaskTemplate, state: ClusterState) -> tuple[Filter, ...]:
-    """Returns the static filters plus those for the node's agent, volumes and permissions."""
+    """Returns all filters that depend on the node, but not on its conditions or tasks."""
+    return (*static_filters(template), *capability_filters(template, state))
+
+
+def capability_filters(template: TaskTemplate, state: ClusterState) -> tuple[Filter, ...]:
+    """Returns the filters for the node's agent, volumes, permissions and devices."""
     return (
-        *static_filters(template),
         *feature_filters.filters_for(template),
         *volume_filters.node_filters(state, template),
         *permissions.required_permissions(template),

@@ -1,28 +1,31 @@
 """Checks whether nodes have capacity for a service's tasks, now or after other tasks stop.
 
-The orchestrator and plans use this, and so do rollouts before they start a complete new set.
+`disruptions.py` and plans use this, and so do rollouts before they start a complete new set. Room
+that is reserved for a successor is not free.
 """
 
 from collections.abc import Collection, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import cached_property
+from itertools import chain
 
 from warren.core import image_volumes
 from warren.core.placement import (
     affinity_filters,
     device_filters,
     filters,
-    ranking_filters,
+    reservations,
     volume_filters,
 )
 from warren.core.placement.filters import NodeInfo
 from warren.core.placement.loads import millicpus
 from warren.core.placement.slots import Slot
 from warren.model import containers, slot_templates
+from warren.model.nodes import Node
 from warren.model.services import Port, Service, TaskTemplate, template_of
 from warren.model.tasks import Task, TaskState, TaskStatus
 from warren.model.units import format_bytes_short
-from warren.state import mounts
+from warren.state import mounts, references
 from warren.state.cluster import ClusterState
 
 
@@ -32,6 +35,10 @@ class Headroom:
 
     state: ClusterState
     service: Service
+    _released: list[Task] = field(default_factory=list)
+    """The tasks that are about to stop, and that `_usage` still counts."""
+    _obstacles: dict[tuple[filters.Filter, ...], str] = field(default_factory=dict)
+    """The reasons why no node passes these filters, because thousands of slots may ask."""
 
     @cached_property
     def exclusive(self) -> bool:
@@ -54,56 +61,60 @@ class Headroom:
 
     def free_for(self, slot: Slot) -> bool:
         """Returns whether there is capacity for one more task in this slot."""
-        if self.service.spec.stateful:
-            return not self.obstacle(slot)
+        key = self.service.spec.name, 0, slot.number
+        if self.service.spec.stateful or key in reservations.for_state(self.state).by_slot:
+            return self._fits_instead(slot)
         if not slot.node:
             return self.free
-        usage = self._by_name.get(slot.node)
-        return usage is not None and filters.passes_all(self._filters, usage)
+        node = self.state.node_named(slot.node)
+        return node is not None and filters.passes_all(self._filters, self._usage[node.id])
 
-    def blocked(self, slot: Slot) -> str:
-        """Explains why conditions, a ranking or a volume leave no node for the slot's new task."""
-        if self.service.spec.stateful or mounts.first_unavailable(self.state, self._template):
-            return self.obstacle(slot)
-        if not self._conditions:
-            return ""
-        if not slot.node:
-            # The room that a task frees on an excluded node is of no use to its replacement.
-            return self.obstacle(slot) if self._is_excluded(slot) else self._blocked_everywhere
-        usage = self._by_name.get(slot.node)
-        return self._blocked_on([usage] if usage is not None else [])
-
-    def obstacle(self, slot: Slot) -> str:
-        """Returns why no node could run the slot's next task after its current one, or ""."""
+    def _fits_instead(self, slot: Slot) -> bool:
+        """Returns whether a node could run the slot's next task instead of what the slot holds."""
+        name = self.service.spec.name
         template = slot_templates.for_slot(self._template, slot.number)
-        every = filters.filters_for(self.service.spec.name, template, self._ports, self.state)
+        every = filters.filters_for(name, template, self._ports, self.state)
         # The writer that these filters would wait for is the slot's current task.
         needs = [each for each in every if not isinstance(each, volume_filters.HasNoWriter)]
-        usage = dict(self._usage)
-        for task in slot.wanted:
-            if task.node_id in usage:
-                usage[task.node_id] = usage[task.node_id].without(task, self._ports)
-        if any(filters.passes_all(needs, each) for each in usage.values()):
-            return ""
-        return filters.explain(needs, list(usage.values()))
+        held = [(task.node_id, task) for task in slot.wanted if task.node_id]
+        if claim := reservations.for_state(self.state).by_slot.get((name, 0, slot.number)):
+            held.append((claim.node_id, claim.task))
+        freed = (self._usage[node_id].without(task, self._ports) for node_id, task in held)
+        others = () if slot.node else self._usage.values()
+        return any(filters.passes_all(needs, each) for each in chain(freed, others))
 
-    def _is_excluded(self, slot: Slot) -> bool:
-        """Returns whether the ranking rejects the node of the slot's current task."""
-        needs = ranking_filters.filters_for(self.state, self._template)
-        nodes = (self._usage.get(task.node_id) for task in slot.wanted) if needs else ()
-        return any(each is not None and not filters.passes_all(needs, each) for each in nodes)
+    def successor_node(self, old: Task, claim: reservations.Claim) -> Node | str:
+        """Returns the node that would run the successor after `old`, or why there is none."""
+        template, usage = claim.task.template, self._usage
+        if reason := mounts.first_unavailable(self.state, template):
+            return reason
+        home = usage[old.node_id].without(old, self._ports)
+        for each in volume_filters.writer_filters(self.state, template):
+            if isinstance(each, volume_filters.HasNoWriter) and not each.passes(home):
+                return each.explain(1, 1)
+        needs = self._requirements.of(claim.task)
+        if needs in self._obstacles and not filters.passes_all(needs, home):
+            return self._obstacles[needs]
+        nodes = {**usage, old.node_id: home}
+        if (found := reservations.find_node(self.state, claim, nodes, needs)) is not None:
+            return found.node
+        if old.node or (len(nodes) == 1 and not claim.is_pinned):
+            return filters.explain_one(needs, home)
+        return self._obstacles.setdefault(needs, filters.explain(needs, list(nodes.values())))
 
-    @cached_property
-    def _blocked_everywhere(self) -> str:
-        return self._blocked_on(self._suitable)
+    def release(self, task: Task) -> None:
+        """Stops counting a task that is about to stop."""
+        if task.wanted and task.node_id:
+            self._released.append(task)
+            self._obstacles.clear()
+            vars(self).pop("free", None)
 
-    def _blocked_on(self, candidates: Sequence[NodeInfo]) -> str:
-        nodes = [each for each in candidates if filters.passes_all(self._static, each)]
-        if not nodes or any(filters.passes_all(self._conditions, each) for each in nodes):
-            return ""
-        if len(nodes) == 1:
-            return filters.explain_one(self._conditions, nodes[0])
-        return filters.explain(self._conditions, nodes)
+    def hand_over(self, old: Task, claim: reservations.Claim) -> None:
+        """Counts a successor instead of the task that is about to stop."""
+        self.release(old)
+        needs = self._requirements.of(claim.task)
+        if (found := reservations.find_node(self.state, claim, self._usage, needs)) is not None:
+            found.add(claim.task, self._ports)
 
     def must_stop_first(self, old: Task) -> bool:
         """Returns whether the new task can be placed only after the old one has stopped.
@@ -139,7 +150,7 @@ class Headroom:
         """
         if self.service.spec.is_global:
             return len(self._full_nodes())
-        usage = filters.node_infos(self.state, self._related_services)
+        usage = reservations.node_infos(self.state, self._related_services)
         name = self.service.spec.name
         dynamic = filters.dynamic_filters(name, self._template, self._ports, self.state)
         suitable = [u for u in usage if filters.passes_all(self._static, u)]
@@ -158,7 +169,7 @@ class Headroom:
         if self.service.spec.is_global:
             full = self._full_nodes()
             return filters.explain_one(self._filters, full[0]) if full else ""
-        usage = filters.node_infos(self.state, self._related_services)
+        usage = reservations.node_infos(self.state, self._related_services)
         task = _dummy_task(self.service)
         for node in usage:
             while beside and filters.passes_all(self._filters, node):
@@ -172,7 +183,7 @@ class Headroom:
         """Returns a summary such as `CPUs 2.1 of 4, memory 1.2 GiB of 6 GiB free on 4 nodes:
         enough`.
         """
-        usage = filters.node_infos(self.state, self._related_services)
+        usage = reservations.node_infos(self.state, self._related_services)
         takes = (*self._static, *self._conditions)
         nodes = [node for node in usage if filters.passes_all(takes, node)]
         if not nodes:
@@ -194,9 +205,13 @@ class Headroom:
 
     def _full_nodes(self) -> list[NodeInfo]:
         """Returns the eligible nodes that cannot fit one more task now, sorted by name."""
-        usage = filters.node_infos(self.state, self._related_services)
+        usage = reservations.node_infos(self.state, self._related_services)
         suitable = (node for node in usage if filters.passes_all(self._static, node))
         return [node for node in suitable if not filters.passes_all(self._filters, node)]
+
+    @cached_property
+    def _requirements(self) -> reservations.Requirements:
+        return reservations.Requirements(self.state)
 
     @cached_property
     def _template(self) -> TaskTemplate:
@@ -209,8 +224,10 @@ class Headroom:
     @cached_property
     def _related_services(self) -> Collection[str]:
         """Returns the services whose per-node task counts affect this service's placement."""
-        name = self.service.spec.name
-        return set(affinity_filters.related_services(self.state, name, self._template))
+        name, templates = self.service.spec.name, references.active_templates(self.service)
+        return {
+            n for t in templates for n in affinity_filters.related_services(self.state, name, t)
+        }
 
     @cached_property
     def _static(self) -> tuple[filters.Filter, ...]:
@@ -230,23 +247,26 @@ class Headroom:
         name = self.service.spec.name
         return filters.exclusive_filters(name, self._template, self._ports, self.state)
 
-    @cached_property
+    @property
     def _usage(self) -> dict[str, NodeInfo]:
-        """Returns the usage of the placed, desired tasks, by node ID."""
-        usage = filters.node_infos(self.state, self._related_services, stopping=False)
-        return {each.node.id: each for each in usage}
+        """Returns the usage of the desired tasks and the reservations, by node ID."""
+        while self._released:
+            task = self._released.pop()
+            self._counted[task.node_id].remove(task, self._ports)
+        return self._counted
 
     @cached_property
-    def _suitable(self) -> Sequence[NodeInfo]:
+    def _counted(self) -> dict[str, NodeInfo]:
+        usage = reservations.node_infos(self.state, self._related_services, stopping=False)
+        return {each.node.id: each for each in usage}
+
+    @property
+    def _suitable(self) -> Collection[NodeInfo]:
         """Returns all nodes, or only the eligible ones for a global service."""
         every = self._usage.values()
         if not self.service.spec.is_global:
-            return tuple(every)
+            return every
         return [usage for usage in every if filters.passes_all(self._static, usage)]
-
-    @cached_property
-    def _by_name(self) -> dict[str, NodeInfo]:
-        return {usage.node.spec.name: usage for usage in self._usage.values()}
 
 
 def _dummy_task(service: Service) -> Task:

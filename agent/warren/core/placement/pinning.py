@@ -6,6 +6,7 @@ when every other worker is ruled out by one of these:
     a local volume, a constraint, the image's architecture, or a node permission
     any of these for a service that it is placed `with`
     a host port that is in use there
+    the volumes of other slots, which leave no room for this one's
 
 Another worker that is down, drained, full or at `max_per_node` does not pin a task: that can
 change, and the drain waits for it. Being on the only worker does not pin a task either, and neither
@@ -16,7 +17,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from operator import is_
 
-from warren.core.placement import affinity_filters, filters, loads, volume_filters
+from warren.core.placement import affinity_filters, filters, loads, slot_filters, volume_filters
 from warren.core.placement.filters import Filter, NodeInfo
 from warren.model import slot_templates
 from warren.model.nodes import Node, NodeRole
@@ -107,6 +108,9 @@ def _for_template(
     if not suitable:
         is_pinned = others or template.placement.constraints
         return Pinning(reason=f"only {name} meets its placement rules") if is_pinned else None
+    apart = slot_filters.filters_for(state, service.spec, template)
+    if not (suitable := [each for each in suitable if filters.passes_all(apart, each)]):
+        return Pinning(reason="every other suitable node has the volume of another slot")
     ports = [filters.FreeHostPort(port) for port in loads.host_ports(template, service.spec.ports)]
     if any(filters.passes_all(ports, each) for each in suitable):
         return None

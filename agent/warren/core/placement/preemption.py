@@ -9,9 +9,9 @@
                 that runs to completion
     node        the single node that requires the fewest victims
 
-Victims drain and stop like any other task. Until they have ended, their resources are reserved for
-the preemptor so that no other task takes them (`hold`). Their slots get new tasks, which wait for
-capacity. A victim's priority is strictly lower, so it can never preempt in return.
+Victims drain and stop like any other task. Their room is reserved for the preemptor
+(`reservations.py`). Their slots get new tasks, which wait for capacity. A victim's priority is
+strictly lower, so it can never preempt in return.
 """
 
 from collections import defaultdict
@@ -20,8 +20,9 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from heapq import heapify, heappop, heapreplace
 
-from warren.core import amounts, names
-from warren.core.placement import eligibility, filters, loads
+from warren.core import names
+from warren.core.disruptions import DisruptionBudget, Eviction, budget_of
+from warren.core.placement import filters, loads
 from warren.core.placement.filters import NodeInfo
 from warren.model import containers
 from warren.model.services import Port, Priority, RestartCondition
@@ -44,7 +45,7 @@ def priority_level(state: ClusterState, service: str) -> int:
 
 
 def hold(state: ClusterState, nodes: Iterable[NodeInfo]) -> Mapping[str, str]:
-    """Reserves the resources that victims are vacating.
+    """Counts each task that waits for its victims on their node.
 
     Returns a status message for each task that waits for its victims, by task ID.
     """
@@ -95,10 +96,7 @@ class Preemptor:
     """A heap of candidates for each task key. An entry is stale if another task has used its
     node.
     """
-    _budgets: dict[str, int] = field(default_factory=dict)
-    """The number of ready tasks that each service can lose. If negative, it may lose no task at
-    all.
-    """
+    _budgets: dict[str, DisruptionBudget] = field(default_factory=dict)
     _occupied: dict[str, frozenset[tuple[int, int]]] = field(default_factory=dict)
     """The runs and slots that have a placed task, by service."""
     _count: int = 0
@@ -188,7 +186,7 @@ class Preemptor:
         """Yields the tasks on the node that may all be preempted together."""
         own = priority_level(self.state, task.service)
         gone = {each.id for each in self._preempted.get(usage.node.id, (usage, ()))[1]}
-        ready: defaultdict[str, int] = defaultdict(int)
+        chosen: defaultdict[str, list[Task]] = defaultdict(list)
         for other in self.state.tasks_on(usage.node.id):
             if (
                 not other.wanted
@@ -196,8 +194,11 @@ class Preemptor:
                 or priority_level(self.state, other.service) >= own
             ):
                 continue
-            ready[other.service] += other.ready
-            if ready[other.service] <= self._budget_of(other.service) and _is_preemptible(other):
+            together = [*chosen[other.service], other]
+            if _is_preemptible(self.state, other) and not (
+                self._budget_of(other.service).refusal(together, Eviction())
+            ):
+                chosen[other.service] = together
                 yield other
 
     def _victim_key(self, task: Task) -> tuple[int, int, float, str]:
@@ -207,15 +208,9 @@ class Preemptor:
         reserved = containers.reservations(task.template)
         return priority_level(self.state, task.service), -reserved.memory, -reserved.cpus, task.id
 
-    def _budget_of(self, name: str) -> int:
+    def _budget_of(self, name: str) -> DisruptionBudget:
         if name not in self._budgets:
-            service = self.state.services[name]
-            tasks, silent = self.state.tasks_of(name), eligibility.silent_nodes(self.state)
-            ready = sum(task.wanted and task.ready and task.node_id not in silent for task in tasks)
-            least = amounts.to_slots(service.spec.policy.min_healthy or "0", service.spec.replicas)
-            live = service.live_rollout is not None
-            stays = service.spec.is_global or live or service.removing
-            self._budgets[name] = -1 if stays else max(0, ready - least)
+            self._budgets[name] = budget_of(self.state, self.state.services[name], self.now)
         return self._budgets[name]
 
     def _ports(self, task: Task) -> Sequence[Port]:
@@ -228,7 +223,6 @@ class Preemptor:
         left = usage.copy()
         for victim in victims:
             left.remove(victim, self._ports(victim))
-            self._budgets[victim.service] -= victim.ready
         left.add(task, self._ports(task))
         _, before = self._preempted.get(usage.node.id, (usage, []))
         self._preempted[usage.node.id] = left, [*before, *victims]
@@ -239,6 +233,7 @@ class Preemptor:
         )
         commands: list[Command] = [SetPreemption(task_id=task.id, preemption=record)]
         for victim in victims:
+            self._budget_of(victim.service).spend(victim, Eviction())
             stop = SetTaskDesired(task_id=victim.id, desired=DesiredState.DRAINING, now=self.now)
             commands.append(stop)
         return PreemptionCandidate(tuple(commands), _waiting_message(self.state, awaited))
@@ -252,8 +247,11 @@ def _victims(state: ClusterState, task: Task) -> list[Task]:
     return [state.tasks[each] for each in ids if each in state.tasks]
 
 
-def _is_preemptible(task: Task) -> bool:
+def _is_preemptible(state: ClusterState, task: Task) -> bool:
     """Returns whether the task is running and a replacement could continue its work."""
+    service = state.services[task.service]
+    if service.spec.is_global or service.live_rollout is not None or service.removing:
+        return False
     if task.leaving or task.template.stateful or task.status.state is not TaskState.RUNNING:
         return False
     endless = task.template.restart.condition is RestartCondition.ANY

@@ -28,8 +28,8 @@ from warren.core.placement import (
     loads,
     preferences,
     ranking_filters,
+    reservations,
     slots,
-    volume_filters,
 )
 from warren.core.placement.filters import NodeInfo
 from warren.model import containers
@@ -131,7 +131,7 @@ class _Layout:
     """
 
     def __init__(self, state: ClusterState, now: datetime) -> None:
-        self._nodes = {u.node.id: u for u in filters.node_infos(state, state.services)}
+        self._nodes = {u.node.id: u for u in reservations.node_infos(state, state.services)}
         recent = {node.id for node in recently_ready_nodes(state, now)}
         self._schedulable = {
             id_ for id_, u in self._nodes.items() if id_ not in recent and _is_schedulable(u)
@@ -309,7 +309,7 @@ class _Layout:
             by_node.setdefault(task.node_id, []).append(task)
         usage = tuple(self._nodes.values())
         reserved = containers.reservations(template)
-        places = volume_filters.node_filters(state, template)
+        places = filters.capability_filters(template, state)
         suited = eligibility.eligible_nodes(state, template)
         ranked = ranking_filters.filters_for(state, template)
         scores = ranking_filters.scores_for(state, template)

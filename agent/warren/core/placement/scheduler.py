@@ -2,9 +2,10 @@
 
 A task of a global service is already bound to a node, and waits until that node can run it.
 
-Placed tasks are counted immediately, so ten tasks that are created together are spread out. A task
-that fits on no node stays PENDING with a reason. The reason is proposed only when it changes,
-because a loop that writes on every pass would never become idle.
+Tasks with a reservation (`reservations.py`) come first, and no other task gets their room. Placed
+tasks are counted immediately, so ten tasks that are created together are spread out. A task that
+fits on no node stays PENDING with a reason. The reason is proposed only when it changes, because a
+loop that writes on every pass would never become idle.
 
 When a cluster starts after a restore or a full shutdown, scheduling waits briefly for the other
 nodes. Otherwise the first node would get every task.
@@ -33,11 +34,13 @@ from warren.core.placement import (
     preemption,
     preferences,
     ranking_filters,
+    reservations,
     volume_filters,
 )
 from warren.model import containers
 from warren.model.nodes import Availability, Node, NodeRole, NodeState
-from warren.model.services import MountSpec, TaskTemplate
+from warren.model.rollouts import RolloutPhase
+from warren.model.services import MountSpec, Service, TaskTemplate
 from warren.model.tasks import Task
 from warren.state import mounts
 from warren.state.apply import apply
@@ -89,29 +92,37 @@ def steps(
         reasons = islice(_set_reason(pending, STARTUP_MESSAGE), min(limit, len(pending)))
         return Decision(commands=tuple(reasons), wake_at=settled_at)
     nodes = filters.node_infos(state, _related_services(state, pending))
-    waiting = preemption.hold(state, nodes)
+    held = yield from reservations.steps(state)
+    waiting, reserved = preemption.hold(state, nodes), _reserved_nodes(held, pending)
     needs, gate = _RequirementsCache(state, nodes), dependencies.StartGate(state)
     commands: list[Command] = []
     unplaced: list[Task] = []
-    for task in pending:
+    pending.sort(key=lambda task: task.id not in reserved)
+    for position, task in enumerate(pending):
         if len(commands) >= limit:  # Preemptions and reasons wait until all that fits is placed.
             return Decision(commands=tuple(commands))
         yield
+        if held.claims and position == len(reserved):
+            held.cover(nodes)
+            needs = _RequirementsCache(state, nodes)
         if is_obsolete(task):
             continue
         if reason := waiting.get(task.id) or gate.reason(task):
             commands += _set_reason([task], reason)
             continue
-        place = _bound_node(task, needs) if task.node else _select_node(task, needs)
-        if place is None:
-            unplaced.append(task)
-        else:
+        name = state.nodes[reserved[task.id]].spec.name if task.id in reserved else task.node
+        place = _named_node(task, name, needs) if name else _select_node(task, needs)
+        if place is not None:
             place.add(task, state.services[task.service].spec.ports)
             assign = AssignTask(task_id=task.id, node_id=place.node.id, now=now)
             commands.append(assign)
             if mounts.volume_mounts(task.template):  # This may bind a volume to the node.
                 state, _ = apply(state, assign)
                 needs = _RequirementsCache(state, nodes)
+        elif task.id in reserved:  # It has room, so it only has to wait.
+            commands += _set_reason([task], needs.explain(task))
+        else:
+            unplaced.append(task)
     rest = yield from _handle_unplaced(preemption.Preemptor(state, now), unplaced, needs, limit)
     return replace(rest, commands=(*commands, *rest.commands))
 
@@ -132,14 +143,36 @@ def service_ranks(state: ClusterState, names: Collection[str]) -> Mapping[str, t
 
 
 def _scheduling_order(state: ClusterState, tasks: Iterable[Task]) -> list[Task]:
-    """Sorts tasks by the rank of their service, then by age."""
+    """Sorts tasks by the rank of their service. Within a rank, those that are tied to a node by a
+    volume come first, those that would get no traffic last, and the others by age.
+    """
     tasks = list(tasks)
     ranks = service_ranks(state, {task.service for task in tasks})
+    idle = {name: _idle_revision(state.services[name]) for name in ranks}
 
-    def place(task: Task) -> tuple[tuple[int, int], datetime, str, int, str]:
-        return ranks[task.service], task.created_at, task.service, task.slot, task.id
+    def place(task: Task) -> tuple[tuple[int, int], bool, bool, datetime, str, int, str]:
+        is_idle = task.revision == idle[task.service]
+        is_free = not mounts.bindings(state, task.template)
+        age = task.created_at, task.service, task.slot, task.id
+        return ranks[task.service], is_idle, is_free, *age
 
     return sorted(tasks, key=place)
+
+
+def _idle_revision(service: Service) -> int:
+    """Returns the revision that runs alongside the one that carries the service, or 0."""
+    rollout = service.live_rollout
+    if rollout is None or rollout.phase is RolloutPhase.REPLACE or rollout.backwards:
+        return 0
+    return rollout.from_revision if rollout.switched else rollout.to_revision
+
+
+def _reserved_nodes(held: reservations.Reservations, pending: Iterable[Task]) -> Mapping[str, str]:
+    """Returns the ID of the node that has room for each task with a reservation, by task ID."""
+    claims = ((t, held.by_slot.get(reservations.slot_key(t))) for t in pending if held.by_slot)
+    return {
+        t.id: claim.node_id for t, claim in claims if claim and claim.task.revision == t.revision
+    }
 
 
 def _related_services(state: ClusterState, pending: Iterable[Task]) -> set[str]:
@@ -271,9 +304,9 @@ def _select_node(task: Task, needs: _RequirementsCache) -> filters.NodeInfo | No
     return found
 
 
-def _bound_node(task: Task, needs: _RequirementsCache) -> filters.NodeInfo | None:
-    """Returns the node that a global service's task is bound to, if it can run the task now."""
-    usage = needs.named(task.node)
+def _named_node(task: Task, name: str, needs: _RequirementsCache) -> filters.NodeInfo | None:
+    """Returns the node of a global service's task or of a reservation, if it can run the task."""
+    usage = needs.named(name)
     is_suitable = usage is not None and filters.passes_all(needs.of(task).all_filters, usage)
     return usage if is_suitable else None
 

@@ -84,7 +84,7 @@ def _placement_order(
     def position(name: str) -> tuple[bool, bool, tuple[int, int], str]:
         own = {name: {task.id: task for task in state.tasks_of(name)}}
         first = orchestrator.decide(state, now, new_id, among=own)
-        is_delayed = not any(isinstance(each, CreateTask) for each in first.commands)
+        is_delayed = first.reserves or not any(isinstance(c, CreateTask) for c in first.commands)
         return state.services[name].spec.is_global, is_delayed, ranks[name], name
 
     return sorted(affected, key=position)

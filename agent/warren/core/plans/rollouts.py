@@ -19,6 +19,7 @@ from warren.core.plans.simulation import (
     SimulationRound,
     TaskCreation,
     TaskStop,
+    has_backlog,
     is_placed,
 )
 from warren.core.rollouts import actions, analyses, hooks, rollout
@@ -48,7 +49,9 @@ def plan_rollout(state: ClusterState, name: str, now: datetime) -> RolloutPlan:
     pin = service.live_rollout.pin
     ids = count(1)
     recorder = _RolloutRecorder(
-        Simulation(state, name, now, lambda: f"p{next(ids)}", ignore_other_services=True)
+        Simulation(
+            state, name, now, lambda: f"p{next(ids)}", ignore_other_services=has_backlog(state)
+        )
     )
     recorder.run()
     live = service.live_rollout
@@ -60,7 +63,7 @@ def plan_rollout(state: ClusterState, name: str, now: datetime) -> RolloutPlan:
         replicas=context.replicas,
         steps=tuple(recorder.steps()),
         lowest=min([step.served for step in recorder.recorded], default=context.replicas),
-        min_healthy=context.min_available,
+        min_healthy=recorder.min_available,
         room=before.text(enough=not recorder.unplaced),
         enough=not recorder.unplaced,
         blocks=(*hooks.missing_jobs(state, live.policy), *recorder.blocks),
@@ -80,6 +83,8 @@ class _RecordedStep:
     served: int
     weight: int | None = None
     moves: dict[int, PlanMove] = field(default_factory=dict)
+    others: list[PlanMove] = field(default_factory=list)
+    """The further moves of slots that have several, such as a stop and a pending task."""
     waits_for: str = ""
 
 
@@ -95,11 +100,15 @@ class _RolloutRecorder:
         self.recorded: list[_RecordedStep] = []
         self.blocks: list[str] = []
         self.unplaced = False
+        self._replaced: set[str] = set()
+        """The IDs of the tasks whose stop is part of a recorded replacement."""
         self._step: tuple[RolloutContext, RolloutStep] | None = None
         """The most recent decision, and the context that it was computed from."""
         self._idle_context: RolloutContext | None = None
         """The last context in which the tasks needed no action."""
         self.initial_context = self._cached_context = self._build_context()
+        self.min_available = self.initial_context.min_available
+        """The lowest minimum that applies. The default falls for each slot that finds no node."""
 
     def run(self) -> None:
         """Runs until the rollout finishes, is blocked, or exceeds the step limit."""
@@ -121,7 +130,7 @@ class _RolloutRecorder:
         """Yields the plan's steps, omitting those with no moves and nothing to wait for."""
         for step in self.recorded[:STEPS_MAX]:
             if step.moves or step.waits_for:
-                moves = tuple(step.moves[slot] for slot in sorted(step.moves))
+                moves = tuple(sorted((*step.others, *step.moves.values()), key=lambda m: m.slot))
                 yield PlanStep(
                     title=step.title,
                     weight=step.weight,
@@ -217,6 +226,9 @@ class _RolloutRecorder:
             return True
         step = self._next_step()
         wake_at = None if step.stalls else step.wake_at
+        if wake_at is None and live.next_at is not None and live.next_at > self._simulation.now:
+            self._simulation.now = live.next_at  # The last batch's old tasks may free room.
+            return True
         if wake_at is None:
             self.blocks.append(step.waits_for or "the rollout cannot continue")
             self.unplaced |= "no room" in step.waits_for or "pending" in step.waits_for
@@ -267,8 +279,6 @@ class _RolloutRecorder:
             started = self._simulation.start_all()
             self._idle_context = None if started else context
             return started
-        for task in found.placed:
-            self._record_placement(task)
         if found.ended:
             self._record_capacity()
         self._record_round(found)
@@ -276,19 +286,22 @@ class _RolloutRecorder:
         return True
 
     def _record_placement(self, task: Task) -> None:
-        """Updates the move of a task that was recorded as waiting, after its batch made room for
-        it.
-        """
-        waited = self.recorded[-1].moves.get(task.slot) if self.recorded else None
-        if waited is None or waited.action != "wait":
-            return
-        block = _blocker_message(task, waited.message)
-        if block in self.blocks:
-            self.blocks.remove(block)
-        self.unplaced = bool(self.blocks)
+        """Records a task that was pending until its batch made room for it."""
+        step = self.recorded[-1]
+        waited = step.moves.get(task.slot)
+        if waited is not None and waited.action == "wait":
+            block = _blocker_message(task, waited.message)
+            if block in self.blocks:
+                self.blocks.remove(block)
+            self.unplaced = bool(self.blocks)
+            del step.moves[task.slot]
+            if stop := next(
+                (m for m in step.others if (m.slot, m.action) == (task.slot, "stop")), None
+            ):
+                step.others.remove(stop)
+                step.moves[task.slot] = stop
         others = (each for each in self._simulation.tasks if each.slot == task.slot)
-        old = [each for each in others if each.id != task.id and is_placed(each)]
-        self.recorded[-1].moves[task.slot] = self._creation_move(task, old)
+        self._record_creation(task, [t for t in others if t.id != task.id and is_placed(t)])
 
     def _record_capacity(self) -> None:
         """Records the current step's lowest capacity. It is called after tasks stop and at the
@@ -297,19 +310,30 @@ class _RolloutRecorder:
         if self.recorded:
             current = self.recorded[-1]
             current.served = min(current.served, self._served())
+            if current.served < self.min_available:
+                self.min_available = min(self.min_available, self._context().min_available)
 
     def _record_round(self, found: SimulationRound) -> None:
         if not self.recorded:
             live = self._simulation.service.live_rollout
             assert live is not None
             self._record_step(live)
-        moves = self.recorded[-1].moves
-        for move in found.moves:
-            match move:
-                case TaskCreation():
-                    moves[move.task.slot] = self._creation_move(move.task, move.old)
-                case TaskStop():
-                    self._record_stop(moves, move.task, move.others)
+        for stop in (each for each in found.moves if isinstance(each, TaskStop)):
+            self._record_stop(stop.task, stop.others)
+        created = {each.task.id: each for each in found.moves if isinstance(each, TaskCreation)}
+        for creation in created.values():
+            self._record_creation(creation.task, creation.old)
+        for task in (each for each in found.placed if each.id not in created):
+            self._record_placement(task)
+
+    def _record_creation(self, task: Task, old: Sequence[Task]) -> None:
+        step, move = self.recorded[-1], self._creation_move(task, old)
+        known = step.moves.get(task.slot)
+        if known is not None and known.action != "wait" and move.action != "stop_first":
+            step.others.append(known)
+        step.moves[task.slot] = move
+        if move.action == "replace":
+            self._replaced.add(old[0].id)
 
     def _creation_move(self, task: Task, old: Sequence[Task]) -> PlanMove:
         """Returns the move for a new task. It is `stop_first` if the old task was stopped before
@@ -330,25 +354,18 @@ class _RolloutRecorder:
         action = "start" if beside or not old else "replace"
         return PlanMove(slot=task.slot, node=where, from_node=origin, action=action)
 
-    def _record_stop(
-        self, moves: dict[int, PlanMove], task: Task, others: Collection[Task]
-    ) -> None:
-        known = moves.get(task.slot)
-        if known is None:
-            if not self._is_recorded_as_replaced(task.slot):
-                where = names.node_name(self._simulation.state, task)
-                moves[task.slot] = PlanMove(slot=task.slot, from_node=where, action="stop")
-        elif known.action == "replace" and not _has_ready_task(
-            o for o in others if o.id != task.id
-        ):
-            moves[task.slot] = replace(known, action="stop_first")
-
-    def _is_recorded_as_replaced(self, slot: int) -> bool:
-        """Returns whether an earlier batch already recorded the replacement of the slot's old
-        task.
-        """
-        moves = (step.moves.get(slot) for step in reversed(self.recorded))
-        return any(move is not None and move.action == "replace" for move in moves)
+    def _record_stop(self, task: Task, others: Collection[Task]) -> None:
+        step = self.recorded[-1]
+        known = step.moves.get(task.slot)
+        if task.id not in self._replaced:
+            where = names.node_name(self._simulation.state, task)
+            stop = PlanMove(slot=task.slot, from_node=where, action="stop")
+            if known is None:
+                step.moves[task.slot] = stop
+            else:
+                step.others.append(stop)
+        elif known is not None and known.action == "replace" and not _has_ready_task(others):
+            step.moves[task.slot] = replace(known, action="stop_first")
 
 
 def _has_ready_task(tasks: Iterable[Task]) -> bool:

@@ -11,10 +11,15 @@ from typing import TypeVar
 
 from warren.core import discards, names, slot_volumes
 from warren.core.jobs import cron
-from warren.core.placement import loads
 from warren.core.plans import dependencies
 from warren.core.plans import rollouts as rollout_plans
-from warren.core.plans.simulation import Simulation, SimulationRound, TaskCreation, TaskStop
+from warren.core.plans.simulation import (
+    Simulation,
+    SimulationRound,
+    TaskCreation,
+    TaskStop,
+    has_backlog,
+)
 from warren.core.specs import (
     autoscale_specs,
     dependency_specs,
@@ -56,10 +61,6 @@ from warren.state.commands import PutService, RemoveService, StartRollout
 Template = TypeVar("Template", bound=TaskTemplate)
 PLAN_LINES_MAX = 200
 TRUNCATED = "and so on"
-PENDING_TASKS_MAX = 100
-"""The number of pending tasks up to which a plan also places those of other services. With more,
-each call during a large deployment would repeat the scheduler's work on the entire backlog.
-"""
 
 
 def merge(before: ServiceSpec | None, spec: ServiceSpec, fields: Iterable[str]) -> ServiceSpec:
@@ -260,12 +261,11 @@ def simulate(
 ) -> tuple[tuple[str, ...], ClusterState]:
     """Returns one line per changed slot for each round of a simulation, and its last state."""
     moves: list[tuple[Task, PlanMove]] = []
-    has_backlog = len(loads.for_state(state).pending) > PENDING_TASKS_MAX
-    simulation = Simulation(state, name, now, new_id, ignore_other_services=has_backlog)
+    simulation = Simulation(state, name, now, new_id, ignore_other_services=has_backlog(state))
+    listed: set[str] = set()
     simulation.start_all()
     while len(moves) < lines_max and (found := simulation.step()) is not None:
-        by_slot = {task.slot: (task, move) for task, move in _moves(simulation.state, found)}
-        moves += (by_slot[slot] for slot in sorted(by_slot))
+        moves += sorted(_moves(simulation.state, found, listed), key=lambda each: each[0].slot)
         simulation.start_all()
     mode = simulation.service.spec.mode
     lines = tuple(
@@ -288,23 +288,36 @@ def _final_moves(simulation: Simulation, task: Task, move: PlanMove) -> tuple[Pl
     return replace(move, action="stop"), replace(move, from_node="", message=new.status.message)
 
 
-def _moves(state: ClusterState, found: SimulationRound) -> Iterator[tuple[Task, PlanMove]]:
-    """Yields the stops of tasks that have no replacement, and then the new tasks."""
-    stopped = {move.task.slot for move in found.moves if isinstance(move, TaskStop)}
-    for move in found.moves:
-        if isinstance(move, TaskStop) and not any(task.wanted for task in move.others):
-            where = names.node_name(state, move.task)
-            yield move.task, PlanMove(slot=move.task.slot, from_node=where, action="stop")
-    for move in found.moves:
-        if isinstance(move, TaskCreation):
-            yield move.task, _creation_move(state, move, stop_first=move.task.slot in stopped)
+def _moves(
+    state: ClusterState, found: SimulationRound, listed: set[str]
+) -> Iterator[tuple[Task, PlanMove]]:
+    """Yields the stops and starts of the tasks that are not `listed` yet, and adds their IDs.
+
+    The move of a new task includes the stop of the one that it replaces.
+    """
+    stops = [move.task for move in found.moves if isinstance(move, TaskStop)]
+    created = [move for move in found.moves if isinstance(move, TaskCreation)]
+    listed.update(task.id for move in created for task in (move.task, *move.old[:1]))
+    unblocked = found.placed if found.ended else ()  # Others would be placed without the change.
+    for task in (*stops, *unblocked):
+        if task.id not in listed:
+            where = names.node_name(state, task)
+            stop = PlanMove(slot=task.slot, from_node=where, action="stop")
+            yield (
+                task,
+                stop if task in stops else PlanMove(slot=task.slot, node=where, action="start"),
+            )
+    stopped = {task.id for task in stops}
+    for move in created:
+        stop_first = any(task.id in stopped for task in move.old[:1])
+        yield move.task, _creation_move(state, move, stop_first=stop_first)
 
 
 def _creation_move(state: ClusterState, move: TaskCreation, *, stop_first: bool) -> PlanMove:
     task = move.task
     old = names.node_name(state, move.old[0]) if move.old else ""
     if task.status.state is TaskState.PENDING:
-        old, action = "" if stop_first else old, "wait"
+        action = "wait"
     elif not old:
         action = "start"
     else:

@@ -8,7 +8,7 @@ are simulated. Plans run the simulation step by step and describe the results.
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import datetime, timedelta
 
 from warren.core import orchestrator
 from warren.core.orchestrator import NewId
@@ -20,6 +20,11 @@ from warren.state import maps
 from warren.state.apply import apply
 from warren.state.cluster import ClusterState
 from warren.state.commands import AssignTask, Batch, Command, CreateTask, SetTaskDesired
+
+PENDING_TASKS_MAX = 100
+"""The number of pending tasks up to which a plan also places those of other services. With more,
+each call during a large deployment would repeat the scheduler's work on the entire backlog.
+"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -138,13 +143,13 @@ class Simulation:
         decision = orchestrator.decide_slots(
             self.state, self.service, groups, self.now, self._new_id
         )
-        if not decision.commands:
+        if not decision.commands and not self._ending():
             return None
         before = self._tasks_of(decision.commands)
         created = [each for each in decision.commands if isinstance(each, CreateTask)]
         self.apply(each for each in decision.commands if not isinstance(each, CreateTask))
         placed = self._place(created)
-        ended = self._remove_stopped()
+        ended = self._end_stopped()
         if ended:
             placed += self._place()
         moves = tuple(self._moves(before, decision.commands))
@@ -199,15 +204,41 @@ class Simulation:
         placed = [each.task_id for each in commands if isinstance(each, AssignTask)]
         return [self._tasks[task_id] for task_id in placed if task_id in self._tasks]
 
-    def _remove_stopped(self) -> bool:
-        """Removes the tasks that are stopping or draining. Returns whether there were any."""
-        stopping = [
-            task_id
-            for task_id, task in self._in_transition.items()
-            if task.desired is not DesiredState.RUNNING
-        ]
-        self._change(dict.fromkeys(stopping))
+    def _end_stopped(self) -> bool:
+        """Ends the tasks that are stopping or draining. Returns whether there were any.
+
+        Only the last task of a vacant slot stays in the state, for its successor's reservation.
+        """
+        stopping = self._ending()
+        ended: dict[str, Task | None] = {}
+        for task in stopping:
+            self._untrack(task.id)
+            is_vacant = not any(map(is_placed, self._by_slot[task.slot].values()))
+            ended[task.id] = self._as_stopped(task) if is_vacant else None
+        if ended:
+            self.state = replace(self.state, tasks=maps.updated(self.state.tasks, ended))
         return bool(stopping)
+
+    def _ending(self) -> list[Task]:
+        stopping = (
+            t for t in self._in_transition.values() if t.desired is not DesiredState.RUNNING
+        )
+        return [task for task in stopping if not self._outlasts_delay(task)]
+
+    def _outlasts_delay(self, task: Task) -> bool:
+        """Returns whether the task will still be draining when the rollout's next batch starts."""
+        rollout = self.service.live_rollout
+        if rollout is None or rollout.next_at is None or task.draining_since is None:
+            return False
+        return self.now < rollout.next_at <= task.draining_since + task.template.drain_delay
+
+    def _as_stopped(self, task: Task) -> Task:
+        if task.status.state.terminal:
+            return task
+        status = replace(
+            task.status, state=TaskState.STOPPED, since=self.now + timedelta.resolution
+        )
+        return replace(task, status=status, version=self.state.index + 1)
 
     def _moves(
         self, before: Mapping[int, Mapping[str, Task]], commands: Iterable[Command]
@@ -226,16 +257,12 @@ class Simulation:
                 case _:
                     pass
 
-    def _change(self, tasks: Mapping[str, Task | None]) -> None:
-        """Replaces the given tasks of the service, or removes those that map to None."""
-        if not tasks:
-            return
-        self.state = replace(self.state, tasks=maps.updated(self.state.tasks, tasks))
-        for task_id, task in tasks.items():
-            if task is not None:
-                self._track(task)
-            else:
-                self._untrack(task_id)
+    def _change(self, tasks: Mapping[str, Task]) -> None:
+        """Replaces the given tasks of the service."""
+        if tasks:
+            self.state = replace(self.state, tasks=maps.updated(self.state.tasks, tasks))
+        for task in tasks.values():
+            self._track(task)
 
     def _track(self, task: Task) -> None:
         self._tasks[task.id] = self._by_slot[task.slot][task.id] = task
@@ -250,6 +277,11 @@ class Simulation:
         del self._by_slot[slot][task_id]
         self._in_transition.pop(task_id, None)
         self._changed.add(slot)
+
+
+def has_backlog(state: ClusterState) -> bool:
+    """Returns whether too many tasks are pending for a plan to place them."""
+    return len(loads.for_state(state).pending) > PENDING_TASKS_MAX
 
 
 def is_placed(task: Task) -> bool:

@@ -47,10 +47,15 @@ def promote(context: RolloutContext, *, step: int = 0, full: bool = False) -> Ro
         raise FailedPrecondition(
             f"{_subject(context)} is at step {before.step} and has not reached step {step} yet"
         )
-    if not before.batch or not context.all_done(before.batch):
+    is_canary = before.phase is RolloutPhase.STEP
+    if not (
+        before.batch and context.all_done(before.batch)
+        if is_canary
+        else blue_green.can_switch(context)
+    ):
         ready = context.ready_text(before.batch or blue_green.all_slots(context))
         raise FailedPrecondition(f"{_subject(context)} cannot be promoted yet: {ready}")
-    if before.phase is not RolloutPhase.STEP:
+    if not is_canary:
         return blue_green.switch_traffic(context)
     return canary.finish_steps(context) if full else canary.advance(context)
 

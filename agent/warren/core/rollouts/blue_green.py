@@ -3,13 +3,14 @@
 The complete new set starts alongside the old one, and no new task is created until there is
 capacity for all of them. When the new set is ready and has passed its checks, it gets all traffic
 in one log entry, so each node switches in one transaction. The old set stays ready for
-`grace_period`.
+`grace_period`, unless the new set needs its room.
 """
 
 from dataclasses import replace
 from datetime import datetime
 
-from warren.core import names
+from warren.core import amounts, names
+from warren.core.placement import loads
 from warren.core.rollouts import failures, rolling
 from warren.core.rollouts.contexts import RolloutContext, RolloutStep
 from warren.model.rollouts import Rollout, RolloutPhase, RolloutState
@@ -80,6 +81,26 @@ def _await_promotion(context: RolloutContext) -> RolloutStep:
     return RolloutStep(rollout=context.mark_progress(waiting), waits_for=message)
 
 
+def can_switch(context: RolloutContext) -> bool:
+    """Returns whether a user may promote the new set.
+
+    The slots that the autoscaler has added since the set was ready need no room yet, because the
+    old set releases its own after the switch.
+    """
+    rollout, policy = context.rollout, context.service.spec.autoscale
+    if not rollout.batch or policy is None or rollout.state is not RolloutState.WAITING:
+        return bool(rollout.batch) and context.all_done(rollout.batch)
+    placed = set(context.numbers) - _unplaced_slots(context)
+    least = amounts.to_slots(rollout.policy.min_healthy or "0", context.replicas)
+    return context.all_done(placed) and len(placed) >= min(max(policy.min, least), context.replicas)
+
+
+def _unplaced_slots(context: RolloutContext) -> set[int]:
+    """Returns the slots whose new task has no room."""
+    waiting = (s for s in context.slots if any(map(loads.is_pending, s.of(context.new))))
+    return {slot.number for slot in waiting if not context.room.free_for(slot)}
+
+
 def switch_traffic(context: RolloutContext) -> Rollout:
     """Returns the rollout with all traffic switched to the new set."""
     rollout = replace(
@@ -99,7 +120,7 @@ def _await_grace_period(context: RolloutContext) -> RolloutStep:
     rollout = context.rollout
     assert rollout.weight_at is not None, "a switched rollout has weight_at"
     ends_at = rollout.weight_at + rollout.policy.grace_period
-    if ends_at > context.now:
+    if ends_at > context.now and not _unplaced_slots(context):
         batch = all_slots(context)
         if rollout.batch != batch:
             return RolloutStep(rollout=replace(rollout, batch=batch))

@@ -5,6 +5,8 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 from functools import cached_property
 
+from warren.core import slot_order
+from warren.core.disruptions import DisruptionBudget
 from warren.core.placement import eligibility, slots
 from warren.core.placement.headroom import Headroom
 from warren.core.placement.slots import Slot
@@ -62,6 +64,27 @@ class RolloutContext:
     def room(self) -> Headroom:
         """Returns the cluster's capacity for the service."""
         return Headroom(state=self.state, service=self.service)
+
+    def budget(self) -> DisruptionBudget:
+        """Returns what the service can spare. No image counts as pulled yet."""
+        return DisruptionBudget(
+            state=self.state,
+            service=self.service,
+            slots=self.slots,
+            now=self.now,
+            unreported=self.unreported,
+            pulled=(),
+        )
+
+    @cached_property
+    def waiting_slots(self) -> frozenset[int]:
+        """Returns the empty slots that wait for a lower one, which may have no node."""
+        return slot_order.waiting_slots(self.state, self.service, self.slots, self.unreported)
+
+    @cached_property
+    def is_proven(self) -> bool:
+        """Returns whether a task of the new revision is stable or has completed."""
+        return any(map(self.is_done, self.slots))
 
     @cached_property
     def min_available(self) -> int:

@@ -8,8 +8,10 @@ from collections.abc import Iterator
 
 from warren.core import dependencies
 from warren.core.federation import files
+from warren.core.rollouts import waits
 from warren.core.rollouts.contexts import RolloutContext, RolloutStep
 from warren.model.rollouts import Rollout
+from warren.model.services import Service
 
 
 def failure_reason(context: RolloutContext) -> str:
@@ -23,6 +25,11 @@ def failure_reason(context: RolloutContext) -> str:
     return ""
 
 
+def cycle_reason(context: RolloutContext) -> str:
+    """Returns how the rollout waits for itself through a dependency, or ""."""
+    return waits.cycle_reason(context.service.spec.name, _awaited(context))
+
+
 def wait(context: RolloutContext) -> RolloutStep | None:
     """Returns the step that waits for a dependency, or None if the rollout may go on."""
     awaited = files.waiting_reason(context.state, context.service.spec)
@@ -31,13 +38,13 @@ def wait(context: RolloutContext) -> RolloutStep | None:
     reason = _applies(context) and dependencies.waiting_reason(context.state, context.service.spec)
     if not reason:
         return None
-    return RolloutStep(rollout=context.rollout, waits_for=reason, stalls=not _is_busy(context))
+    is_busy = waits.is_in_progress(context.state, _awaited(context))
+    return RolloutStep(rollout=context.rollout, waits_for=reason, stalls=not is_busy)
 
 
-def _is_busy(context: RolloutContext) -> bool:
-    """Returns whether a dependency has a rollout or a run, which have deadlines of their own."""
-    found = (context.state.services.get(each.service) for each in context.service.spec.depends_on)
-    return any(each.live_rollout or each.live_runs for each in found if each is not None)
+def _awaited(context: RolloutContext) -> list[Service]:
+    found = _applies(context) and dependencies.unmet(context.state, context.service.spec)
+    return waits.chain(context.state, found[0].service) if found else []
 
 
 def _applies(context: RolloutContext) -> bool:

@@ -4,7 +4,7 @@ In these rules, N is a rollout's new revision and O is the old one:
 
     no active rollout                          the service's revision
     ROLLING_BACK                               O
-    waiting for the `before` job               unchanged; O for an empty slot
+    waiting for `depends_on` or `before`       unchanged; O for a slot without a placed task
     REPLACE  in the batch, or already has N    N; an O task stops when the slot leaves the batch
     REPLACE  otherwise                         unchanged; O if the slot is empty, or has only
                                                leaving tasks that are neither O nor N
@@ -24,10 +24,12 @@ on other nodes, which it does not compete for.
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 
+from warren.core import dependencies
 from warren.core.placement.slots import Slot, is_expendable
 from warren.model.rollouts import Rollout, RolloutPhase, RolloutState, UpdateOrder
 from warren.model.services import Service, TaskTemplate, template_of
 from warren.model.tasks import TaskState
+from warren.state.cluster import ClusterState
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,7 +58,9 @@ def exactly(revision: int) -> DesiredRevision:
     return DesiredRevision(revision)
 
 
-def for_slots(service: Service, slots: Sequence[Slot]) -> list[tuple[Slot, DesiredRevision]]:
+def for_slots(
+    state: ClusterState, service: Service, slots: Sequence[Slot]
+) -> list[tuple[Slot, DesiredRevision]]:
     """Returns the desired revision of each slot, omitting settled slots that already have it."""
     rollout = service.live_rollout
     if rollout is None:
@@ -64,12 +68,8 @@ def for_slots(service: Service, slots: Sequence[Slot]) -> list[tuple[Slot, Desir
     if rollout.backwards:
         first = rollout.policy.order is UpdateOrder.STOP_FIRST
         return _for_all(slots, DesiredRevision(rollout.from_revision, stop_first=first))
-    if rollout.prepares:
-        waits = replace(rollout, state=RolloutState.PAUSED)
-        unsettled = [slot for slot in slots if not slot.settled_revision]
-        return [
-            (slot, _while_replacing(slot, waits, frozenset(), serves=True)) for slot in unsettled
-        ]
+    if dependencies.holds_rollout(state, service, (t for slot in slots for t in slot.wanted)):
+        return [(slot, _while_held(slot, rollout)) for slot in slots if not slot.settled_revision]
     batch, old = frozenset(rollout.batch), rollout.from_revision
     if rollout.phase is not RolloutPhase.REPLACE:
         unsettled = [slot for slot in slots if slot.settled_revision != old or slot.number in batch]
@@ -86,6 +86,13 @@ def for_slots(service: Service, slots: Sequence[Slot]) -> list[tuple[Slot, Desir
 
 def _for_all(slots: Iterable[Slot], desired: DesiredRevision) -> list[tuple[Slot, DesiredRevision]]:
     return [(slot, desired) for slot in slots if slot.settled_revision != desired.revision]
+
+
+def _while_held(slot: Slot, rollout: Rollout) -> DesiredRevision:
+    if not any(task.node_id for task in slot.wanted):
+        return DesiredRevision(rollout.from_revision)
+    paused = replace(rollout, state=RolloutState.PAUSED)
+    return _while_replacing(slot, paused, frozenset(), serves=True)
 
 
 def _while_evaluating(slot: Slot, rollout: Rollout, batch: frozenset[int]) -> DesiredRevision:

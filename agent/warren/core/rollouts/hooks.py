@@ -2,20 +2,24 @@
 
 The run's key contains the rollout ID, so a leader change never starts a second run. A run starts
 only when the job has no other active run, so the run of a superseded rollout can finish. Only
-success lets the rollout continue. A run that failed, was cancelled or was deleted is a failure.
+success lets the rollout continue. A run that failed, was cancelled or was deleted is a failure. So
+is one that waits for the rollout itself, or that has had no node for `progress_deadline`.
 """
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
+from datetime import datetime
 from typing import Literal
 
-from warren.core.rollouts import desired_revisions
+from warren.core.placement import loads
+from warren.core.rollouts import desired_revisions, waits
 from warren.core.rollouts.contexts import RolloutContext, RolloutStep
 from warren.model import image_names
 from warren.model.jobs import RunState
 from warren.model.pushed_images import pushed_repository
 from warren.model.rollouts import Rollout, UpdateJob, UpdatePolicy
 from warren.model.services import Run, Service, ServiceSpec, TaskTemplate
+from warren.model.units import format_duration
 from warren.state.cluster import ClusterState
 from warren.state.commands import StartRun
 
@@ -39,7 +43,7 @@ def poll(context: RolloutContext, hook: UpdateJob, when: HookPoint) -> RolloutSt
     """Returns the hook's result, or the next rollout step while the hook has not finished."""
     rollout = context.rollout
     if context.simulated:
-        return HookResult(rollout=rollout)
+        return HookResult(rollout=replace(rollout, job_run=0))
     job = context.state.services.get(hook.job)
     if job is None or not _is_active_job(job):
         return _failed(rollout, f"update.{when}: there is no job {hook.job}")
@@ -54,7 +58,7 @@ def poll(context: RolloutContext, hook: UpdateJob, when: HookPoint) -> RolloutSt
     match run.state:
         case RunState.RUNNING:
             message = f"run {run.number} of job {hook.job}, {_HOOK_DESCRIPTIONS[when]}"
-            return RolloutStep(rollout=rollout, waits_for=message)
+            return _await_run(context, job, message)
         case RunState.SUCCEEDED:
             return HookResult(rollout=replace(rollout, job_run=0))
         case _:
@@ -74,12 +78,43 @@ def _is_active_job(job: Service) -> bool:
     return job.spec.is_job and not job.removing
 
 
-def _start_run(context: RolloutContext, job: Service, key: str, when: HookPoint) -> RolloutStep:
+def _await_run(context: RolloutContext, job: Service, message: str) -> RolloutStep | HookResult:
+    """Waits for the job's live run. If it cannot start, a resumed rollout waits for it again."""
+    state, rollout = context.state, context.rollout
+    awaited = waits.chain(state, job.spec.name)
+    if cycle := waits.cycle_reason(context.service.spec.name, awaited):
+        return HookResult(rollout=rollout, failed=cycle)
+    pending = [task for task in state.tasks_of(job.spec.name) if loads.is_pending(task)]
+    if pending and pending[0].status.message:
+        message = f"{message}; {pending[0].name} is pending: {pending[0].status.message}"
+    allowed = rollout.policy.progress_deadline
+    if not allowed or not pending or waits.is_in_progress(state, awaited):
+        return RolloutStep(rollout=rollout, waits_for=message)
+    since = max(context.progress_at, *(task.created_at for task in pending), *_ends(state, job))
+    if since + allowed > context.now:
+        return RolloutStep(rollout=rollout, waits_for=message, wake_at=since + allowed)
+    return HookResult(
+        rollout=rollout, failed=f"no progress for {format_duration(allowed)}: {message}"
+    )
+
+
+def _ends(state: ClusterState, job: Service) -> Iterator[datetime]:
+    """Yields when the rollouts and runs that the job may have waited for have succeeded."""
+    for dependency in job.spec.depends_on:
+        if (other := state.services.get(dependency.service)) is not None:
+            succeeded = (run for run in other.runs if run.state is RunState.SUCCEEDED)
+            yield from (run.ended_at for run in succeeded if run.ended_at is not None)
+            yield from (each.progress_at for each in other.rollouts[-1:])
+
+
+def _start_run(
+    context: RolloutContext, job: Service, key: str, when: HookPoint
+) -> RolloutStep | HookResult:
     name = job.spec.name
     which = f"job {name} {'before' if when == 'before' else 'after'} the rollout"
     if job.live_runs:
         message = f"{which}: waiting for run {job.live_runs[0].number} to finish"
-        return RolloutStep(rollout=context.rollout, waits_for=message)
+        return _await_run(context, job, message)
     new = _hook_template(context, when)
     same = new is not None and _is_same_image(job.spec, new)
     run = StartRun(

@@ -6,14 +6,19 @@ node, a batch is limited so that `min_healthy` slots stay available.
 
 A batch that does not fit completely finishes in parts. Slots whose new tasks were placed, became
 ready and were monitored leave the batch, and their old tasks free capacity for the others.
+
+A slot without a node does not hold up the others, so a service that has lost a node can be updated.
+A rollout never completes, however, before a task of its revision has been ready.
 """
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Container, Iterable, Iterator
 from dataclasses import replace
 from datetime import datetime
 
-from warren.core import amounts
+from warren.core import amounts, disruptions
 from warren.core.decisions import earliest
+from warren.core.disruptions import DisruptionBudget, Interruption, Refusal, Replacement
+from warren.core.placement import eligibility
 from warren.core.placement.slots import Slot, stable_at
 from warren.core.rollouts import capacity, failures, prepull
 from warren.core.rollouts.contexts import RolloutContext, RolloutStep
@@ -37,8 +42,9 @@ def step(context: RolloutContext) -> RolloutStep:
 
 
 def remaining(context: RolloutContext) -> Iterator[Slot]:
-    """Yields the slots that do not have the new revision yet."""
-    return (slot for slot in context.slots if not _has_new(context, slot))
+    """Yields the slots that could have the new revision, but do not have it yet."""
+    others = (slot for slot in context.slots if not _has_new(context, slot))
+    return (slot for slot in others if slot.number not in context.waiting_slots)
 
 
 def _has_new(context: RolloutContext, slot: Slot) -> bool:
@@ -65,12 +71,14 @@ def _step_batch(context: RolloutContext) -> RolloutStep:
     # An unschedulable task in an otherwise empty slot is no evidence about the revision.
     unready = [n for n in part if not context.is_done(context.by_number[n])]
     awaited = [n for n in unready if not _is_skippable(context, context.by_number[n])]
+    if not awaited and not context.is_proven and not any(remaining(context)):
+        awaited = unready
     if not all_passed(context, awaited):
         return RolloutStep(
             rollout=replace(rollout, batch=batch, ready_at=None),
             stalls=True,
             waits_for=f"batch {rollout.batches}: "
-            f"{context.ready_text(batch)}{blocker_suffix(context)}",
+            f"{context.ready_text(batch)}{blocker_suffix(context, batch)}",
         )
     if rollout.ready_at is None:
         ready = replace(rollout, batch=batch, ready_at=context.now)
@@ -130,17 +138,34 @@ def _is_tolerated_failure(context: RolloutContext, slot: Slot) -> bool:
     return bool(own) and all(failures.is_failing(task) for task in own)
 
 
-def blocker_suffix(context: RolloutContext) -> str:
-    """Returns the first blocker as a suffix, such as `; web.1 is pending: no node …`, or ""."""
+def blocker_suffix(context: RolloutContext, replaced: Container[int] = ()) -> str:
+    """Returns the first blocker as a suffix, such as `; web.1 is pending: no node …`, or "".
+
+    `replaced` has the slots whose old tasks may have to stop first.
+    """
+    target, budget = context.rollout.target, context.budget()
     for slot in context.slots:
-        for task in slot.of(context.new):
+        if slot.number in replaced and (refusal := _refusal(budget, slot, target)):
+            return f"; {slot.outdated(target)[0].name} cannot be replaced: {refusal}"
+        for task in slot.of(target):
             if task.status.state is TaskState.PENDING and task.status.message:
                 return f"; {task.name} is pending: {task.status.message}"
             if task.status.health_output and not task.ready:
                 return f"; {task.name} is not healthy: {task.status.health_output}"
-        if slot.outdated(context.new) and (why := context.room.blocked(slot)):
-            return f"; {slot.outdated(context.new)[0].name} cannot be replaced: {why}"
+            if context.rollout.backwards and failures.is_failing(task):
+                return f"; {failures.explain(context.state, task)}"
     return ""
+
+
+def _refusal(budget: DisruptionBudget, slot: Slot, revision: int) -> Refusal | None:
+    """Returns why the slot's old task keeps running although it has to stop first."""
+    old, new = slot.outdated(revision)[:1], slot.of(revision)
+    if not old or any(task.node_id for task in new):
+        return None
+    by_order = not new and budget.policy.order is UpdateOrder.STOP_FIRST
+    if by_order or budget.room.must_stop_first(old[0]):
+        return budget.refusal(old, Replacement(revision))
+    return None
 
 
 def _next_batch(context: RolloutContext, waiting: list[int]) -> RolloutStep:
@@ -171,16 +196,16 @@ def _choose_batch(context: RolloutContext, waiting: list[int]) -> tuple[int, ...
     if policy.order is UpdateOrder.START_FIRST:
         return tuple(waiting[:most])
     spec = context.service.spec
-    if spec.stateful and spec.slot_order is SlotOrder.PARALLEL and not context.served:
+    is_down = not context.served and not any(map(disruptions.is_degraded, context.tasks))
+    if spec.stateful and spec.slot_order is SlotOrder.PARALLEL and is_down:
         return tuple(waiting)  # Members may become healthy only together with their peers.
-    may_stop = context.served - context.min_available
-    chosen: list[int] = []
+    budget, chosen = context.budget(), list[int]()
     for number in waiting:
-        costs = context.by_number[number].served
-        if len(chosen) == most or (costs and may_stop <= 0):
-            continue
-        may_stop -= costs
-        chosen.append(number)
+        old = context.by_number[number].wanted[:1]
+        if len(chosen) < most and not budget.refusal(old, Interruption()):
+            chosen.append(number)
+            for task in old:
+                budget.spend(task, Interruption())
     return tuple(chosen)
 
 
@@ -193,9 +218,15 @@ def _await_completion(context: RolloutContext) -> RolloutStep:
         for slot in context.slots
         if not (context.is_done(slot) or _is_skippable(context, slot))
     ]
-    if not old and not unready:
+    # A global service without a slot still has its old tasks, which its completion would stop.
+    is_empty = not context.slots and not (
+        context.service.spec.is_global and any(task.wanted for task in context.tasks)
+    )
+    if not old and not unready and (context.is_proven or is_empty):
         return begin_ending(context, RolloutState.COMPLETE)
     message = f"{context.ready_text(context.numbers)}{blocker_suffix(context)}"
+    if not context.slots:
+        message = eligibility.explain_none(context.state, context.service)
     return RolloutStep(
         rollout=replace(rollout, ready_at=None),
         stalls=True,
@@ -232,6 +263,8 @@ def _is_skippable(context: RolloutContext, slot: Slot) -> bool:
     """
     if slot.ended(context.new, TaskState.FAILED):
         return not slot.wanted
+    if slot.number in context.waiting_slots:
+        return True
     waits = capacity.has_only_pending(slot) and bool(slot.of(context.new))
     return waits and not context.room.free_for(slot)
 

@@ -184,6 +184,8 @@ def _wait_for_dependencies(context: RolloutContext) -> RolloutStep | None:
     ignores = context.rollout.policy.on_failure is FailureAction.CONTINUE
     if not ignores and (error := dependencies.failure_reason(context)):
         return RolloutStep(rollout=handle_failure(context.rollout, error, context.now))
+    if cycle := dependencies.cycle_reason(context):
+        return RolloutStep(rollout=_give_up(context.rollout, cycle, context.now))
     step = dependencies.wait(context)
     if step is None or not step.stalls or ignores:
         return step
@@ -227,9 +229,7 @@ def _run_before_hook(context: RolloutContext) -> RolloutStep:
         return found
     if not found.failed:
         return RolloutStep(rollout=context.mark_progress(replace(found.rollout, prepared=True)))
-    if ignores:
-        return RolloutStep(rollout=_pause(found.rollout, found.failed))
-    return RolloutStep(rollout=handle_failure(found.rollout, found.failed, context.now))
+    return RolloutStep(rollout=_give_up(found.rollout, found.failed, context.now))
 
 
 def _run_after_hook(context: RolloutContext) -> RolloutStep:
@@ -245,6 +245,12 @@ def _run_after_hook(context: RolloutContext) -> RolloutStep:
     if found.failed:
         return RolloutStep(rollout=_pause(found.rollout, found.failed))
     return rolling.finish(context, found.rollout, RolloutState.COMPLETE)
+
+
+def _give_up(rollout: Rollout, reason: str, now: datetime) -> Rollout:
+    """Handles a failure that `on_failure: continue` cannot ignore."""
+    ignores = rollout.policy.on_failure is FailureAction.CONTINUE
+    return _pause(rollout, reason) if ignores else handle_failure(rollout, reason, now)
 
 
 def _pause(rollout: Rollout, reason: str) -> Rollout:
@@ -328,12 +334,17 @@ def _step_rollback(context: RolloutContext) -> RolloutStep:
     """Waits while tasks of the previous revision replace the others as fast as possible."""
     rollout = context.rollout
     others = sum(len(slot.outdated(rollout.from_revision)) for slot in context.slots)
-    missing = [slot for slot in context.slots if not slot.wanted and not slot.final]
+    missing = [
+        slot
+        for slot in context.slots
+        if not (slot.wanted or slot.final or slot.number in context.waiting_slots)
+    ]
     if not others and not missing:
         step = rolling.begin_ending(context, RolloutState.ROLLED_BACK)
         return step if step.rollout.live else _run_rollback_hook(context, step)
     left = names.count(others, "task")
-    message = f"rolling back: {left} of revision {context.new} remaining"
+    blocker = rolling.blocker_suffix(context, context.numbers)
+    message = f"rolling back: {left} of revision {context.new} remaining{blocker}"
     return RolloutStep(rollout=replace(rollout, ready_at=None), waits_for=message)
 
 

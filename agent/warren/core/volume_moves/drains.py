@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
 from warren.core.decisions import Decision, earliest, is_in_future
-from warren.core.placement import filters, loads, pinning, ranking_filters
+from warren.core.placement import filters, loads, pinning, ranking_filters, slot_filters, vacancies
 from warren.core.volume_moves import groups, requests
 from warren.core.volume_moves.groups import MoveGroup
 from warren.model.nodes import Availability, Node, NodeRole
@@ -150,6 +150,9 @@ def _ranked_targets(group: MoveGroup, node: Node, tried: tuple[str, ...]) -> lis
         arriving.update(node_ids)
         own_arriving.update(node_ids if task.service in services else ())
 
+    tied = Counter[str]()
+    for use in group.uses:
+        tied |= slot_filters.other_slots(group.state, use.service.spec, use.template)
     specs = [each.spec for each in group.services]
 
     def rank(usage: filters.NodeInfo) -> tuple[int, int, float, int, str]:
@@ -157,7 +160,7 @@ def _ranked_targets(group: MoveGroup, node: Node, tried: tuple[str, ...]) -> lis
         load = usage.tasks + arriving[usage.node.id]
         return (
             tried.count(usage.node.id),
-            own + own_arriving[usage.node.id],
+            max(own + own_arriving[usage.node.id], tied[usage.node.id]),
             -ranking_filters.total_score(group.state, specs, usage.node),
             load,
             usage.node.spec.name,
@@ -176,8 +179,9 @@ def _restart(group: MoveGroup, node: Node, now: datetime) -> tuple[Command, ...]
     if is_overdue or not (move.stopped_at or move.failed_targets):
         return ()
     state, taken = group.state, {(task.service, task.slot) for task in group.placed_tasks}
+    vacant = vacancies.for_state(state)
     for task in group.pending_tasks:
-        if task.run or (task.service, task.slot) in taken:
+        if (task.service, task.slot) in taken or task.slot not in vacant.get(task.service, ()):
             continue
         ports = state.services[task.service].spec.ports
         needs = filters.filters_for(task.service, task.template, ports, state)

@@ -8,7 +8,15 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 
-from warren.core.placement import affinity_filters, filters, loads, scheduler, volume_filters
+from warren.core.placement import (
+    affinity_filters,
+    filters,
+    loads,
+    reservations,
+    scheduler,
+    slot_filters,
+    volume_filters,
+)
 from warren.model import slot_templates
 from warren.model.features import Feature
 from warren.model.nodes import Node, NodeState
@@ -112,7 +120,9 @@ class MoveGroup:
                 self.state, use.service.spec.name, use.template
             )
         }
-        return {each.node.id: each for each in filters.node_infos(self.state, related)}
+        own = {reservations.slot_key(task) for task in (*self.placed_tasks, *self.pending_tasks)}
+        usage = reservations.node_infos(self.state, related, without=own)
+        return {each.node.id: each for each in usage}
 
     @cached_property
     def _own_filters(self) -> Sequence[filters.Filter]:
@@ -133,6 +143,10 @@ class MoveGroup:
             service = state.services[task.service]
             needs = filters.filters_for(task.service, task.template, service.spec.ports, state)
             found.append((service, task, _on_target(needs)))
+        found += (
+            (use.service, None, slot_filters.filters_for(state, use.service.spec, use.template))
+            for use in self.uses
+        )
         return found
 
     def _live(self, tasks: Iterable[Task]) -> tuple[Task, ...]:

@@ -16,10 +16,9 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 
-from warren.core import amounts
+from warren.core import disruptions
 from warren.core.decisions import Decision, merge_decisions
-from warren.core.placement import eligibility, slots
-from warren.core.rollouts import capacity
+from warren.core.placement import eligibility
 from warren.core.rollouts.prepull import PrepullStatus
 from warren.core.traffic import drain
 from warren.core.volume_moves import drains, groups, images
@@ -129,7 +128,7 @@ def _advance(
     group = groups.of_volume(state, volumes[0])
     if move.phase is MovePhase.STOPPING:
         return _stops(group, now) if group.placed_tasks else enter(MovePhase.FINISHING)
-    if reason := _wait_reason(group, move, unreported):
+    if reason := _wait_reason(group, now, unreported):
         return enter(MovePhase.WAITING, reason)
     if problem := _problem(group):
         return enter(MovePhase.FAILED, problem)
@@ -165,32 +164,27 @@ def _stops(group: MoveGroup, now: datetime) -> tuple[Command, ...]:
     return tuple(each for task in wanted for each in drain.stop(services[task.service], task, now))
 
 
-def _wait_reason(group: MoveGroup, move: VolumeMove, unreported: Collection[str]) -> str:
+def _wait_reason(group: MoveGroup, now: datetime, unreported: Collection[str]) -> str:
+    move = move_of(group.volumes[0])
     for node_id, name in ((group.volumes[0].node_id, move.source), (move.target_id, move.target)):
         if node_id in unreported:
             return f"waiting for {name} to report to the leader"
     for task in group.placed_tasks:
         if task.run:
             return f"waiting for run {task.run} of job {task.service} to finish"
-    reasons = (_service_wait_reason(group, each, unreported) for each in group.services)
+    reasons = (_service_wait_reason(group, each, now, unreported) for each in group.services)
     return next(filter(None, reasons), "")
 
 
-def _service_wait_reason(group: MoveGroup, service: Service, unreported: Collection[str]) -> str:
+def _service_wait_reason(
+    group: MoveGroup, service: Service, now: datetime, unreported: Collection[str]
+) -> str:
     """Returns why the service cannot spare its tasks in the group now, or "" if it can."""
-    name, policy = service.spec.name, service.spec.policy
-    own = [task for task in group.placed_tasks if task.service == name]
-    if not any(task.ready for task in own):
-        return ""
-    if service.live_rollout is not None and not move_of(group.volumes[0]).drain_version:
+    name = service.spec.name
+    own = [task for task in group.placed_tasks if task.service == name and task.wanted]
+    is_requested = not move_of(group.volumes[0]).drain_version
+    if service.live_rollout is not None and is_requested and any(task.ready for task in own):
         return f"waiting for the rollout of {name} to end"
-    every, _ = slots.group_by_slot(group.state, service, group.state.tasks_of(name))
-    stopped = {task.slot for task in own}
-    others = [slot for slot in every if slot.number not in stopped]
-    least = amounts.min_healthy(policy, len(every), exclusive=True)
-    if not policy.min_healthy:
-        least = min(least, len(others))
-    ready = capacity.available_slots(others, unreported)
-    if ready >= least:
-        return ""
-    return f"waiting for {name}: min_healthy needs {least} other ready tasks, and it has {ready}"
+    budget = disruptions.budget_of(group.state, service, now, unreported)
+    refusal = budget.refusal(own, disruptions.Interruption())
+    return f"waiting for {name}: {refusal}" if refusal else ""

@@ -5,11 +5,14 @@ the nodes. An unreachable node is not waited for: its task pulls the image at st
 
 A move has one target, and its tasks can run nowhere else afterward, so only a successful pull lets
 it continue. `core/volume_moves/images.py` lists its images, which a deployment can change.
+
+The same holds for any single task that stops before its successor starts. The reconciler requests
+those pulls (`core/images/pulls.py`), and asks again if one has failed.
 """
 
 import asyncio
 import logging
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import timedelta
@@ -17,6 +20,7 @@ from functools import partial
 
 from warren.api import convert, warren_pb2
 from warren.core.images import copies
+from warren.core.images.pulls import ImagePull
 from warren.core.plans import rollouts as plans
 from warren.core.rollouts import prepull
 from warren.core.rollouts.prepull import PrepullStatus
@@ -46,6 +50,8 @@ ATTEMPTS = 3
 CONCURRENT_PULLS = 50
 """The maximum number of nodes that pull one rollout's image concurrently."""
 BACKOFF = Backoff(first=timedelta(seconds=1))
+REPEAT_AFTER = Backoff(first=timedelta(seconds=20))
+"""The time for which the result of a pull for a single task counts."""
 
 
 @dataclass(slots=True)
@@ -69,6 +75,17 @@ class ImagePrepuller:
         self._statuses: dict[str, PrepullStatus | None] = {}
         """The status by rollout ID. None means that there is nothing left to wait for."""
         self._moves: dict[str, _MovePull] = {}
+        self._requested: set[str] = set()
+        self._requests: asyncio.Queue[ImagePull] = asyncio.Queue()
+        self.pulled: frozenset[str] = frozenset()
+        """The keys of the requested pulls that have succeeded recently."""
+
+    def request(self, pulls: Iterable[ImagePull]) -> None:
+        """Starts the pulls that are not running and have no recent result."""
+        for pull in pulls:
+            if pull.key not in self._requested:
+                self._requested.add(pull.key)
+                self._requests.put_nowait(pull)
 
     def in_progress(self, state: ClusterState) -> Mapping[str, PrepullStatus]:
         """Returns the rollouts and moves that wait for images by ID, also those not yet handled."""
@@ -105,6 +122,7 @@ class ImagePrepuller:
         self._statuses.clear()
         self._moves.clear()
         async with asyncio.TaskGroup() as group:
+            group.create_task(self._serve_requests(group))
             while True:
                 count = store.changes.count
                 state = store.state
@@ -118,6 +136,30 @@ class ImagePrepuller:
                     group.create_task(self._fetch(rollout_id, state, running[rollout_id]))
                 self._follow_moves(state, group)
                 await store.changes.wait_newer(count)
+
+    async def _serve_requests(self, group: asyncio.TaskGroup) -> None:
+        try:
+            while True:
+                group.create_task(self._fetch_for_task(await self._requests.get()))
+        finally:  # Nothing is carried over to the next term.
+            self._requested, self._requests, self.pulled = set(), asyncio.Queue(), frozenset()
+
+    async def _fetch_for_task(self, pull: ImagePull) -> None:
+        """Pulls a successor's images, and forgets the result after a while."""
+        session, problem = self._sessions.get(pull.node_id), ""
+        if session is None:
+            problem = "its node is not connected"
+        elif session.examines_images:  # An older agent cannot pull in advance.
+            problem = await self._pull_each(pull.node_id, pull.containers)
+        if problem:
+            logger.warning("could not pull %s, so no task stops for it: %s", pull.key, problem)
+        else:
+            self.pulled |= {pull.key}
+            self._liveness.updates.set(pull.key)
+        await RetryBackoff(BACKOFF if session is None else REPEAT_AFTER).wait()
+        self._requested.discard(pull.key)
+        self.pulled -= {pull.key}
+        self._liveness.updates.set(pull.key)
 
     def _follow_moves(self, state: ClusterState, group: asyncio.TaskGroup) -> None:
         """Keeps one pull for each move, and replaces it when the move's images change."""
@@ -133,16 +175,20 @@ class ImagePrepuller:
     async def _fetch_for_move(
         self, move_id: str, target_id: str, needed: Sequence[TaskTemplate]
     ) -> None:
-        """Pre-pulls one move's images. Never raises, because that would stop the manager."""
+        problem = await self._pull_each(target_id, needed)
+        self._moves[move_id].status = PrepullStatus(failed=problem) if problem else None
+        self._liveness.updates.set(move_id)
+
+    async def _pull_each(self, node_id: str, needed: Sequence[TaskTemplate]) -> str:
+        """Returns the first error, or "". Never raises, because that would stop the manager."""
         problem = ""
         try:
             for container in needed:
-                problem = problem or await self._pull_on_target(target_id, container)
+                problem = problem or await self._pull_on_target(node_id, container)
         except Exception as error:
-            logger.exception("move %s could not pre-pull its images", move_id)
-            problem = f"cannot pull its images: {error}"
-        self._moves[move_id].status = PrepullStatus(failed=problem) if problem else None
-        self._liveness.updates.set(move_id)
+            logger.exception("could not pre-pull images on node %s", node_id)
+            return f"cannot pull its images: {error}"
+        return problem
 
     async def _pull_on_target(self, node_id: str, container: TaskTemplate) -> str:
         """Repeats a pull whose session has ended. The move fails if its target stays away."""

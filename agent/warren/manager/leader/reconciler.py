@@ -75,10 +75,13 @@ class Reconciler:
             applied=self._liveness.applied_indexes(),
             unreported=self._liveness.unreported(),
             prepulls=self._prepuller.in_progress(state) if self._prepuller is not None else {},
+            pulled=self._prepuller.pulled if self._prepuller is not None else None,
             commands_version=self._context.store.commands_version,
         )
         applied = drain.applied_by_all(state, inputs.applied)
         decision = await run_sliced(self._reconciliation.steps(state, inputs))
+        if self._prepuller is not None:
+            self._prepuller.request(decision.pulls)
         self._liveness.awaited = decision.awaits
         if decision.awaits and drain.applied_by_all(state, inputs.applied) != applied:
             # Nodes reported during a pause, when their reports did not wake this loop yet.

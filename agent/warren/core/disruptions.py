@@ -1,0 +1,254 @@
+"""Decides whether the cluster may stop a task of its own accord: `DisruptionBudget.refusal`.
+
+Rollouts, restarts, drains, rebalancing, volume moves and preemption all ask it. Only an explicit
+request stops a task without asking: scaling down, a removal, a drain's deadline, or a backup.
+
+    disruption     the successor                                    default of `min_healthy`
+    Replacement    is stable, or has a node, room and its images    from the update policy
+    Interruption   follows later: after a move, or after a drain    the same, or one group of tasks
+    Eviction       may never follow: preemption, or a drain         0
+
+Tasks on silent nodes may be dead or alive, and the minimum must hold in both cases. The room that a
+successor is promised here is kept by `placement/reservations.py` once the task is stopping.
+"""
+
+from collections.abc import Collection, Container, Sequence
+from dataclasses import dataclass, field
+from datetime import datetime
+from functools import cached_property
+from typing import assert_never
+
+from warren.core import amounts
+from warren.core.images.pulls import ImagePull, pull_for
+from warren.core.placement import eligibility, pinning, reservations, slots
+from warren.core.placement.headroom import Headroom
+from warren.core.placement.slots import Slot
+from warren.core.rollouts import capacity, desired_revisions
+from warren.model.nodes import Availability
+from warren.model.rollouts import UpdatePolicy
+from warren.model.services import Service, TaskTemplate
+from warren.model.tasks import Health, Task, TaskState
+from warren.state.cluster import ClusterState
+
+
+@dataclass(frozen=True, slots=True)
+class Replacement:
+    """A task makes way for one of `revision` in its slot."""
+
+    revision: int
+    successor: Task | None = None
+    """That task, if it exists."""
+
+
+@dataclass(frozen=True, slots=True)
+class Interruption:
+    """Tasks stop until their volume has moved, or until their node is active again."""
+
+
+@dataclass(frozen=True, slots=True)
+class Eviction:
+    """Tasks stop although nothing may replace them."""
+
+
+Disruption = Replacement | Interruption | Eviction
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class BelowMinimum:
+    """Too few slots would be left."""
+
+    left: int
+    """The number of slots that would still serve."""
+    least: int
+
+    def __str__(self) -> str:
+        return f"min_healthy needs {self.least} other ready tasks, and it has {self.left}"
+
+
+@dataclass(frozen=True, slots=True)
+class NoNode:
+    """No node could run the successor."""
+
+    reason: str
+
+    def __str__(self) -> str:
+        return self.reason
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class NoImage:
+    """The successor's node has not pulled an image yet."""
+
+    node: str
+    image: str
+
+    def __str__(self) -> str:
+        return f"waiting for {self.node} to pull image {self.image}"
+
+
+Refusal = BelowMinimum | NoNode | NoImage
+
+
+@dataclass(kw_only=True)
+class DisruptionBudget:
+    """What one service can spare during one decision."""
+
+    state: ClusterState
+    service: Service
+    slots: Sequence[Slot]
+    now: datetime
+    unreported: Collection[str] = ()
+    pulled: Container[str] | None = None
+    """The keys of the image pulls that have succeeded, or None to assume that all do."""
+    pulls: list[ImagePull] = field(default_factory=list)
+    """The pulls that the refusals so far wait for."""
+    has_promised: bool = False
+    """True once a successor has been promised room."""
+    _spent: int = 0
+    """The number of serving tasks that have been stopped before their successors were stable."""
+    _templates: dict[int, TaskTemplate | None] = field(default_factory=dict)
+    _available: dict[tuple[bool, bool], int] = field(default_factory=dict)
+
+    def refusal(self, tasks: Sequence[Task], disruption: Disruption) -> Refusal | None:
+        """Returns why the tasks must not stop together now, or None if they may."""
+        placed = [task for task in tasks if task.node_id]
+        if not placed or self._is_taken_over(disruption):
+            return None
+        if shortage := self._shortage([task for task in placed if _serves(task)], disruption):
+            return shortage
+        if isinstance(disruption, Replacement):
+            (old,) = placed
+            return self._successor_obstacle(old, disruption.revision)
+        return None
+
+    def spend(self, task: Task, disruption: Disruption | None = None) -> None:
+        """Counts a task that is being stopped, for later refusals.
+
+        The disruption must have been allowed. None means that the task is not needed.
+        """
+        is_gap = disruption is not None and task.node_id and not self._is_taken_over(disruption)
+        if is_gap and _serves(task):
+            self._spent += 1
+        if is_gap and isinstance(disruption, Replacement):
+            self.room.hand_over(task, self._claim(task, disruption.revision))
+            self.has_promised = True
+        else:
+            self.room.release(task)
+
+    def template(self, revision: int) -> TaskTemplate | None:
+        """Returns the template of a revision. It is cached, so that its tasks share one object."""
+        if revision not in self._templates:
+            self._templates[revision] = desired_revisions.template_for(self.service, revision)
+        return self._templates[revision]
+
+    @cached_property
+    def room(self) -> Headroom:
+        """The cluster's capacity for the service, after the stops so far."""
+        return Headroom(state=self.state, service=self.service)
+
+    @property
+    def policy(self) -> UpdatePolicy:
+        """The policy of the active rollout, or else that of the service."""
+        rollout = self.service.live_rollout
+        return rollout.policy if rollout is not None else self.service.spec.policy
+
+    def _is_taken_over(self, disruption: Disruption | None) -> bool:
+        successor = disruption.successor if isinstance(disruption, Replacement) else None
+        return successor is not None and (
+            successor.status.state is TaskState.COMPLETE
+            or slots.is_stable(successor, self.now, self.unreported)
+        )
+
+    def _shortage(self, serving: Sequence[Task], disruption: Disruption) -> BelowMinimum | None:
+        if not serving:
+            return None
+        doubtful = [task for task in serving if task.node_id in self._uncertain]
+        # Stopping a task on a silent node costs capacity only if the silent nodes are alive.
+        cases = [(True, serving)] if doubtful else []
+        cases.append((False, [task for task in serving if task not in doubtful]))
+        least = self._minimum(disruption, len({task.slot for task in serving}))
+        for are_alive, lost in cases:
+            only_ready = any(task.ready for task in lost)
+            left = self._left(are_alive=are_alive, only_ready=only_ready)
+            left -= len({task.slot for task in lost})
+            if lost and left < least:
+                return BelowMinimum(left=max(0, left), least=least)
+        return None
+
+    def _left(self, *, are_alive: bool, only_ready: bool) -> int:
+        """Returns the number of slots that serve after the stops so far."""
+        dead: Container[str] = () if are_alive else self._uncertain
+        if (are_alive, only_ready) not in self._available:
+            self._available[are_alive, only_ready] = sum(
+                any((t.ready if only_ready else _serves(t)) and t.node_id not in dead for t in each)
+                for each in (slot.wanted for slot in self.slots)
+            )
+        return self._available[are_alive, only_ready] - self._spent
+
+    def _minimum(self, disruption: Disruption, together: int) -> int:
+        if self.policy.min_healthy:
+            return amounts.min_healthy(self.policy, len(self.slots))
+        match disruption:
+            case Replacement():
+                return self._default_minimum
+            case Interruption():
+                return min(self._default_minimum, len(self.slots) - together)
+            case Eviction():
+                return 0
+            case _:
+                assert_never(disruption)
+
+    @cached_property
+    def _default_minimum(self) -> int:
+        return capacity.min_available(self.policy, self.slots, self.room)
+
+    @cached_property
+    def _uncertain(self) -> frozenset[str]:
+        return eligibility.silent_nodes(self.state).union(self.unreported)
+
+    def _successor_obstacle(self, old: Task, revision: int) -> NoNode | NoImage | None:
+        claim = self._claim(old, revision)
+        node = self.room.successor_node(old, claim)
+        if isinstance(node, str):
+            return NoNode(node)
+        pull = pull_for(old, claim.task, node)
+        if pull is None or self.pulled is None or pull.key in self.pulled:
+            return None
+        self.pulls.append(pull)
+        return NoImage(node=node.spec.name, image=claim.task.template.image)
+
+    def _claim(self, old: Task, revision: int) -> reservations.Claim:
+        successor = reservations.stand_in(old, revision, self.template(revision) or old.template)
+        return reservations.claim_for(self.state, old, successor)
+
+
+def budget_of(
+    state: ClusterState, service: Service, now: datetime, unreported: Collection[str] = ()
+) -> DisruptionBudget:
+    """Returns the budget of a service of which nothing has been stopped yet."""
+    within, _ = slots.group_by_slot(state, service, state.tasks_of(service.spec.name))
+    return DisruptionBudget(
+        state=state, service=service, slots=within, now=now, unreported=unreported
+    )
+
+
+def drain_disruption(state: ClusterState, service: Service, task: Task) -> Disruption | None:
+    """Returns what a drain does to a task that no other node can take, or None for other tasks."""
+    node = state.nodes.get(task.node_id)
+    if node is None or node.spec.availability is not Availability.DRAIN:
+        return None
+    pinned = pinning.for_task(state, service, task)
+    if pinned is None:
+        return None
+    return Interruption() if pinned.by_port or service.spec.stateful else Eviction()
+
+
+def is_degraded(task: Task) -> bool:
+    """Returns whether the task is a member that may serve its peers although a sidecar fails."""
+    status, template = task.status, task.template
+    is_unhealthy = status.state is TaskState.RUNNING and status.health is Health.UNHEALTHY
+    return is_unhealthy and template.stateful and bool(template.sidecars)
+
+
+def _serves(task: Task) -> bool:
+    return task.ready or is_degraded(task)
