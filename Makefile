@@ -171,13 +171,9 @@ bench-extensions: setup
 simulate: setup
 	@python -m tests.simulation.log --seeds $(SEEDS) --start $(START)
 
-# Simulate SEEDS=500 clusters with continuous rollouts, from START=1.
-simulate-rollouts: setup
-	@python -m tests.simulation.rollouts --seeds $(SEEDS) --start $(START)
-
-# Simulate SEEDS=500 clusters with scheduled and manual job runs, from START=1.
-simulate-jobs: setup
-	@python -m tests.simulation.jobs --seeds $(SEEDS) --start $(START)
+# Simulate the leader of SEEDS=500 clusters with all features together, from START=1.
+simulate-leader simulate-rollouts simulate-jobs: setup
+	@python -m tests.simulation.leader --seeds $(SEEDS) --start $(START)
 
 # Inject faults into a real cluster for MINUTES=5 or by PLAN=counted, and verify every response; STORE=etcd.
 chaos: setup

@@ -28,7 +28,7 @@ from warren.state.apply import apply
 from warren.state.versions import COMMANDS_VERSION
 from warren.testing.builders import a_node, a_service, a_state, a_task, at, counting_ids
 
-from tests.simulation.cluster import InvariantError
+from tests.simulation.leader.cluster import InvariantError
 
 DOWN_AFTER = ClusterSpec().node_down_after.total_seconds()
 MANAGERS = ("n1", "n2", "n3")
@@ -232,7 +232,8 @@ class OutageSimulation:
     def fail(self, message: str) -> None:
         """Raises an error with the seed and the time."""
         size = len(self.names)
-        raise InvariantError(f"seed {self.seed}, {size} nodes, at {self.clock:.3f} s: {message}")
+        where = f"seed {self.seed}, {size} nodes, at {self.clock:.3f} s"
+        raise InvariantError("outages", f"{where}: {message}")
 
 
 def _node(name: str) -> Node:

@@ -92,8 +92,17 @@ class Tally:
             print(f"bad: {self.replay} {seed}")
 
 
-def run(program: str, about: str, live: SeedRunner, arguments: list[str] | None) -> int:
-    """Implements the command `python -m <program>`, which runs seeds and reports the results."""
+def run(
+    program: str,
+    about: str,
+    live: SeedRunner,
+    arguments: list[str] | None,
+    replay: str = "--seeds 1 --start",
+) -> int:
+    """Implements the command `python -m <program>`, which runs seeds and reports the results.
+
+    `replay` has the options that precede a failing seed in the command that examines it.
+    """
     parser = argparse.ArgumentParser(prog=f"python -m {program}", description=about)
     parser.add_argument("--seeds", type=int, default=500, help="number of seeds to run (500)")
     parser.add_argument("--start", type=int, default=1, help="the first seed (1)")
@@ -101,7 +110,7 @@ def run(program: str, about: str, live: SeedRunner, arguments: list[str] | None)
     parser.add_argument("--seconds", type=float, default=0.0, help="stop after this long (never)")
     parser.add_argument("--stop", action="store_true", help="stop at the first bad seed")
     options = parser.parse_args(arguments)
-    tally = Tally(f"python -m {program} --seeds 1 --start", options.seeds)
+    tally = Tally(f"python -m {program} {replay}", options.seeds)
     shown = tally.began
     seeds = range(options.start, options.start + options.seeds)
     with _run_seeds(live, seeds, options.jobs) as lives:

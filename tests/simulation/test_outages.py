@@ -6,7 +6,7 @@ from math import inf
 import pytest
 from warren.core.cluster import failure_detector, outages
 
-from tests.simulation.cluster import InvariantError
+from tests.simulation.leader.cluster import InvariantError
 from tests.simulation.outages import DOWN_AFTER, MANAGERS, OutageSimulation
 
 Scenario = Callable[[OutageSimulation], None]

@@ -24,7 +24,7 @@ from warren.state.cluster import ClusterState
 from warren.state.commands import PutService, SetRollout
 from warren.testing.builders import a_task, an_update
 
-from tests.simulation import safety
+from tests.simulation.leader import safety
 from tests.unit.core.rollout_kit import World, a_world, of
 
 STEPS = (CanaryStep(weight=10, duration=timedelta(seconds=5)), CanaryStep(weight=60))

@@ -9,7 +9,7 @@ from warren.model.services import Service
 from warren.model.tasks import TaskState
 from warren.testing.builders import GIB, a_node, a_node_task, a_service, a_state, a_task, an_update
 
-from tests.simulation import safety
+from tests.simulation.leader import safety
 from tests.unit.core.global_kit import GLOBAL, reserving, settled
 from tests.unit.core.rollout_kit import a_world
 

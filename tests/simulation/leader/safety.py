@@ -5,24 +5,45 @@ a message for each violation. The comparisons apply only to decisions with no ot
 between.
 """
 
-from collections import defaultdict
-from collections.abc import Collection, Iterator
+from collections import Counter, defaultdict
+from collections.abc import Collection, Container, Iterator
 from dataclasses import replace
 from datetime import datetime
 
-from warren.core import amounts
-from warren.core.placement import constraint_filters, eligibility, filters, loads
-from warren.core.placement.headroom import Headroom
+from warren.core import amounts, dependencies
+from warren.core.placement import eligibility, filters, loads, pinning
 from warren.core.placement.slots import has_ended_permanently
 from warren.model.assignments import Assignment, ServiceTraffic
 from warren.model.nodes import Availability, NodeState
 from warren.model.rollouts import RolloutPhase, RolloutState, UpdateOrder, UpdatePolicy
 from warren.model.services import Service, template_of
 from warren.model.tasks import DesiredState, Task, TaskState, TaskStatus
+from warren.state import invariants, mounts
 from warren.state.cluster import ClusterState
 
 SHARE_EXACT_TO = 0.01
 """The tolerance of a traffic share, in percent."""
+
+
+def valid_state(state: ClusterState) -> Iterator[str]:
+    """Checks what `apply` guarantees for any commands."""
+    yield from invariants.check(state)
+
+
+def reconciled_state(state: ClusterState) -> Iterator[str]:
+    """Checks what holds once the leader has nothing left to decide."""
+    yield from invariants.check_reconciled(state)
+
+
+def one_task_in_stateful_slots(state: ClusterState) -> Iterator[str]:
+    """Checks that a stateful slot never has two placed tasks, or the volume of another slot."""
+    placed = [t for t in state.tasks.values() if t.template.stateful and loads.is_placed(t)]
+    for name, count in Counter(task.name for task in placed).items():
+        if count > 1:
+            yield f"{name} has {count} tasks"
+    for task in placed:
+        if mounts.writable_volumes(task.template) - {f"{task.service}-{task.slot}"}:
+            yield f"{task.id} has the volume of another slot"
 
 
 def needless_stops(before: ClusterState, after: ClusterState) -> Iterator[str]:
@@ -41,23 +62,44 @@ def needless_stops(before: ClusterState, after: ClusterState) -> Iterator[str]:
         ran = task.wanted and task.status.state is TaskState.RUNNING
         if not stopped or not ran or _has_replacement(after, task):
             continue
-        if policy(service).order is UpdateOrder.STOP_FIRST or _is_evicted(after, task):
+        if is_forced(after, task) or is_evicted(after, task) or is_moved(after, task):
             continue
-        if not filters.exclusive_filters(task.service, service.spec, service.spec.ports, after):
+        if policy(service).order is not UpdateOrder.STOP_FIRST and not _is_exclusive(
+            after, service
+        ):
             yield f"{task.id} was stopped while no other task was running in its slot"
 
 
-def _is_evicted(state: ClusterState, task: Task) -> bool:
-    """Returns true if the task's node is drained, and either has a deadline or is the only node
-    that meets the task's constraints.
+def is_forced(state: ClusterState, task: Task) -> bool:
+    """Returns true if a user has asked for the task to stop: by a drain deadline or a backup."""
+    node = state.nodes.get(task.node_id)
+    has_deadline = node is not None and node.drain_deadline is not None
+    return has_deadline or bool(mounts.first_unavailable(state, task.template))
+
+
+def is_evicted(state: ClusterState, task: Task) -> bool:
+    """Returns true if the task stops without a successor by design: it is preempted, or a drain
+    has no other node for it. Only an explicit `min_healthy` prevents that.
     """
+    preemptions = (each.preemption for each in state.tasks.values() if each.preemption)
+    if any(task.id in each.victims for each in preemptions):
+        return True
     node = state.nodes.get(task.node_id)
     if node is None or node.spec.availability is not Availability.DRAIN:
         return False
-    needs = [constraint_filters.parse_filter(text) for text in task.template.placement.constraints]
-    usage = filters.node_infos(state, ())
-    suited = [each.node for each in usage if filters.passes_all(needs, each)]
-    return node.drain_deadline is not None or (bool(needs) and suited == [node])
+    return pinning.for_task(state, state.services[task.service], task) is not None
+
+
+def is_moved(state: ClusterState, task: Task) -> bool:
+    """Returns true if a move of its volume stops the task."""
+    return mounts.blocking_move(state, task.template) is not None
+
+
+def _is_exclusive(state: ClusterState, service: Service) -> bool:
+    """Returns true if the tasks of one of the service's revisions exclude each other."""
+    spec = service.spec
+    templates = (spec, *(each.template for each in service.revisions))
+    return any(filters.exclusive_filters(spec.name, t, spec.ports, state) for t in templates)
 
 
 def policy(service: Service) -> UpdatePolicy:
@@ -73,27 +115,41 @@ def _has_replacement(state: ClusterState, task: Task) -> bool:
     return any(other.status.state is TaskState.RUNNING for other in others)
 
 
-def capacity(before: ClusterState, after: ClusterState) -> Iterator[str]:
-    """Checks that no decision takes ready tasks from more slots than `min_healthy` allows."""
+def capacity(
+    before: ClusterState, after: ClusterState, emptied: Container[tuple[str, int]] = ()
+) -> Iterator[str]:
+    """Checks that no decision takes ready tasks from more slots than `min_healthy` allows.
+
+    Unless the user has set it, it is lower for each slot that is pending after a fault. `emptied`
+    has the service and number of each slot that the cluster itself has left without a task.
+    """
     for name, service in after.services.items():
         if service.removing or name not in before.services:
             continue
-        within = slots_of(after, service)
-        lost = {t.id for t in before.tasks_of(name) if _is_lost(after, t) or _is_evicted(after, t)}
-        had = _served(before, name, within, lost)
-        has = _served(after, name, within, lost)
+        within, stated = slots_of(after, service), policy(service)
+        gone = [t for t in before.tasks_of(name) if t.wanted and not _is_wanted(after, t)]
+        excused = {t.id for t in gone if _is_lost(after, t) or is_forced(after, t)}
+        if not stated.min_healthy:
+            excused |= {t.id for t in gone if is_evicted(after, t)}
+        had, has = _served(before, name, within, excused), _served(after, name, within, excused)
         if has >= had:
             continue
-        exclusive = filters.exclusive_filters(name, service.spec, service.spec.ports, after)
-        stated = policy(service)
+        moved = {task.slot for task in gone if is_moved(after, task)}
+        exclusive = bool(moved) or _is_exclusive(after, service)
         if exclusive and service.spec.is_global:
             stated = replace(stated, order=UpdateOrder.STOP_FIRST)
-        floor = amounts.min_healthy(stated, len(within), exclusive=bool(exclusive))
-        first = exclusive or policy(service).order is UpdateOrder.STOP_FIRST
-        if first and not policy(service).min_healthy and not service.spec.stateful:
-            floor -= _without_place(after, name)
+        floor = amounts.min_healthy(stated, len(within), exclusive=exclusive)
+        first = exclusive or stated.order is UpdateOrder.STOP_FIRST
+        if first and not stated.min_healthy:
+            floor = min(floor, len(within) - len(moved))
+            if not service.spec.stateful:
+                floor -= sum((name, slot) not in emptied for slot in _without_place(after, name))
         if has < floor:
             yield f"{name} serves {has} slots instead of {had}, but the minimum is {floor}"
+
+
+def _is_wanted(state: ClusterState, task: Task) -> bool:
+    return task.id in state.tasks and state.tasks[task.id].wanted
 
 
 def _is_lost(state: ClusterState, task: Task) -> bool:
@@ -115,13 +171,13 @@ def _served(state: ClusterState, name: str, within: Collection[int], lost: Colle
     return len(slots)
 
 
-def _without_place(state: ClusterState, name: str) -> int:
-    """Counts the slots whose tasks are all pending and may never be placed."""
+def _without_place(state: ClusterState, name: str) -> list[int]:
+    """Returns the slots whose tasks are all pending and may never be placed."""
     places: defaultdict[int, list[bool]] = defaultdict(list)
     for task in state.tasks_of(name):
         if task.wanted:
             places[task.slot].append(task.status.state is TaskState.PENDING)
-    return sum(all(pending) for pending in places.values())
+    return [slot for slot, pending in places.items() if all(pending)]
 
 
 def parallelism(before: ClusterState, after: ClusterState) -> Iterator[str]:
@@ -216,37 +272,6 @@ def overbooked(state: ClusterState) -> Iterator[str]:
         )
 
 
-def is_stuck(state: ClusterState, service: Service) -> bool:
-    """Returns true if no pending task can be placed, each reports why, and the rest are ready."""
-    live = service.live_rollout
-    begins = live is not None and live.phase is RolloutPhase.SURGE and not live.batch
-    pending = [
-        task
-        for task in state.tasks_of(service.spec.name)
-        if task.wanted and task.status.state is TaskState.PENDING
-    ]
-    replaces = live is not None and live.phase is RolloutPhase.REPLACE
-    if live is not None and replaces and _may_not_stop(state, live.policy, service):
-        return _is_settled(state, service)
-    if not pending and not begins:
-        return False
-    if begins and not Headroom(state=state, service=service).missing(len(slots_of(state, service))):
-        return False
-    needs = filters.filters_for(service.spec.name, service.spec, service.spec.ports, state)
-    usage = filters.node_infos(state, (service.spec.name,))
-    own = {task.node for task in pending} if service.spec.is_global else set(_names(state))
-    places = [each for each in usage if each.node.spec.name in own]
-    return (
-        (begins or not any(filters.passes_all(needs, each) for each in places))
-        and all(task.status.message for task in pending)
-        and _is_settled(state, service)
-    )
-
-
-def _names(state: ClusterState) -> Iterator[str]:
-    return (node.spec.name for node in state.nodes.values())
-
-
 def one_on_each_node(state: ClusterState) -> Iterator[str]:
     """Checks that a settled global service has one task on each eligible node and no others. A task
     that cannot be placed waits for its node.
@@ -258,67 +283,57 @@ def one_on_each_node(state: ClusterState) -> Iterator[str]:
         usage = filters.node_infos(state, ())
         expected = [u.node.spec.name for u in usage if filters.passes_all(needs, u)]
         live = [task for task in state.tasks_of(name) if not task.status.state.terminal]
-        actual = sorted(task.node for task in live if not _waits_for_others(state, task))
-        spared = _given_up(state, service)
-        if actual != expected and not is_stuck(state, service):
+        counted = [task for task in live if not _stays_for_now(state, service, task)]
+        actual = sorted({task.node for task in counted})
+        if not {*expected} - _spared(state, service) <= {*actual} <= {*expected}:
             yield f"{name} has tasks on {actual}, not on {expected}"
-        elif not {*expected} - spared <= {*actual} <= {*expected}:
-            yield f"{name} has tasks on {sorted({*actual})}, not on {expected}"
+        staying = Counter(
+            t.node for t in counted if t.revision == service.revision and not t.leaving
+        )
+        yield from (f"{name} has {n} tasks on {node}" for node, n in staying.items() if n > 1)
         for task in live:
             node = state.nodes.get(task.node_id)
             if node is not None and node.spec.name != task.node:
                 yield f"{task.id} for {task.node} is on {node.spec.name}"
 
 
-def _waits_for_others(state: ClusterState, task: Task) -> bool:
-    """Returns true if the task's node is drained and still has tasks of non-global services. Those
-    leave first, if they can be placed at all.
+def _stays_for_now(state: ClusterState, service: Service, task: Task) -> bool:
+    """Returns true if the task's node is paused, is not eligible for the revision of a live
+    rollout, or is drained and still has tasks of non-global services, which leave first.
     """
     node = state.nodes.get(task.node_id)
-    return (
-        node is not None
-        and node.spec.availability is Availability.DRAIN
-        and any(
-            other.node_id == node.id and not other.status.state.terminal
-            for other in state.tasks.values()
-            if not state.services[other.service].spec.is_global
-        )
+    if node is None:
+        return False
+    if node.spec.availability is Availability.DRAIN:
+        others = (t for t in state.tasks_on(node.id) if not t.status.state.terminal)
+        return any(not state.services[other.service].spec.is_global for other in others)
+    if node.spec.availability is Availability.PAUSE:
+        return True
+    return service.live_rollout is not None and not eligibility.is_eligible(
+        state, service.spec, node
     )
 
 
-def _given_up(state: ClusterState, service: Service) -> frozenset[str]:
-    """Returns the nodes whose old task ended permanently and which the rollout has not reached yet.
-    While the new revision is being evaluated, only the rollout places it, so these nodes stay empty
-    until a user unblocks the rollout.
+def _spared(state: ClusterState, service: Service) -> frozenset[str]:
+    """Returns the nodes that may be empty: their task has ended permanently, or they can run only a
+    revision that the rollout has not given them yet.
     """
-    live = service.live_rollout
-    if live is None or live.phase is RolloutPhase.REPLACE:
-        return frozenset()
+    live, tasks = service.live_rollout, state.tasks_of(service.spec.name)
+    ended = [task for task in tasks if has_ended_permanently(task)]
+    spared = {task.node for task in ended if task.revision == service.revision}
+    if live is None:
+        return frozenset(spared)
+    if (
+        live.phase is not RolloutPhase.REPLACE
+        or live.state is RolloutState.PAUSED
+        or dependencies.holds_rollout(state, service, tasks)
+    ):
+        spared |= {task.node for task in ended if task.slot not in live.batch}
+    (old,) = (each.template for each in service.revisions if each.number == live.from_revision)
+    nodes = state.nodes.values()
     return frozenset(
-        task.node
-        for task in state.tasks_of(service.spec.name)
-        if has_ended_permanently(task) and task.revision == live.from_revision
-        if task.slot not in live.batch
+        spared | {n.spec.name for n in nodes if not eligibility.is_eligible(state, old, n)}
     )
-
-
-def _is_settled(state: ClusterState, service: Service) -> bool:
-    """Returns true if every live task is ready or pending."""
-    return all(
-        (task.ready or task.status.state is TaskState.PENDING)
-        and task.desired is DesiredState.RUNNING
-        for task in state.tasks_of(service.spec.name)
-        if not task.status.state.terminal
-    )
-
-
-def _may_not_stop(state: ClusterState, policy: UpdatePolicy, service: Service) -> bool:
-    """Returns true if the policy requires tasks to stop first but allows none to stop."""
-    replicas = len(slots_of(state, service))
-    spec = service.spec
-    first = policy.order is UpdateOrder.STOP_FIRST
-    first |= bool(filters.exclusive_filters(spec.name, spec, spec.ports, state))
-    return first and bool(policy.min_healthy) and amounts.min_healthy(policy, replicas) >= replicas
 
 
 def stray_endpoints(state: ClusterState, told: Assignment) -> Iterator[str]:

@@ -1,39 +1,19 @@
-"""Tests jobs under faults, by seed. `python -m tests.simulation.jobs --seeds n` runs more."""
+"""Tests the invariants of job runs with examples of what they forbid."""
 
 from collections import Counter
 from dataclasses import replace
 from itertools import pairwise
 
 from warren.model.jobs import Calendar, RunState, SkippedRuns
-from warren.model.rollouts import UpdateJob, UpdatePolicy
 from warren.model.services import Service
-from warren.testing.builders import NOON, a_job, a_run, a_state, a_task, an_update, at
+from warren.testing.builders import NOON, a_job, a_run, a_state, at
 
-from tests.simulation.jobs import JobSimulation, RunInvariants
-
-SEEDS = 12
-FOUND = (116, 164, 223)
-"""The seeds which showed that a worker without managers reaches the failure limit on its own."""
-INTERRUPTED = 12
-"""A seed that stops a running task with `on_lost: fail`. Seed 5 reboots such a task's node."""
-
-
-def test_no_invariant_is_violated() -> None:
-    counts: Counter[str] = Counter()
-
-    for seed in (*range(SEEDS), *FOUND, INTERRUPTED):
-        simulation = JobSimulation(seed)
-        simulation.run()
-        counts += simulation.laws.counts
-
-    seen = ("succeeded", "failed", "cancelled", "left out", "leaders lost at a step")
-    for what in (*seen, "runs of rollouts", "interrupted with on_lost: fail"):
-        assert counts[what], what
+from tests.simulation.leader.runs import RunInvariants
 
 
 def broken(*jobs: Service) -> list[str]:
-    laws, states = RunInvariants(), [a_state(services=[job]) for job in jobs]
-    return [each for pair in pairwise(states) for each in laws.broken(*pair)]
+    laws, states = RunInvariants(Counter()), [a_state(services=[job]) for job in jobs]
+    return [each for pair in pairwise(states) for each in laws.run_history(*pair)]
 
 
 def minutely(**values: object) -> Service:
@@ -65,13 +45,6 @@ def test_detects_a_missed_time_that_is_not_reported() -> None:
         "backup was due 2 times, had 0 runs and left out 0"
     ]
     assert broken(minutely(), minutely(calendar=told)) == []
-
-
-def test_detects_a_new_task_before_the_job_of_its_rollout() -> None:
-    web = an_update(update=UpdatePolicy(before=UpdateJob(job="backup")))
-    states = [a_state(services=[web], tasks=tasks) for tasks in ([], [a_task(revision=2, id="t")])]
-
-    assert list(RunInvariants().broken(*states)) == ["t came before the job of web-r2"]
 
 
 def test_detects_a_rollout_that_runs_its_job_twice() -> None:

@@ -6,7 +6,7 @@ that exit, and drains and stops tasks on request. Its last assignment survives t
 session. Its processes and kernel rules survive an agent restart.
 """
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from random import Random
@@ -15,11 +15,12 @@ from typing import Protocol
 from warren.core import assignment_deltas
 from warren.core.assignment import Assignments
 from warren.core.tasks import endpoints, interruptions
+from warren.model import containers
 from warren.model.assignments import Assignment, AssignmentDelta, ServiceTraffic
-from warren.model.services import RestartCondition
+from warren.model.services import RestartCondition, TaskTemplate
 from warren.model.tasks import DesiredState, Health, Task, TaskState, TaskStatus
 
-from tests.simulation import safety
+from tests.simulation.leader import safety
 
 REPORT_DELAY = timedelta(milliseconds=5)
 
@@ -29,16 +30,24 @@ class World(Protocol):
 
     random: Random
     calm: bool
+    is_punctual: bool
     leads: bool
     term: int
 
     @property
     def now(self) -> datetime: ...
 
-    def after(self, delay: timedelta, action: Callable[[], None]) -> None: ...
+    @property
+    def has_failures(self) -> bool: ...
+
+    def after(self, delay: timedelta, action: Callable[[], object]) -> None: ...
     def delay(self, low: float, high: float) -> timedelta: ...
     def say(self, text: str) -> None: ...
-    def fail(self, message: str) -> None: ...
+    def check(self, violations: Iterator[str]) -> None: ...
+    def fail(self, invariant: str, message: str) -> None: ...
+    def pull(self, worker: "Worker", containers: Iterable[TaskTemplate]) -> str: ...
+    def can_pull(self, worker: "Worker", container: TaskTemplate) -> bool: ...
+    def note_missing_image(self, task: Task) -> None: ...
     def report(self, task_id: str, status: TaskStatus) -> None: ...
     def note_job_status(self, task: Task, status: TaskStatus) -> None: ...
     def assignments(self) -> Assignments: ...
@@ -70,6 +79,7 @@ class Worker:
         self.reported = False
         """True if the leader has received the worker's task statuses in this session."""
         self.processes: dict[str, Process] = {}
+        self.images: set[str] = set()
         self.job_statuses: dict[str, TaskStatus] = {}
         """The last status of each job task, stored on disk."""
         self.known: Assignment | None = None
@@ -109,6 +119,11 @@ class Worker:
         """Partitions the worker from everything."""
         self.connected = False
         self.end_session()
+
+    def lose_power(self) -> None:
+        """Ends all processes, and clears the rules."""
+        self.processes.clear()
+        self.rules = {}
 
     def connect(self) -> None:
         """Makes the worker reachable again."""
@@ -183,15 +198,14 @@ class Worker:
             assert self.known is not None, "a delta follows a full assignment"
             self.known = assignment_deltas.apply_delta(self.known, message)
         if self.known != told.of(self.node_id):
-            self._world.fail(f"{self.node_id} received an incorrect assignment")
-        for sentence in safety.stray_endpoints(told.state, self.known):
-            self._world.fail(sentence)
+            self._world.fail("assignment", f"{self.node_id} received an incorrect assignment")
+        self._world.check(safety.stray_endpoints(told.state, self.known))
         for task_id in self.processes.keys() - {task.id for task in self.known.tasks}:
             del self.processes[task_id]
         for task in self.known.tasks:
             self._follow(task)
         index = self.known.index
-        slow = self._world.random.random() < 0.02 and not self._world.calm
+        slow = self._world.has_failures and self._world.random.random() < 0.02
         delay = self._world.delay(0.5, 6) if slow else self._world.delay(0.001, 0.02)
         number = self._sessions
         self._world.after(delay, lambda: self._carry(index, number))
@@ -231,6 +245,21 @@ class Worker:
 
     # ---- processes
 
+    @property
+    def is_busy(self) -> bool:
+        """True while a task that will succeed is starting, or a job is running."""
+        return any(
+            (
+                each.task.run
+                or each.status.state is not TaskState.RUNNING
+                or each.status.health is Health.STARTING
+            )
+            and not each.status.state.terminal
+            and each.task.template.image.startswith(("good", "late"))
+            and self._world.can_pull(self, each.task.template)
+            for each in self.processes.values()
+        )
+
     def _follow(self, task: Task) -> None:
         process = self.processes.get(task.id)
         if task.status.state.terminal:
@@ -248,10 +277,9 @@ class Worker:
         runs = process.status.state is TaskState.RUNNING
         if task.desired is DesiredState.DRAINING and runs:
             return
-        for sentence in safety.early_stop_signal(task, process.status, self._world.now):
-            self._world.fail(sentence)
+        self._world.check(safety.early_stop_signal(task, process.status, self._world.now))
         process.stopping = True
-        self._world.after(self._world.delay(0.05, 3), lambda: self._ended(process))
+        self._world.after(self._duration(3, usual=0.2), lambda: self._ended(process))
 
     def _become(self, process: Process, state: TaskState, **values: object) -> None:
         status = replace(process.status, state=state, since=self._world.now)
@@ -272,7 +300,11 @@ class Worker:
             self._become(process, TaskState.LOST, failures=kept.failures + 1, address="")
             return
         self._become(process, TaskState.PREPARING)
-        self._world.after(self._world.delay(0.05, 1), lambda: self._started(process))
+        self._world.after(self._duration(1, usual=4), lambda: self._started(process))
+
+    def _duration(self, longest: float, *, usual: float) -> timedelta:
+        world = self._world
+        return timedelta(seconds=usual) if world.is_punctual else world.delay(0.05, longest)
 
     def _is_current(self, process: Process) -> bool:
         return self.processes.get(process.task.id) is process
@@ -282,7 +314,11 @@ class Worker:
             return
         world = self._world
         image = process.task.template.image
-        if image.startswith("bad") or (not world.calm and world.random.random() < 0.1):
+        if problem := world.pull(self, containers.containers_of(process.task.template)):
+            world.note_missing_image(process.task)
+            self._failed(process, problem)
+            return
+        if image.startswith("bad") or (world.has_failures and world.random.random() < 0.1):
             self._failed(process)
             return
         checked = process.task.template.health is not None
@@ -291,19 +327,19 @@ class Worker:
         self._become(process, TaskState.RUNNING, address=address, health=health, message="")
         since = process.status.since
         if checked and not image.startswith("sick"):
-            world.after(world.delay(0.05, 4), lambda: self._checked(process, since))
+            world.after(self._duration(4, usual=0), lambda: self._checked(process, since))
         if image.startswith(("late", "sick")):
             world.after(world.delay(1, 8), lambda: self._turned_bad(process, since))
         if process.task.run:
             world.after(world.delay(0.2, 20), lambda: self._completed(process, since))
-        if world.random.random() < 0.1:
+        if world.has_failures and world.random.random() < 0.1:
             world.after(world.delay(0.1, 30), lambda: self._crashed(process, since))
 
     def _checked(self, process: Process, since: datetime) -> None:
         """Finishes the first health checks of an attempt, which usually pass."""
         if process.status.since != since or process.stopping or not self._is_current(process):
             return
-        if not self._world.calm and self._world.random.random() < 0.1:
+        if self._world.has_failures and self._world.random.random() < 0.1:
             self._crashed(process, since)
             return
         process.status = replace(process.status, health=Health.HEALTHY)
@@ -338,7 +374,7 @@ class Worker:
         if not ended and process.status.since == since:
             self._failed(process)
 
-    def _failed(self, process: Process) -> None:
+    def _failed(self, process: Process, message: str = "exit code 1") -> None:
         failures = process.status.failures + 1
         policy = process.task.template.restart
         most = policy.max_attempts
@@ -347,13 +383,13 @@ class Worker:
             process,
             TaskState.FAILED if for_good else TaskState.RESTARTING,
             failures=failures,
-            message="exit code 1",
+            message=message,
             exit_code=1,
             address="",
             health=Health.NONE,
         )
         if not for_good:
-            backoff = timedelta(seconds=min(8, 2 ** (failures - 1)))
+            backoff = timedelta(seconds=2 ** min(failures - 1, 6))
             self._world.after(backoff, lambda: self._started(process))
 
     def _ended(self, process: Process) -> None:

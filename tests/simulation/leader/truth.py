@@ -18,8 +18,8 @@ from warren.state import commands as c
 from warren.state.cluster import ClusterState
 from warren.testing.builders import a_cluster
 
-from tests.simulation import safety
-from tests.simulation.worker import Worker
+from tests.simulation.leader import safety
+from tests.simulation.leader.worker import Worker
 
 DRAIN_TIMEOUT = a_cluster().spec.drain_timeout
 FINDS_LEADER_WITHIN = 4.5
@@ -37,7 +37,7 @@ class GroundTruth:
     excused_until: Callable[[str], datetime]
     """Returns the time by which a node's restarting agent is expected back, given the node ID."""
 
-    def broken(self, decision: Decision) -> Iterator[str]:
+    def ground_truth(self, decision: Decision) -> Iterator[str]:
         """Yields the violations in a decision."""
         for command in decision.commands:
             match command:
@@ -93,7 +93,7 @@ class GroundTruth:
                 yield f"{noted.id} is decided, but {worker.node_id} sends to old task {task.id}"
             others = {each for each, task in expected.items() if task.node_id != worker.node_id}
             missing = others - {each.task_id for each in known}
-            if missing:
+            if missing and worker.rules:  # A node that has just lost power has no rules.
                 yield f"{noted.id} is decided, but {worker.node_id} does not send to {missing}"
 
     def _left(self, noted: Rollout, sent_to: Collection[str]) -> Iterator[Task]:
