@@ -609,6 +609,8 @@ class ResolverConfig:
     """The networks that may send queries."""
     forwarders: tuple[str, ...] = ()
     """The upstream DNS servers. If empty, those in the host's resolv.conf are used."""
+    other_networks: tuple[str, ...] = ()
+    """The networks whose reverse lookups are not forwarded, in addition to those in `allow`."""
 
 
 class Resolver(Protocol):

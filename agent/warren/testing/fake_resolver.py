@@ -28,7 +28,8 @@ class FakeResolver:
         self._records = {}
         for record in (record for records in names.values() for record in records):
             name, _, _, kind, value = record.split(" ", 4)
-            self._records.setdefault(name, []).append((kind, value))
+            if kind != "ZONE":
+                self._records.setdefault(name, []).append((kind, value))
 
     def ask(self, name: str, kind: str = "A") -> tuple[str, ...] | None:
         """Returns the sorted values of an FQDN's records of this type, or NXDOMAIN if unknown."""

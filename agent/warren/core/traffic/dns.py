@@ -19,6 +19,11 @@ A service in a stack also has these records for each of its names in the stack, 
 Every existing name has at least one record. Without one, the response would be NXDOMAIN, which
 resolvers cache for all record types. The same holds for intermediate names such as `_tcp.web`, and
 drivers/dns/unbound.py relies on that.
+
+A resolver also tries a short name such as `3.tasks.mq` as a public one, before or after its search
+domains. A record of the pseudo-type ZONE makes the node answer NXDOMAIN instead of forwarding it:
+
+    tasks.mq                           ZONE this name and all below it; also peers.mq and _tcp.mq
 """
 
 from collections.abc import Iterable, Iterator, Mapping
@@ -41,6 +46,8 @@ server reject all others.
 """
 SERVERS_MAX = 3
 """The maximum number of DNS servers that a resolver uses."""
+_LOCAL_DOMAINS = ("invalid", "localhost", "onion")
+"""The top-level domains that are never forwarded, in addition to numbers."""
 
 
 def gateway(subnet: str) -> str:
@@ -75,8 +82,11 @@ class RecordCache:
         """The services of each stack, by name."""
         self._stack_records: dict[str, Mapping[str, tuple[str, ...]]] = {}
         """The records of each stack."""
-        self._pointers: dict[str, dict[str, str]] = {}
-        """The PTR record of each reverse name, by service. Briefly, two may have one address."""
+        self._shared: dict[str, dict[str, str]] = {}
+        """The record of each reverse name and zone, by service.
+
+        Two services may briefly have one address, and those of two stacks may have one short name.
+        """
         self._records: Mapping[str, tuple[str, ...]] = {}
 
     def of(
@@ -84,18 +94,18 @@ class RecordCache:
     ) -> Mapping[str, tuple[str, ...]]:
         """Returns the records by service name, and those of stacks keyed as in `records_of_stack`.
 
-        Reverse records are keyed by their own names, because addresses move between services.
+        Reverse records and zones are keyed by their own names, because they move between services.
         Records that equal those of the previous call keep their object identity.
         """
         if domain != self._domain:
             self._domain, self._services, self._records = domain, {}, {}
-            self._stacks, self._stack_records, self._pointers = {}, {}, {}
+            self._stacks, self._stack_records, self._shared = {}, {}, {}
         touched: set[str] = set()
         for name in maps.changed_keys(self._services, services):
             before, after = self._services.get(name), services.get(name)
             touched |= self._regroup(name, before, after)
             self._put(name, records(domain, after) if after is not None else ())
-            self._update_pointers(name, _pointers(domain, before), _pointers(domain, after))
+            self._update_shared(name, _shared(domain, before), _shared(domain, after))
         for stack in touched:
             found = records_of_stack(domain, stack, self._stacks.get(stack, {}).values())
             for name in {**self._stack_records.get(stack, {}), **found}:
@@ -119,17 +129,15 @@ class RecordCache:
             self._stacks.setdefault(after.stack, {})[name] = after
         return touched
 
-    def _update_pointers(
-        self, service: str, old: Mapping[str, str], new: Mapping[str, str]
-    ) -> None:
+    def _update_shared(self, service: str, old: Mapping[str, str], new: Mapping[str, str]) -> None:
         for name in {**old, **new}:
-            by_service = self._pointers.setdefault(name, {})
+            by_service = self._shared.setdefault(name, {})
             by_service.pop(service, None)
             if name in new:
                 by_service[service] = new[name]
-            self._put(name, tuple(sorted(by_service.values())))
+            self._put(name, tuple(sorted(set(by_service.values()))))
             if not by_service:
-                del self._pointers[name]
+                del self._shared[name]
 
     def _put(self, name: str, found: tuple[str, ...]) -> None:
         if found == self._records.get(name, ()):
@@ -153,10 +161,30 @@ def _host_name_records(name: str, service: ServiceTraffic) -> Iterator[str]:
             yield _a_record(f"{host_name}.tasks.{name}", holder.address)
 
 
-def _pointers(domain: str, service: ServiceTraffic | None) -> Mapping[str, str]:
+def _shared(domain: str, service: ServiceTraffic | None) -> Mapping[str, str]:
+    """Returns the service's records outside the cluster's domain, by name."""
+    return {**_pointers(domain, service), **_zones(domain, service)} if service else {}
+
+
+def _zones(domain: str, service: ServiceTraffic) -> Mapping[str, str]:
+    """Returns the zones of the service's short names. They hide public names, so they are few."""
+    labels = ["tasks", *(f"_{port.protocol.value}" for port in service.ports if port.name)]
+    # A stateful service whose tasks are all lost has no holders, and looks like any other.
+    if service.holders or not service.endpoints:
+        labels.append("peers")
+    own = stacks.names_of(service.stack, service.name, service.aliases) if service.stack else ()
+    zones = (
+        f"{label}.{name}."
+        for name in map(str.lower, (service.name, *own))
+        # An alias with dots is a public domain. A zone within another one would break that one.
+        if "." not in name and not name.isdecimal() and name not in (domain, *_LOCAL_DOMAINS)
+        for label in labels
+    )
+    return {zone: f"{zone} {TTL} IN ZONE static" for zone in zones if zone != f"{domain}."}
+
+
+def _pointers(domain: str, service: ServiceTraffic) -> Mapping[str, str]:
     """Returns the reverse records of a stateful service's tasks, by name."""
-    if service is None or not service.holders:
-        return {}
     slots = {
         ".".join([*reversed(holder.address.split(".")), "in-addr.arpa."]): holder.slot
         for holder in _addressed_holders(service)

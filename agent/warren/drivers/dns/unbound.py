@@ -12,9 +12,9 @@ causes a brief outage, but never a wrong answer. Memory growth also triggers an 
 because unbound frees local data only on exit (about 2 KB per change of three addresses).
 
 `reload` is avoided, because it can stop unbound (NLnetLabs/unbound #1230). In Debian 12's version,
-zones added by command corrupt other zones (#868), so none are added. That version also reads
-forever if a command ends without its terminator, so each command is written in a single system
-call.
+a zone added by command corrupts the zone that contains it (#868), so only zones outside all others
+are added. That version also reads forever if a command ends without its terminator, so each command
+is written in a single system call.
 
 By default, the files are in unbound's own directory, because Debian's AppArmor profile allows no
 other.
@@ -189,6 +189,8 @@ class Unbound:
             ("local_datas_remove", change.remove),
             ("local_datas", change.add),
             ("view_local_datas_remove copies", change.unmask),
+            ("local_zones", change.add_zones),
+            ("local_zones_remove", change.remove_zones),
         ):
             if lines:
                 response = await self._control(command, lines)
@@ -253,7 +255,7 @@ class Unbound:
     def _write_shards(self, local_data: _LocalData, numbers: Iterable[int]) -> None:
         for number in numbers:
             shard = sorted(local_data.shards[number].items())
-            lines = (f"local-data: '{record}'\n" for _, records in shard for record in records)
+            lines = (unbound_plan.file_line(record) for _, records in shard for record in records)
             self._write(_shard_name(number), "server:\n" + "".join(lines))
 
     def _mark_changing(self) -> None:
@@ -340,7 +342,8 @@ def _by_service(text: str, domain: str) -> dict[str, tuple[str, ...]]:
     """Groups the records of one shard file by service.
 
     The label before the domain identifies the service. If it starts with an underscore, it is a
-    stack's label, and the preceding label is included too. A reverse name is a group of its own.
+    stack's label, and the preceding label is included too. A reverse name or a zone is a group of
+    its own.
     """
     found: dict[str, list[str]] = {}
     for line in text.splitlines():
@@ -352,6 +355,9 @@ def _by_service(text: str, domain: str) -> dict[str, tuple[str, ...]]:
             service = f"{above.rpartition('.')[2]}.{last}" if last.startswith("_") else last
             key = name if name.endswith(".in-addr.arpa.") else service
             found.setdefault(key, []).append(record)
+        elif kind == "local-zone:":
+            name = record.removesuffix(" static").strip("'")
+            found[name] = [name + unbound_plan.ZONE]
     return {service: tuple(records) for service, records in found.items()}
 
 

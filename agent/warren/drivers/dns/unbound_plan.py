@@ -9,12 +9,14 @@ The parent names of a copied name are copied too: in a view, unbound forwards qu
 that has subdomains but no records to other servers.
 """
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from ipaddress import IPv4Address
 
 LABEL_CHARACTERS_MAX = 63
 NAME_CHARACTERS_MAX = 253
+ZONE = " 5 IN ZONE static"
+"""Follows the name in a record that stands for an empty zone. It is alone in its group."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -29,10 +31,18 @@ class RecordChange:
     """The records to add."""
     unmask: tuple[str, ...] = ()
     """The names whose copies are removed from the view."""
+    add_zones: tuple[str, ...] = ()
+    """The zones to add, each with its type."""
+    remove_zones: tuple[str, ...] = ()
+    """The names of the zones to remove."""
 
 
-def change(before: Iterable[str], after: Iterable[str]) -> RecordChange:
+def change(before: Sequence[str], after: Sequence[str]) -> RecordChange:
     """Returns the update from a service's old records to its new ones."""
+    if after and after[0].endswith(ZONE):
+        return RecordChange(add_zones=(f"{after[0].removesuffix(ZONE)} static",))
+    if before and before[0].endswith(ZONE):
+        return RecordChange(remove_zones=(before[0].removesuffix(ZONE),))
     old, new = _by_name(before), _by_name(after)
     remove = {
         name for name, records in old.items() if not records.keys() <= _records_of(new, name).keys()
@@ -59,6 +69,8 @@ def merge(changes: Iterable[RecordChange]) -> RecordChange:
         remove=tuple(name for each in several for name in each.remove),
         add=tuple(record for each in several for record in each.add),
         unmask=tuple(name for each in several for name in each.unmask),
+        add_zones=tuple(zone for each in several for zone in each.add_zones),
+        remove_zones=tuple(name for each in several for name in each.remove_zones),
     )
 
 
@@ -68,6 +80,7 @@ def in_batches(changes: Iterable[RecordChange], lines_max: int) -> Iterator[Reco
     lines = 0
     for each in changes:
         size = len(each.copy) + len(each.remove) + len(each.add) + len(each.unmask)
+        size += len(each.add_zones) + len(each.remove_zones)
         if batch and lines + size > lines_max:
             yield merge(batch)
             batch, lines = [], 0
@@ -75,6 +88,13 @@ def in_batches(changes: Iterable[RecordChange], lines_max: int) -> Iterator[Reco
         lines += size
     if batch:
         yield merge(batch)
+
+
+def file_line(record: str) -> str:
+    """Returns the record as a line of unbound's configuration."""
+    if record.endswith(ZONE):
+        return f"local-zone: '{record.removesuffix(ZONE)}' static\n"
+    return f"local-data: '{record}'\n"
 
 
 def validation_error(records: Iterable[str]) -> str:

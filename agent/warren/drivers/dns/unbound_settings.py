@@ -4,7 +4,8 @@ This module is pure. Queries for anything other than a service are forwarded to 
 servers, as if unbound were not there. By default, unbound answers locally for many names that only
 a site's own DNS server may know: reverse lookups of private networks, `home.arpa` and `test`. These
 are forwarded too. The names that stay local are those that mean this host or must not be forwarded
-(RFC 6761, 7686, 9462), and reverse lookups of tasks and nodes, which no other server can know.
+(RFC 6761, 7686, 9462), and those that no other server can know: reverse lookups of the cluster's
+addresses, and host names of tasks such as `mq.2`.
 """
 
 from collections.abc import Iterable, Iterator
@@ -15,6 +16,8 @@ from warren.drivers.ports import ResolverConfig
 
 _SITE_LOCAL_ZONES = ("home.arpa", "service.arpa", "test")
 """The site-local zones. Which of them unbound answers locally depends on its version."""
+_SLOT_ZONES = tuple(f"{slot}." for slot in range(1, 100))
+"""The last labels of host names such as `mq.2`. No public top-level domain is a number."""
 _RESOLVED_STUBS = ("127.0.0.53", "127.0.0.54")
 
 
@@ -37,23 +40,26 @@ def render(
         ),
         domain=config.domain,
         start=start,
-        zones="".join(_zones(config)) if forwarders else "",
+        zones="".join((*(_site_zones(config) if forwarders else ()), *_cluster_zones(config))),
         forward='forward-zone:\n  name: "."\n' if forwarders else "",
         forwarders="".join(f"  forward-addr: {address}\n" for address in forwarders),
         pieces="".join(f'include: "{piece}"\n' for piece in pieces),
     )
 
 
-def _zones(config: ResolverConfig) -> Iterator[str]:
+def _site_zones(config: ResolverConfig) -> Iterator[str]:
     """Yields the settings that select which special zones are forwarded and which stay local."""
     yield "  unblock-lan-zones: yes\n"
     for name in _SITE_LOCAL_ZONES:
         if name != config.domain:
             yield f'  local-zone: "{name}." nodefault\n'
     yield '  local-zone: "resolver.arpa." static\n'
-    for network in config.allow:
-        for zone in reverse_zones(network):
-            yield f'  local-zone: "{zone}" static\n'
+
+
+def _cluster_zones(config: ResolverConfig) -> Iterator[str]:
+    networks = (*config.allow, *config.other_networks)
+    for zone in (*(zone for each in networks for zone in reverse_zones(each)), *_SLOT_ZONES):
+        yield f'  local-zone: "{zone}" static\n'
 
 
 def reverse_zones(network: str) -> tuple[str, ...]:

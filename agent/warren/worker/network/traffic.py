@@ -339,6 +339,7 @@ class TrafficController:
                 listen=(dns.gateway(assignment.mesh.subnet), dns.HOST_ADDRESS),
                 allow=(spec.task_network, spec.mesh_network, *filter(None, [own])),
                 forwarders=spec.dns_forwarders,
+                other_networks=(spec.vip_network,),
             ),
             names=self._names.of(spec.dns_domain, self._services),
         )

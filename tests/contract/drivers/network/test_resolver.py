@@ -353,8 +353,9 @@ async def test_an_invalid_name_does_not_prevent_unbound_from_starting(
             "cluster.dns_forwarders: 'dns.example' is not an IP address",
         ),
         (
-            {"allow": ("10.88.0.0/14", "10.96.0.0/33")},
-            "unbound rejected the new settings: error: netblock too large: 10.96.0.0/33",
+            {"listen": (ADDRESS, "10.88.1.300")},
+            "unbound rejected the new settings: "
+            "fatal error: cannot parse interface specified as '10.88.1.300'",
         ),
     ],
 )

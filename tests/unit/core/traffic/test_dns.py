@@ -1,9 +1,11 @@
 """Tests the DNS records of services."""
 
+from collections.abc import Mapping
 from dataclasses import replace
 
+import pytest
 from warren.core.traffic.dns import RecordCache, name_of, records, servers
-from warren.model.assignments import Assignment, Endpoint, Peer, ServiceTraffic
+from warren.model.assignments import Assignment, Endpoint, Peer, ServiceTraffic, SlotHolder
 from warren.model.clusters import ClusterSpec
 from warren.model.nodes import NodeMesh
 from warren.model.services import Port, Protocol
@@ -105,7 +107,7 @@ def test_only_changed_services_are_recomputed() -> None:
 
     after = names.of(DOMAIN, {"web": moved, "api": api})
 
-    assert after == {"web": records(DOMAIN, moved), "api": records(DOMAIN, api)}
+    assert after == {**before, "web": records(DOMAIN, moved)}
     assert after["api"] is before["api"]
 
 
@@ -122,5 +124,52 @@ def test_a_service_that_is_gone_has_no_records_and_another_domain_changes_all() 
     names = RecordCache()
     names.of(DOMAIN, {"web": WEB, "api": ServiceTraffic(name="api")})
 
-    assert names.of(DOMAIN, {"web": WEB}) == {"web": records(DOMAIN, WEB)}
-    assert names.of("example.org", {"web": WEB}) == {"web": records("example.org", WEB)}
+    for domain in (DOMAIN, "example.org"):
+        assert names.of(domain, {"web": WEB}) == {
+            "web": records(domain, WEB),
+            **zones("tasks.web.", "_tcp.web.", "_udp.web."),
+        }
+
+
+def zones(*names: str) -> dict[str, tuple[str, ...]]:
+    return {name: (f"{name} 5 IN ZONE static",) for name in names}
+
+
+def zones_in(found: Mapping[str, tuple[str, ...]]) -> dict[str, tuple[str, ...]]:
+    return {key: each for key, each in found.items() if " ZONE " in each[0]}
+
+
+PLAIN = replace(WEB, ports=())
+
+
+@pytest.mark.parametrize(
+    ("service", "expected"),
+    [
+        (PLAIN, ("tasks.web.",)),
+        (
+            replace(PLAIN, holders=(SlotHolder(slot=1, task_id="web-1-a"),)),
+            ("tasks.web.", "peers.web."),
+        ),
+        (replace(PLAIN, endpoints=()), ("tasks.web.", "peers.web.")),
+        (
+            replace(PLAIN, name="shop-db", stack="shop", aliases=("My_db", "google.com")),
+            ("tasks.shop-db.", "tasks.db.", "tasks.my_db."),
+        ),
+        (replace(PLAIN, name="localhost"), ()),
+    ],
+    ids=["stateless", "stateful", "without_tasks", "in_a_stack", "already_local"],
+)
+def test_the_short_names_below_a_service_are_local_zones(
+    service: ServiceTraffic, expected: tuple[str, ...]
+) -> None:
+    assert zones_in(RecordCache().of(DOMAIN, {service.name: service})) == zones(*expected)
+
+
+def test_a_zone_stays_until_the_last_service_with_its_name_is_gone() -> None:
+    names, shop = RecordCache(), replace(PLAIN, name="shop-web", stack="shop")
+    steps = ({"web": PLAIN, "shop-web": shop}, {"shop-web": shop}, {})
+
+    found = [zones_in(names.of(DOMAIN, services)) for services in steps]
+
+    both = zones("tasks.web.", "tasks.shop-web.")
+    assert found == [both, both, {}]

@@ -1,5 +1,6 @@
 """Tests the DNS names that services have for tasks in their own stack."""
 
+from collections.abc import Mapping
 from dataclasses import replace
 
 from warren.core.traffic.dns import RecordCache, records, records_of_stack
@@ -8,6 +9,10 @@ from warren.model.services import Port
 
 DOMAIN = "warren.internal"
 DB = ServiceTraffic(name="shop-db", vip="10.92.0.7", stack="shop")
+
+
+def without_zones(found: Mapping[str, tuple[str, ...]]) -> dict[str, tuple[str, ...]]:
+    return {key: each for key, each in found.items() if " ZONE " not in each[0]}
 
 
 def found_in(*services: ServiceTraffic) -> dict[str, str]:
@@ -87,7 +92,7 @@ def test_each_stack_has_records_of_its_own_beside_those_of_services() -> None:
 
     found = RecordCache().of(DOMAIN, {"shop-db": DB, "blog-db": other, "db": alone})
 
-    assert found == {
+    assert without_zones(found) == {
         "shop-db": records(DOMAIN, DB),
         "blog-db": records(DOMAIN, other),
         "db": records(DOMAIN, alone),
@@ -103,9 +108,9 @@ def test_names_follow_a_service_into_another_stack_and_out_of_all() -> None:
     left = names.of(DOMAIN, {"shop-db": replace(DB, stack=""), "shop-web": web})
 
     both = {"shop-db", "shop-web"}
-    assert set(before) == both | {"db._shop", "web._shop"}
-    assert set(moved) == both | {"shop-db._blog", "web._shop"}
-    assert set(left) == both | {"web._shop"}
+    assert set(without_zones(before)) == both | {"db._shop", "web._shop"}
+    assert set(without_zones(moved)) == both | {"shop-db._blog", "web._shop"}
+    assert set(without_zones(left)) == both | {"web._shop"}
 
 
 def test_the_names_of_a_stack_in_which_nothing_changed_stay_the_same_object() -> None:

@@ -7,7 +7,13 @@ from dataclasses import replace
 import pytest
 from warren.core.traffic import dns
 from warren.drivers.dns.unbound import _by_service
-from warren.drivers.dns.unbound_plan import RecordChange, change, in_batches, validation_error
+from warren.drivers.dns.unbound_plan import (
+    RecordChange,
+    change,
+    file_line,
+    in_batches,
+    validation_error,
+)
 from warren.model.assignments import Endpoint, ServiceTraffic
 from warren.model.services import Port
 
@@ -58,7 +64,7 @@ def test_records_read_from_files_are_grouped_by_service_as_written() -> None:
     """Otherwise a restarted agent would rewrite records that are already correct."""
     db = replace(a_service(random.Random(1), "db"), stack="shop", aliases=("a.b", "c.b", "my_db"))
     names = dns.RecordCache().of(DOMAIN, {"db": db, "web": a_service(random.Random(2))})
-    text = "".join(f"local-data: '{each}'\n" for records in names.values() for each in records)
+    text = "".join(file_line(each) for records in names.values() for each in records)
 
     assert _by_service(text, DOMAIN) == names
 

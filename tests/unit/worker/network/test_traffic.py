@@ -451,6 +451,7 @@ async def test_only_its_own_extra_network_changes_the_dns_settings_of_a_node(
         assert host.balancer.configs[-1].extra_task_networks == extra
         assert host.guard.config.extra_task_networks == extra
         assert host.resolver.config.allow == ("10.88.0.0/14", "10.86.0.0/16", *extra[:allowed])
+        assert host.resolver.config.other_networks == ("10.92.0.0/16",)
 
 
 @in_virtual_time
