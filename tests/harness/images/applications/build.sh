@@ -1,13 +1,14 @@
 #!/bin/sh
-# Build the images of examples/compose and tests/hosts/lifecycle, and push them: build.sh REGISTRY [IMAGE…]
+# Build the images of the examples and of tests/hosts/lifecycle, and push them: build.sh REGISTRY [IMAGE…]
 # Debian's packages are installed into a directory of their own. It stays in the cache, and is one layer of
 # all images.
 set -eu
 registry=$1
 shift
 [ $# -gt 0 ] || set -- nginx php mariadb postgres redis python prometheus redis-exporter mosquitto
-packages="gunicorn mariadb-server mosquitto mosquitto-clients nginx-light php8.2-fpm php8.2-mysql postgresql
-  prometheus prometheus-redis-exporter python3-flask python3-paho-mqtt python3-psycopg2 python3-redis redis-server"
+packages="gunicorn mariadb-server mosquitto mosquitto-clients nginx-light php8.2-fpm php8.2-mysql patroni
+  postgresql prometheus prometheus-redis-exporter python3-etcd python3-flask python3-paho-mqtt python3-psycopg2
+  python3-redis redis-server"
 here=$(cd "$(dirname "$0")" && pwd)
 cache=${WARREN_CACHE:-/var/cache/warren}/apps
 kept=$cache/$(sha256sum "$0" | cut -c 1-12)
