@@ -9,7 +9,7 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from typing import TypeVar
 
-from warren.core.images.pulls import ImagePull
+from warren.core.image_pulls import ImagePull
 from warren.state.commands import Command
 
 T = TypeVar("T")

@@ -19,11 +19,17 @@ from functools import cached_property
 from typing import assert_never
 
 from warren.core import amounts
-from warren.core.images.pulls import ImagePull, pull_for
-from warren.core.placement import eligibility, pinning, reservations, slots
+from warren.core.image_pulls import ImagePull, pull_for
+from warren.core.placement import (
+    capacity,
+    desired_revisions,
+    eligibility,
+    pinning,
+    reservations,
+    slots,
+)
 from warren.core.placement.headroom import Headroom
 from warren.core.placement.slots import Slot
-from warren.core.rollouts import capacity, desired_revisions
 from warren.model.nodes import Availability
 from warren.model.rollouts import UpdatePolicy
 from warren.model.services import Service, TaskTemplate

@@ -9,9 +9,8 @@ from dataclasses import replace
 
 from warren.core import amounts, disruptions, names
 from warren.core.images import views as image_views
-from warren.core.placement import eligibility, pinning, slots
+from warren.core.placement import capacity, eligibility, pinning, slots
 from warren.core.placement.headroom import Headroom
-from warren.core.rollouts import capacity
 from warren.core.volume_moves import drains
 from warren.model.nodes import Node, PinnedService
 from warren.model.services import Service

@@ -2,8 +2,8 @@
 
 The slots are 1..replicas, or the eligible nodes for a global service (`placement/eligibility.py`).
 The rules apply per slot and per desired revision; during a rollout a slot may have two
-(`rollouts/desired_revisions.py`). A task is *fresh* if it is desired to run, has that revision, and
-is not leaving. A task is leaving if a user stopped it, or its node is on DRAIN or no longer a
+(`placement/desired_revisions.py`). A task is *fresh* if it is desired to run, has that revision,
+and is not leaving. A task is leaving if a user stopped it, or its node is on DRAIN or no longer a
 worker. Any other task that is desired to run is *old*.
 
     no task is desired to run          -> create one immediately
@@ -43,10 +43,9 @@ from warren.core.disruptions import (
     drain_disruption,
 )
 from warren.core.index import TasksByService
-from warren.core.placement import eligibility, slots
+from warren.core.placement import desired_revisions, eligibility, slots
+from warren.core.placement.desired_revisions import DesiredRevision
 from warren.core.placement.slots import Slot, is_expendable, is_stable
-from warren.core.rollouts import desired_revisions
-from warren.core.rollouts.desired_revisions import DesiredRevision
 from warren.core.traffic import drain
 from warren.model import slot_templates
 from warren.model.services import Service, TaskTemplate

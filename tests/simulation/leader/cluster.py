@@ -18,7 +18,7 @@ from warren.core.assignment import Assignments
 from warren.core.cluster import allocator, nodes
 from warren.core.cluster.failure_detector import FailureDetector
 from warren.core.decisions import Decision
-from warren.core.images.pulls import ImagePull
+from warren.core.image_pulls import ImagePull
 from warren.core.reconcile import Inputs, Reconciliation
 from warren.core.rollouts.prepull import PrepullStatus
 from warren.model.devices import GPU_KIND, DeviceGroup, NodeDevices

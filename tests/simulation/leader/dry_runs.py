@@ -38,9 +38,10 @@ class DryRun(Observer):
         self.command, self._lines = _plan(cluster, actions, step)
         self._effects: Counter[Effect] = Counter()
         self._has_ended = False
-        self._is_disturbed = _is_in_progress(cluster.state, self._name)
-        # The order in which a drain places several services depends on the size of its decisions.
-        self._is_disturbed |= cluster.scenario.is_limited and not self._name
+        # A decision that is cut short places its tasks in another order than a plan does.
+        self._is_disturbed = cluster.scenario.is_limited or _is_in_progress(
+            cluster.state, self._name
+        )
         """True if something happened that a plan does not predict, such as a failure or a run."""
 
     def on_change(self, change: Change) -> None:

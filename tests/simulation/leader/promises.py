@@ -252,12 +252,13 @@ def serving_set_is_placed_first(change: Change, placed: list[Task]) -> Iterator[
 
 
 def slot_volumes_stay_apart(change: Change) -> Iterator[str]:
-    """Checks that no task stops for a move to a node on which its slot could never start."""
+    """Checks that no move begins, or stops a task, for a node where its slot could never start."""
     for name, was, volume in maps.changes(change.before.volumes, change.after.volumes):
-        if was is None or volume is None or volume.move is None or was.move is None:
+        if was is None or volume is None or volume.move is None or not volume.move.live:
             continue
-        is_new = volume.move.blocks_tasks and not was.move.blocks_tasks
-        if is_new and is_full_of_siblings(change.after, volume, volume.move.target_id):
+        begins = not was.is_moving
+        stops = volume.move.blocks_tasks and not (was.move and was.move.blocks_tasks)
+        if (begins or stops) and is_full_of_siblings(change.before, volume, volume.move.target_id):
             yield f"{name} moves to {volume.move.target}, which has the volume of another slot"
 
 

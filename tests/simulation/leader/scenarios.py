@@ -5,7 +5,7 @@ its parts is removed, so it can be shrunk, stored as YAML, and replayed with lat
 """
 
 from collections.abc import Callable, Iterator
-from dataclasses import MISSING, asdict, dataclass, fields
+from dataclasses import asdict, dataclass, fields
 from random import Random
 from typing import Any
 
@@ -41,20 +41,17 @@ class Scenario:
     """The steps that are planned and then run, one at a time, after the faults have ended."""
 
     def to_yaml(self) -> str:
-        """Returns the scenario without its defaults, with one step on each line."""
-        defaults = {each.name: each.default for each in fields(self) if each.default is not MISSING}
-        lines = []
-        for key, value in asdict(self).items():
-            if isinstance(value, list) and value:
-                lines += [f"{key}:", *(f"  - {_flow(step)}" for step in value)]
-            elif value != defaults.get(key):
-                lines.append(f"{key}: {_flow([value])[1:-1]}")
-        return "\n".join(lines) + "\n"
+        """Returns the scenario without its defaults."""
+        defaults = {each.name: each.default for each in fields(self)}
+        data = {key: value for key, value in asdict(self).items() if value != defaults[key]}
+        return yaml.dump(data, Dumper=_Dumper, default_flow_style=None, sort_keys=False, width=1000)
 
 
-def _flow(value: object) -> str:
-    text = yaml.safe_dump(value, default_flow_style=True, sort_keys=False, width=88)
-    return text.strip().replace("\n", "\n    ")
+class _Dumper(yaml.SafeDumper):
+    """Indents lists, as yamllint requires."""
+
+    def increase_indent(self, flow: bool = False, indentless: bool = False) -> None:
+        super().increase_indent(flow, indentless=False)
 
 
 def load(text: str) -> Scenario:
@@ -155,6 +152,7 @@ class _StepGenerator:
             (0.7, lambda: [{"do": "rebalance"}]),
             (6 * uses("autoscale"), lambda: [self._load(pick([0, 0, 1, 4, 8, 14]))]),
             (3 * uses("autoscale"), self._lose_node_at_peak),
+            (3 * uses("autoscale"), self._lose_node_between_peaks),
             (3, self._disturb_update),
             (3 * has_volumes, lambda: named("move", slot=pick([1, 2]), node=self._node())),
             (1.5 * has_volumes, lambda: named("back_up", slot=pick([1, 2]), seconds=pick([3, 15]))),
@@ -195,6 +193,11 @@ class _StepGenerator:
         peak = self._load(14)
         loss = {"do": "set_node", "node": self._node(), "availability": "drain", "deadline": 1}
         return [peak, {"after": 20, **loss}, {"after": 5, **peak, "tasks": 0}]
+
+    def _lose_node_between_peaks(self) -> list[Step]:
+        peak = self._load(4)
+        crash = {"after": 30, "do": "crash", "node": self._node(), "seconds": 60}
+        return [peak, {"after": 25, **peak, "tasks": 0}, crash, {"after": 8, **peak}]
 
     def _load(self, tasks: float) -> Step:
         return {"do": "load", "name": self._service("autoscale")["name"], "tasks": tasks}

@@ -21,6 +21,7 @@ from operator import is_
 from warren.core import decisions
 from warren.core.placement import (
     affinity_filters,
+    desired_revisions,
     device_filters,
     eligibility,
     filters,
@@ -32,7 +33,6 @@ from warren.core.placement import (
     volume_filters,
 )
 from warren.core.placement.filters import Filter, NodeInfo
-from warren.core.rollouts import desired_revisions
 from warren.model import containers, slot_templates
 from warren.model.resources import ResourceReservations, Resources
 from warren.model.rollouts import Rollout, RolloutPhase, UpdateOrder

@@ -7,10 +7,9 @@ from functools import cached_property
 
 from warren.core import slot_order
 from warren.core.disruptions import DisruptionBudget
-from warren.core.placement import eligibility, slots
+from warren.core.placement import capacity, eligibility, slots
 from warren.core.placement.headroom import Headroom
 from warren.core.placement.slots import Slot
-from warren.core.rollouts import capacity
 from warren.core.rollouts.prepull import PrepullStatus
 from warren.core.traffic import drain
 from warren.model.rollouts import Rollout

@@ -11,8 +11,8 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Literal
 
-from warren.core.placement import loads
-from warren.core.rollouts import desired_revisions, waits
+from warren.core.placement import desired_revisions, loads
+from warren.core.rollouts import waits
 from warren.core.rollouts.contexts import RolloutContext, RolloutStep
 from warren.model import image_names
 from warren.model.jobs import RunState

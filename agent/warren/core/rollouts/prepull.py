@@ -9,8 +9,8 @@ pulls again, which is cheap.
 
 from dataclasses import dataclass
 
+from warren.core.placement import desired_revisions
 from warren.core.placement.headroom import Headroom
-from warren.core.rollouts import desired_revisions
 from warren.model import containers
 from warren.model.image_names import full_name, repository_of
 from warren.model.rollouts import RolloutPhase, RolloutState, UpdateOrder

@@ -18,9 +18,9 @@ from datetime import datetime
 from warren.core import amounts, disruptions
 from warren.core.decisions import earliest
 from warren.core.disruptions import DisruptionBudget, Interruption, Refusal, Replacement
-from warren.core.placement import eligibility
+from warren.core.placement import capacity, eligibility
 from warren.core.placement.slots import Slot, stable_at
-from warren.core.rollouts import capacity, failures, prepull
+from warren.core.rollouts import failures, prepull
 from warren.core.rollouts.contexts import RolloutContext, RolloutStep
 from warren.model.rollouts import Rollout, RolloutState, UpdateOrder
 from warren.model.services import SlotOrder

@@ -34,8 +34,9 @@ A running rollout takes no step forward while tasks of its service are on silent
 cannot tell how many are available. Silent nodes never make it miss its progress deadline.
 
 REPLACE is in `rolling.py`, SURGE to SWITCHED in `blue_green.py`, and STEP in `canary.py`.
-`desired_revisions.py` determines each slot's revision, and `orchestrator.py` creates and stops the
-tasks. All progress is stored in the state, so a new leader takes the next step and repeats none.
+`placement/desired_revisions.py` determines each slot's revision, and `orchestrator.py` creates and
+stops the tasks. All progress is stored in the state, so a new leader takes the next step and
+repeats none.
 """
 
 from collections.abc import Collection, Mapping

@@ -7,7 +7,8 @@ before that has succeeded. The prediction serves dry runs, which must not pull a
 from collections.abc import Collection, Container
 
 from warren.core.images import copies
-from warren.core.rollouts import desired_revisions, prepull
+from warren.core.placement import desired_revisions
+from warren.core.rollouts import prepull
 from warren.model import containers
 from warren.model.services import PullPolicy, Service, TaskTemplate
 from warren.model.views import NodeImages

@@ -12,6 +12,7 @@ from warren.core import moves
 from warren.core.placement import rebalancing
 from warren.model.nodes import Availability, Node, NodeState, NodeStatus
 from warren.model.rollouts import UpdateOrder, UpdatePolicy
+from warren.model.security import Allowances
 from warren.model.services import Bytes, Placement, ResourceReservations, Resources, Service
 from warren.model.tasks import Task
 from warren.state.cluster import ClusterState
@@ -45,6 +46,11 @@ class TestWhatMoves:
         state = a_layout(a_service(replicas=6), "w1", "w1", "w1", "w2", "w2", "w2")
 
         assert moved(state) == [("web.6", "w2", "w3"), ("web.3", "w1", "w3")]
+
+    def test_no_task_moves_to_a_node_that_does_not_allow_its_privileges(self) -> None:
+        nodes = (a_node("w1", allows=Allowances(privileged=True)), a_node("w2"))
+
+        assert moved(a_layout(a_service(replicas=2, host_pid=True), "w1", "w1", among=nodes)) == []
 
     def test_an_even_layout_stays(self) -> None:
         assert moved(a_layout(a_service(replicas=4), "w1", "w1", "w2", "w3")) == []

@@ -8,6 +8,7 @@ import pytest
 from warren.core.plans import actions
 from warren.core.reconcile import reconcile
 from warren.model.nodes import Availability
+from warren.model.services import Placement
 from warren.model.tasks import DesiredState, TaskState
 from warren.state.apply import apply
 from warren.state.commands import Batch
@@ -64,3 +65,12 @@ def test_a_task_that_must_stop_first_is_placed_after_the_others():
     state = draining_w1(services, [a_task(1, "w1", service=name) for name in ("db", "web")])
 
     assert planned_nodes(state) == chosen_nodes(state) == {"web.1": "w2", "db.1": "w3"}
+
+
+def test_the_plan_lists_the_stop_of_a_task_whose_replacement_is_already_pending():
+    web = a_service(placement=Placement(constraints=("node.name == w1",)))
+    tasks = [a_task(1, "w1"), a_task(1, id="pending")]
+
+    lines = actions.of_node(draining_w1([web], tasks), "w1", NOW, counting_ids())
+
+    assert lines == ("web.1  -task on w1",)
