@@ -83,6 +83,8 @@ class DryRun(Observer):
             return
         if self._has_ended and not is_blocked and any("wait for" in e for e in self._lines):
             return  # A dependency or a deadline for the promotion has ended the rollout.
+        if self._has_ended and any("must succeed" in line for line in self._lines):
+            return  # The hook has had no node.
         if any("(now: " in line or "there is no job" in line for line in self._lines):
             return  # The plan says that a dependency is not met, or that a hook is missing.
         self._cluster.counts["dry runs compared"] += 1

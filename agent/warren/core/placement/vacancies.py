@@ -27,14 +27,15 @@ def for_state(state: ClusterState) -> Vacancies:
     known = state.cache.newest(_Index)
     if known.tasks is state.tasks:
         return known.vacancies
-    affected = set()
+    affected: set[str] = set()
     for _, was, task in maps.changes(known.tasks, state.tasks):
-        for each in (was, task):
-            if each is None or not each.node_id:
-                continue
-            is_filled = each.service in known.vacancies and not (was and was.node_id and task)
-            if is_filled or not each.wanted:
-                affected.add(each.service)
+        last = task or was
+        if last is None or last.service in affected:
+            continue
+        placed = [each for each in (was, task) if each is not None and each.node_id]
+        is_filled = len(placed) == 1 and last.service in known.vacancies
+        if is_filled or not all(each.wanted for each in placed):
+            affected.add(last.service)
     changed = {name: of_tasks(state.tasks_of(name)) or None for name in affected}
     return state.cache.keep(_Index(state.tasks, maps.updated(known.vacancies, changed))).vacancies
 

@@ -19,10 +19,10 @@ from warren.core.plans.simulation import (
     SimulationRound,
     TaskCreation,
     TaskStop,
-    has_backlog,
+    can_ignore_others,
     is_placed,
 )
-from warren.core.rollouts import actions, analyses, hooks, rollout
+from warren.core.rollouts import actions, analyses, hooks, rolling, rollout
 from warren.core.rollouts.contexts import RolloutContext, RolloutStep
 from warren.model.errors import WarrenError
 from warren.model.records import replace
@@ -50,7 +50,11 @@ def plan_rollout(state: ClusterState, name: str, now: datetime) -> RolloutPlan:
     ids = count(1)
     recorder = _RolloutRecorder(
         Simulation(
-            state, name, now, lambda: f"p{next(ids)}", ignore_other_services=has_backlog(state)
+            state,
+            name,
+            now,
+            lambda: f"p{next(ids)}",
+            ignore_other_services=can_ignore_others(state),
         )
     )
     recorder.run()
@@ -121,7 +125,8 @@ class _RolloutRecorder:
             live = self._simulation.service.live_rollout
             if live is None or len(self.recorded) > STEPS_MAX:
                 return
-            if self._advance(live) | self._step_tasks():
+            # Like the leader, this takes all steps that are possible before it changes a task.
+            if self._advance(live) or self._step_tasks():
                 continue
             if not self._wait():
                 return
@@ -148,7 +153,7 @@ class _RolloutRecorder:
 
     def _remaining_slots(self) -> Iterator[slots.Slot]:
         context = self._context()
-        return (s for s in context.slots if s.outdated(context.new) or not s.wanted)
+        return rolling.remaining(context)
 
     def _build_context(self) -> RolloutContext:
         simulation = self._simulation

@@ -18,7 +18,7 @@ from warren.core.plans.simulation import (
     SimulationRound,
     TaskCreation,
     TaskStop,
-    has_backlog,
+    can_ignore_others,
 )
 from warren.core.specs import (
     autoscale_specs,
@@ -261,7 +261,9 @@ def simulate(
 ) -> tuple[tuple[str, ...], ClusterState]:
     """Returns one line per changed slot for each round of a simulation, and its last state."""
     moves: list[tuple[Task, PlanMove]] = []
-    simulation = Simulation(state, name, now, new_id, ignore_other_services=has_backlog(state))
+    simulation = Simulation(
+        state, name, now, new_id, ignore_other_services=can_ignore_others(state)
+    )
     listed: set[str] = set()
     simulation.start_all()
     while len(moves) < lines_max and (found := simulation.step()) is not None:

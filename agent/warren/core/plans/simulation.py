@@ -279,9 +279,9 @@ class Simulation:
         self._changed.add(slot)
 
 
-def has_backlog(state: ClusterState) -> bool:
-    """Returns whether too many tasks are pending for a plan to place them."""
-    return len(loads.for_state(state).pending) > PENDING_TASKS_MAX
+def can_ignore_others(state: ClusterState) -> bool:
+    """Returns whether no task is pending, or too many are for a plan to place them."""
+    return not 0 < len(loads.for_state(state).pending) <= PENDING_TASKS_MAX
 
 
 def is_placed(task: Task) -> bool:

@@ -104,12 +104,12 @@ class RolloutContext:
     @cached_property
     def silent_tasks(self) -> int:
         """Returns the number of desired tasks on silent nodes, which may or may not be running."""
-        return sum(self.is_silent(task) for slot in self.slots for task in slot.wanted)
+        silent = eligibility.silent_nodes(self.state)
+        return sum(t.node_id in silent for slot in self.slots for t in slot.wanted) if silent else 0
 
     def is_silent(self, task: Task) -> bool:
         """Returns whether the task is on a node whose heartbeats the leader is waiting for."""
-        node = self.state.nodes.get(task.node_id)
-        return node is not None and node.status.silent_since is not None
+        return task.node_id in eligibility.silent_nodes(self.state)
 
     def is_done(self, slot: Slot) -> bool:
         """Returns whether the slot's task of the new revision is stable or has completed."""
@@ -142,11 +142,12 @@ class RolloutContext:
     @cached_property
     def progress_at(self) -> datetime:
         """Returns the time of the last progress: a rollout step, or a new task becoming ready."""
+        new = self.new
         ready = (
             task.status.since
             for slot in self.slots
             for task in slot.wanted
-            if task.ready and task.revision == self.new and task.status.since <= self.now
+            if task.revision == new and task.ready and task.status.since <= self.now
         )
         latest: datetime = max((self.rollout.progress_at, *ready))
         return latest

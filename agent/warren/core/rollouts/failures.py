@@ -4,6 +4,7 @@ The messages include the last log line, because they are the only record after a
 """
 
 from collections.abc import Callable, Collection, Container, Iterable
+from operator import attrgetter
 
 from warren.core import amounts, names
 from warren.core.placement.slots import has_ended_permanently, is_server
@@ -41,11 +42,9 @@ def is_failing(task: Task, ignored_states: Collection[TaskState] = _STOPPED) -> 
     failure.
     """
     status = task.status
-    if task.done:
-        return False
     if not status.failures and status.health is not Health.UNHEALTHY:
         return status.state is TaskState.FAILED
-    return status.state not in ignored_states
+    return not task.done and status.state not in ignored_states
 
 
 def has_failed(task: Task) -> bool:
@@ -75,9 +74,8 @@ def failed_tasks(
 
 def or_exited(context: RolloutContext, predicate: Callable[[Task], bool]) -> Callable[[Task], bool]:
     """Extends a predicate for failed tasks to those of a server that exited with 0."""
-    if not any(slot.final for slot in context.slots) or not is_server(
-        context.state, context.service
-    ):
+    has_ended = any(map(attrgetter("final"), context.slots))
+    if not has_ended or not is_server(context.state, context.service):
         return predicate
     return lambda task: predicate(task) or (task.done and has_ended_permanently(task))
 

@@ -147,7 +147,7 @@ def blocker_suffix(context: RolloutContext, replaced: Container[int] = ()) -> st
     for slot in context.slots:
         if slot.number in replaced and (refusal := _refusal(budget, slot, target)):
             return f"; {slot.outdated(target)[0].name} cannot be replaced: {refusal}"
-        for task in slot.of(target):
+        for task in () if slot.settled_revision else slot.of(target):
             if task.status.state is TaskState.PENDING and task.status.message:
                 return f"; {task.name} is pending: {task.status.message}"
             if task.status.health_output and not task.ready:
