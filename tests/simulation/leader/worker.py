@@ -248,17 +248,14 @@ class Worker:
     @property
     def is_busy(self) -> bool:
         """True while a task that will succeed is starting, or a job is running."""
-        return any(
-            (
-                each.task.run
-                or each.status.state is not TaskState.RUNNING
-                or each.status.health is Health.STARTING
-            )
-            and not each.status.state.terminal
-            and each.task.template.image.startswith(("good", "late"))
-            and self._world.can_pull(self, each.task.template)
-            for each in self.processes.values()
-        )
+        live = (each for each in self.processes.values() if not each.status.state.terminal)
+        return any(each.task.run or self._is_starting(each) for each in live)
+
+    def _is_starting(self, process: Process) -> bool:
+        status, template = process.status, process.task.template
+        is_up = status.state is TaskState.RUNNING and status.health is not Health.STARTING
+        works = template.image.startswith(("good", "late")) and self._world.can_pull(self, template)
+        return works and not is_up
 
     def _follow(self, task: Task) -> None:
         process = self.processes.get(task.id)
