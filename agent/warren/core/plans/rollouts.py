@@ -12,7 +12,6 @@ from datetime import datetime, timedelta
 from itertools import count
 
 from warren.core import names
-from warren.core.placement import slots
 from warren.core.placement.headroom import Headroom
 from warren.core.plans.simulation import (
     Simulation,
@@ -123,12 +122,12 @@ class _RolloutRecorder:
     def _run_rounds(self) -> None:
         for _ in range(_ROUNDS_MAX):
             live = self._simulation.service.live_rollout
-            if live is None or len(self.recorded) > STEPS_MAX:
+            if len(self.recorded) > STEPS_MAX:
                 return
             # Like the leader, this takes all steps that are possible before it changes a task.
-            if self._advance(live) or self._step_tasks():
+            if (live is not None and self._advance(live)) or self._step_tasks():
                 continue
-            if not self._wait():
+            if live is None or not self._wait():
                 return
 
     def steps(self) -> Iterator[PlanStep]:
@@ -144,16 +143,12 @@ class _RolloutRecorder:
                     waits_for=step.waits_for,
                 )
         if len(self.recorded) > STEPS_MAX:
-            left = len(list(self._remaining_slots()))
+            left = len(list(rolling.remaining(self._context())))
             yield PlanStep(
                 title=_TRUNCATED,
                 served=self._served(),
                 waits_for=f"{names.count(left, 'slot')} left",
             )
-
-    def _remaining_slots(self) -> Iterator[slots.Slot]:
-        context = self._context()
-        return rolling.remaining(context)
 
     def _build_context(self) -> RolloutContext:
         simulation = self._simulation

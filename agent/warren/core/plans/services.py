@@ -293,22 +293,18 @@ def _final_moves(simulation: Simulation, task: Task, move: PlanMove) -> tuple[Pl
 def _moves(
     state: ClusterState, found: SimulationRound, listed: set[str]
 ) -> Iterator[tuple[Task, PlanMove]]:
-    """Yields the stops and starts of the tasks that are not `listed` yet, and adds their IDs.
+    """Yields the stops and starts of the tasks that are not `listed`, and lists the new tasks.
 
     The move of a new task includes the stop of the one that it replaces.
     """
     stops = [move.task for move in found.moves if isinstance(move, TaskStop)]
     created = [move for move in found.moves if isinstance(move, TaskCreation)]
     listed.update(task.id for move in created for task in (move.task, *move.old[:1]))
+    for task in (each for each in stops if each.id not in listed):
+        yield task, PlanMove(slot=task.slot, from_node=names.node_name(state, task), action="stop")
     unblocked = found.placed if found.ended else ()  # Others would be placed without the change.
-    for task in (*stops, *unblocked):
-        if task.id not in listed:
-            where = names.node_name(state, task)
-            stop = PlanMove(slot=task.slot, from_node=where, action="stop")
-            yield (
-                task,
-                stop if task in stops else PlanMove(slot=task.slot, node=where, action="start"),
-            )
+    for task in (each for each in unblocked if each.id not in listed):
+        yield task, PlanMove(slot=task.slot, node=names.node_name(state, task), action="start")
     stopped = {task.id for task in stops}
     for move in created:
         stop_first = any(task.id in stopped for task in move.old[:1])
