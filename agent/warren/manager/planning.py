@@ -10,7 +10,7 @@ import asyncio
 from collections.abc import Callable
 from typing import TypeVar
 
-from warren.core.placement import eligibility, loads
+from warren.core.placement import eligibility, loads, vacancies
 from warren.core.plans.rollouts import STEPS_MAX
 from warren.model.services import ServiceSpec
 from warren.state.cluster import ClusterState
@@ -44,6 +44,7 @@ def fork_state(state: ClusterState, spec: ServiceSpec | None = None) -> ClusterS
     so the manager's loops never build on a hypothetical state.
     """
     loads.for_state(state)
+    vacancies.for_state(state)
     state.avoiding()
     if spec is not None:
         eligibility.eligible_nodes(state, spec)
