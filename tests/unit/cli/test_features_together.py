@@ -3,6 +3,7 @@
 Each of the three nodes has 4 GiB. `tests/simulation/leader/` tries many more combinations.
 """
 
+import re
 from collections.abc import Callable
 from datetime import UTC, datetime
 from pathlib import Path
@@ -274,3 +275,45 @@ def test_a_blue_green_rollout_is_promoted_after_the_autoscaler_has_filled_the_cl
 
     assert (serving, promoted.code) == (8, 0)
     assert ready(manager, "web") == [(slot, 2) for slot in range(1, 11)]
+
+
+def planned_and_real(apply, manager, *flags, **services):
+    """Returns where a dry run places the new tasks, and where the real run does. Three fit."""
+    out, planned = apply("--dry-run", *flags, **services).out, set()
+    for line in out.splitlines():
+        if header := re.match(r"\W*service (\w+)", line):
+            name = header[1]
+        elif move := re.search(r"slot (\d+)  (?:\+task on (\w+)|stays pending)", line):
+            planned.add((name, int(move[1]), move[2] or ""))
+    before = set(manager.state.tasks)
+    apply("-d", *flags, **services)
+
+    def new(state):
+        return [task for task in state.tasks.values() if task.id not in before]
+
+    manager.wait_until(lambda state: sum(task.ready for task in new(state)) == 3)
+    return planned, {(task.service, task.slot, task.node_id) for task in new(manager.state)}
+
+
+@pytest.mark.parametrize("priority", ["normal", "high"])
+def test_the_plans_of_one_file_do_not_count_on_the_same_room(apply, manager, priority):
+    big = {"image": "big:1", "replicas": 2, **memory("3GiB")}
+
+    planned, real = planned_and_real(apply, manager, web={**big, "priority": priority}, api=big)
+
+    assert len(real) == 4
+    assert planned == real
+
+
+@pytest.mark.parametrize("rest", [{"web": {"image": "web:1", "replicas": 0}}, {}])
+def test_a_plan_uses_the_room_that_another_service_of_its_file_gives_up(apply, manager, rest):
+    owned = "--owner", "shop", "--prune"
+    apply("-d", *owned, web={"image": "web:1", "replicas": 3, **memory("3GiB")})
+    rest = {name: spec | memory("3GiB") for name, spec in rest.items()}
+
+    planned, real = planned_and_real(
+        apply, manager, *owned, api={"image": "api:1", "replicas": 3, **memory("3GiB")}, **rest
+    )
+
+    assert all(node for _, _, node in planned)
+    assert {node for _, _, node in planned} == {node for _, _, node in real}

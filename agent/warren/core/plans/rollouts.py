@@ -42,24 +42,24 @@ _ROUNDS_MAX = 2_000
 
 def plan_rollout(state: ClusterState, name: str, now: datetime) -> RolloutPlan:
     """Returns the plan for the remainder of the service's active rollout."""
+    return simulate(state, name, now)[0]
+
+
+def simulate(state: ClusterState, name: str, now: datetime) -> tuple[RolloutPlan, ClusterState]:
+    """Returns the result of `plan_rollout`, and the state in which the plan ends."""
     service = state.services[name]
     assert service.live_rollout is not None
     before = Headroom(state=state, service=service)
     pin = service.live_rollout.pin
     ids = count(1)
-    recorder = _RolloutRecorder(
-        Simulation(
-            state,
-            name,
-            now,
-            lambda: f"p{next(ids)}",
-            ignore_other_services=can_ignore_others(state),
-        )
+    simulation = Simulation(
+        state, name, now, lambda: f"p{next(ids)}", ignore_other_services=can_ignore_others(state)
     )
+    recorder = _RolloutRecorder(simulation)
     recorder.run()
     live = service.live_rollout
     context = recorder.initial_context
-    return RolloutPlan(
+    plan = RolloutPlan(
         strategy=live.policy.strategy,
         from_revision=live.from_revision,
         to_revision=live.to_revision,
@@ -75,6 +75,7 @@ def plan_rollout(state: ClusterState, name: str, now: datetime) -> RolloutPlan:
         job_before=live.policy.before.job if live.prepares and live.policy.before else "",
         job_after=live.policy.after.job if live.policy.after else "",
     )
+    return plan, simulation.state
 
 
 @dataclass(slots=True)

@@ -59,6 +59,8 @@ from warren.state.cluster import ClusterState
 from warren.state.commands import PutService, RemoveService, StartRollout
 
 Template = TypeVar("Template", bound=TaskTemplate)
+ServicePlan = tuple[tuple[str, ...], RolloutPlan | None]
+"""The steps as lines, and also as a structured plan if the change is a rollout."""
 PLAN_LINES_MAX = 200
 TRUNCATED = "and so on"
 
@@ -207,21 +209,30 @@ def _check_resources(spec: ServiceSpec) -> None:
 
 def plan(
     state: ClusterState, change: PutService | StartRollout, now: datetime, new_id: Callable[[], str]
-) -> tuple[tuple[str, ...], RolloutPlan | None]:
-    """Predicts what happens to the tasks if the change is stored now and all new tasks start.
+) -> ServicePlan:
+    """Predicts what happens to the tasks if the change is stored now and all new tasks start."""
+    return plan_applied(state, apply(state, change)[0], change, now, new_id)[0]
 
-    Returns the steps as lines, and also as a structured plan if the change is a rollout.
-    """
-    after, _ = apply(state, change)
+
+def plan_applied(
+    state: ClusterState,
+    after: ClusterState,
+    change: PutService | StartRollout,
+    now: datetime,
+    new_id: Callable[[], str],
+) -> tuple[ServicePlan, ClusterState]:
+    """Returns the plan of a change that `after` includes, and the state in which the plan ends."""
+    name = change.spec.name
     if change.spec.is_job:
-        return _job_lines(after, after.services[change.spec.name], now), None
-    after = dependencies.assume_met(after, change.spec.name)
-    before = state.services.get(change.spec.name)
+        return (_job_lines(after, after.services[name], now), None), after
+    after = dependencies.assume_met(after, name)
+    before = state.services.get(name)
     volumes = slot_volumes.plan_lines(state, before.spec if before else None, change.spec)
     if isinstance(change, PutService):
-        return (*volumes, *simulate(after, change.spec.name, now, new_id)[0]), None
-    rollout_plan = rollout_plans.plan_rollout(after, change.spec.name, now)
-    return (*volumes, *rollout_plans.lines(rollout_plan)), rollout_plan
+        lines, after = simulate(after, name, now, new_id)
+        return ((*volumes, *lines), None), after
+    rollout_plan, after = rollout_plans.simulate(after, name, now)
+    return ((*volumes, *rollout_plans.lines(rollout_plan)), rollout_plan), after
 
 
 def _job_lines(state: ClusterState, service: Service, now: datetime) -> tuple[str, ...]:

@@ -14,7 +14,8 @@ from warren.core import declarations, declared_keys, handovers
 from warren.core.admission.findings import Warnings
 from warren.core.plans import imports as import_plans
 from warren.core.plans import service_mesh
-from warren.manager.api import admission_policies, fan_out, writes
+from warren.core.plans.services import ServicePlan
+from warren.manager.api import admission_policies, declaration_plans, fan_out, writes
 from warren.manager.api.admission_policies import AdmissionPoliciesApi
 from warren.manager.api.cluster import ClusterApi
 from warren.manager.api.configs import ConfigsApi
@@ -222,6 +223,7 @@ class DeclarationsApi:
         )
         # Recording the keys is bookkeeping. An unchanged playbook must still report `ok`.
         only_records = bool(records) and not draft.commands and not adopted
+        shares_room = len(names) + sum(key.kind is ObjectKind.SERVICE for key in to_prune) > 1
         return WriteIntent(
             command=command if draft.commands or adopted or records else None,
             version=state.index,
@@ -235,9 +237,10 @@ class DeclarationsApi:
                 undeclared,
                 draft.state,
                 options.dry_run,
+                shares_room,
             ),
             summary=_summary(command),
-            during_commit=lambda: _during_commit(intents),
+            during_commit=lambda: _during_commit([] if shares_room else intents),
             add_warnings=_DeclarationResult.with_warnings,
         )
 
@@ -262,6 +265,14 @@ class DeclarationsApi:
                 records.append(record)
         return tuple(records), tuple(undeclared)
 
+    async def _shared_plans(
+        self, result: "_DeclarationResult", responses: list[tuple[DeclarationPart, Any]]
+    ) -> dict[str, ServicePlan]:
+        services = (each for part, each in responses if part.kind is ObjectKind.SERVICE)
+        changed = [each for each in services if each.edit.needed]
+        removed = [each.key.name for each in result.pruned if each.key.kind is ObjectKind.SERVICE]
+        return await declaration_plans.plan_together(self._context, result.after, changed, removed)
+
     async def _to_response(self, result: "_DeclarationResult") -> warren_pb2.DeclarationApplied:
         made = warren_pb2.DeclarationApplied(
             changed=result.changed,
@@ -270,13 +281,16 @@ class DeclarationsApi:
         )
         for key, provenance in result.provenances.items():
             made.provenances[key].CopyFrom(convert.to_message(provenance))
+        responses = await map_sliced(lambda each: each, result.each())
+        plans = await self._shared_plans(result, responses) if result.shares_room else {}
         slicer = TimeSlicer()
-        for part, response in result.each():
+        for part, response in responses:
             await slicer.checkpoint()
             match part.kind:
                 case ObjectKind.SERVICE:
+                    plan = plans.get(part.name)
                     made.services.append(
-                        await self._parts.services.to_response(response, result.after)
+                        await self._parts.services.to_response(response, result.after, plan)
                     )
                 case ObjectKind.IMPORT:
                     made.imports.append(self._parts.imports.to_response(response, result.after))
@@ -373,6 +387,8 @@ class _DeclarationResult:
     undeclared_keys: tuple[ManifestKeys, ...]
     after: ClusterState
     dry_run: bool
+    shares_room: bool
+    """True if several services change, so that none of them can be planned alone."""
     warnings: Warnings = field(default_factory=dict)
 
     def with_warnings(self, warnings: Warnings) -> "_DeclarationResult":

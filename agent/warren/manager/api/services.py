@@ -14,6 +14,7 @@ from warren.core.plans import dependencies, service_mesh, services
 from warren.core.plans import imports as import_plans
 from warren.core.plans import rankings as ranking_plans
 from warren.core.plans import rollouts as rollout_plans
+from warren.core.plans.services import ServicePlan
 from warren.core.rollouts import starts
 from warren.core.specs import (
     assumptions,
@@ -41,7 +42,7 @@ from warren.model.nodes import Node
 from warren.model.rollouts import UpdatePolicy
 from warren.model.services import Service, ServiceSpec
 from warren.model.sidecars import SIDECARS_MAX
-from warren.model.views import RolloutPlan, ServiceApplied, ServiceView
+from warren.model.views import ServiceApplied, ServiceView
 from warren.state import references, routes, versions
 from warren.state.apply import apply
 from warren.state.apply import rollouts as apply_rollouts
@@ -60,17 +61,16 @@ _ARCHITECTURES_SINCE = versions.FIELDS_SINCE[ServiceSpec, "architectures"]
 
 AutoscaleStatusOf = Callable[[str], AutoscaleStatus | None]
 """A function that returns the latest evaluation of a service, given its name."""
-_PlanResult = tuple[tuple[str, ...], RolloutPlan | None]
 
 
 class _LazyPlan:
     """Computes the plan of a change on first use, and caches it."""
 
-    def __init__(self, make: Callable[[], Awaitable[_PlanResult]]) -> None:
+    def __init__(self, make: Callable[[], Awaitable[ServicePlan]]) -> None:
         self._compute = make
-        self._result: _PlanResult | None = None
+        self._result: ServicePlan | None = None
 
-    async def get(self) -> _PlanResult:
+    async def get(self) -> ServicePlan:
         if self._result is None:
             self._result = await self._compute()
         return self._result
@@ -232,14 +232,18 @@ class ServicesApi:
         )
 
     async def to_response(
-        self, applied: "ApplyResult", after: ClusterState | None = None
+        self,
+        applied: "ApplyResult",
+        after: ClusterState | None = None,
+        planned: ServicePlan | None = None,
     ) -> warren_pb2.ServiceApplied:
         """Returns the full response for an applied service, including its plan and warnings.
 
         `after` is the state that the whole change leaves, if the service is part of a declaration.
+        `planned` is its plan, if that was made together with those of other services.
         """
         edit, state = applied.edit, applied.state
-        plan, rollout_plan = await applied.plan.get() if edit.needed else ((), None)
+        plan, rollout_plan = planned or (await applied.plan.get() if edit.needed else ((), None))
         if applied.changed and not edit.needed and after is not None:
             plan, rollout_plan = await self._plan_of_follower(state, edit.after)
         may_wait = edit.after.depends_on or references.awaited(state, edit.after)
@@ -272,13 +276,13 @@ class ServicesApi:
         message: warren_pb2.ServiceApplied = convert.to_message(response)
         return message
 
-    async def _plan(self, state: ClusterState, change: PutService | StartRollout) -> _PlanResult:
+    async def _plan(self, state: ClusterState, change: PutService | StartRollout) -> ServicePlan:
         now, new_id = self._context.now(), self._context.new_id
         plan = partial(services.plan, planning.fork_state(state, change.spec), change, now, new_id)
         size = planning.plan_size(state, change.spec, is_rollout=isinstance(change, StartRollout))
         return await self._context.plan_executor.run(plan, size)
 
-    async def _plan_of_follower(self, state: ClusterState, spec: ServiceSpec) -> _PlanResult:
+    async def _plan_of_follower(self, state: ClusterState, spec: ServiceSpec) -> ServicePlan:
         """Plans the rollout that a secret or config of the same declaration has started."""
         if state.services[spec.name].live_rollout is None:
             return (), None
