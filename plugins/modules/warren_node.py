@@ -250,6 +250,7 @@ path:
   type: str
 """
 
+import inspect
 import time
 from typing import Any
 
@@ -333,7 +334,10 @@ def present(module: WarrenModule) -> dict[str, Any]:
         timeout = timedelta(seconds=module.params["wait_timeout"])
         is_draining = applied.after.availability is Availability.DRAIN and not module.check_mode
         if is_draining and (wait or module.params["wait_drained"]):
-            drains.wait_drained(client, name, timeout=timeout, lease=lease, require_up=wait)
+            # With an older package, a node that goes down fails the next wait instead.
+            is_known = "require_up" in inspect.signature(drains.wait_drained).parameters
+            extra: dict[str, Any] = {"require_up": wait} if is_known else {}
+            drains.wait_drained(client, name, timeout=timeout, lease=lease, **extra)
         if (wait or conditions) and not module.check_mode:
             view = node_readiness.wait_ready(client, name, timeout=timeout, conditions=conditions)
         else:
