@@ -172,8 +172,12 @@ simulate: setup
 	@python -m tests.simulation.log --seeds $(SEEDS) --start $(START)
 
 # Simulate the leader of SEEDS=500 clusters with all features together, from START=1.
-simulate-leader simulate-rollouts simulate-jobs: setup
+simulate-leader: setup
 	@python -m tests.simulation.leader --seeds $(SEEDS) --start $(START)
+
+# These are the earlier names of simulate-leader.
+simulate-rollouts: simulate-leader
+simulate-jobs: simulate-leader
 
 # Inject faults into a real cluster for MINUTES=5 or by PLAN=counted, and verify every response; STORE=etcd.
 chaos: setup
