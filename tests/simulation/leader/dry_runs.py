@@ -25,6 +25,7 @@ _MOVE = re.compile(
     r"(?:slot (?P<slot>\d+)|node (?P<node>n\d+)|(?P<task>[a-z]+\.\w+))  "
     r"(?P<action>\+task|-task|replace(?= ))(?: on (?P<on>n\d+))?(?: instead of (?P<old>n\d+))?"
 )
+_PREEMPTION = re.compile(r"slot (\d+)  stays pending: preempting (.+) on (n\d+): ")
 _CAPACITY = re.compile(r"lowest capacity (\d+)/\d+, minimum (\d+)")
 
 
@@ -88,7 +89,8 @@ class DryRun(Observer):
         if any("(now: " in line or "there is no job" in line for line in self._lines):
             return  # The plan says that a dependency is not met, or that a hook is missing.
         self._cluster.counts["dry runs compared"] += 1
-        services = {name.partition(".")[0] for _, name, _ in planned} | {self._name}
+        # Only the plan of a node lists the starts of several services.
+        services = {self._name} if self._name else {n.partition(".")[0] for _, n, _ in planned}
         real = Counter(
             {
                 effect: count
@@ -101,6 +103,10 @@ class DryRun(Observer):
             yield "\n".join((f"missing {missing}, unplanned {unplanned}", *self._lines))
 
     def _effects_of(self, line: str) -> Iterator[Effect]:
+        if preemption := _PREEMPTION.search(line):
+            slot, victims, node = preemption.groups()
+            yield "start", f"{self._name}.{slot}", node
+            yield from (("stop", victim, node) for victim in re.split(", | and ", victims))
         if (move := _MOVE.search(line)) is None:
             return
         name = move["task"] or f"{self._name}.{move['slot'] or move['node']}"

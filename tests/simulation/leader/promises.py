@@ -229,8 +229,13 @@ class PromiseObserver(Observer):
         partners = [
             [t.id for t in state.tasks_of(n) if t.wanted] for n in service.spec.placement.with_
         ]
+        avoiders = {
+            name
+            for name, other in state.services.items()
+            if task.service in other.spec.placement.apart_from
+        }
         outside = state.nodes, state.rankings, connections, cluster.registry_failed_at
-        return outside, service.version, partners
+        return outside, service.version, partners, avoiders
 
 
 def serving_set_is_placed_first(change: Change, placed: list[Task]) -> Iterator[str]:
