@@ -32,17 +32,21 @@ class Sample:
 class Rate:
     """A total rate, and the samples to pass to the next call."""
 
-    per_second: float | None
-    """The sum over the counters that have two readings, or None if none has."""
     by_counter: Mapping[str, float]
+    """The rate of each counter that has two readings."""
     is_complete: bool
     samples: tuple[Sample, ...]
+
+    @property
+    def per_second(self) -> float | None:
+        """Returns the sum of the rates, or None if there are none."""
+        return sum(self.by_counter.values()) if self.by_counter else None
 
 
 def advance(samples: tuple[Sample, ...], latest: Sample) -> Rate:
     """Returns the rate up to `latest`. It is a lower bound if it is not complete."""
     if not samples:
-        return Rate(per_second=None, by_counter={}, is_complete=False, samples=(latest,))
+        return Rate(by_counter={}, is_complete=False, samples=(latest,))
     previous = samples[-1]
     continuing = [key for key in latest.counters if _continues(previous, latest, key)]
     is_unbroken = len(continuing) == len(latest.counters) == len(previous.counters)
@@ -56,7 +60,6 @@ def advance(samples: tuple[Sample, ...], latest: Sample) -> Rate:
         if new.at > old.at
     }
     return Rate(
-        per_second=sum(rates.values()) if rates else None,
         by_counter=rates,
         is_complete=is_unbroken and 0 < len(rates) == len(pairs),
         samples=(*kept, latest),
