@@ -43,7 +43,7 @@ class Replacement:
 
     revision: int
     successor: Task | None = None
-    """That task, if it exists."""
+    """The new task, or None if it has not been created yet."""
 
 
 @dataclass(frozen=True, slots=True)
