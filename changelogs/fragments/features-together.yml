@@ -21,5 +21,6 @@ bugfixes:
   - Stateful members with a failing sidecar are updated in batches instead of all at once.
   - Rebalancing no longer moves a task to a node that does not allow its privileges or lacks its devices.
   - Plans list every task that stops or starts, and account for the pending tasks of other services.
+  - A plan shows where a preempting task starts, instead of saying that it stays pending.
   - A dry run of several services no longer plans each of them into the same free room, and uses the room
     that a pruned or scaled-down service gives up.

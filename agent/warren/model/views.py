@@ -128,7 +128,7 @@ class PlanMove:
     - `wait`: the task cannot be placed.
     """
     message: str = ""
-    """The reason for a `wait`."""
+    """The reason for a `wait`, or the tasks that the new one preempts."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

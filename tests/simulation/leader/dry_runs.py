@@ -25,7 +25,7 @@ _MOVE = re.compile(
     r"(?:slot (?P<slot>\d+)|node (?P<node>n\d+)|(?P<task>[a-z]+\.\w+))  "
     r"(?P<action>\+task|-task|replace(?= ))(?: on (?P<on>n\d+))?(?: instead of (?P<old>n\d+))?"
 )
-_PREEMPTION = re.compile(r"slot (\d+)  stays pending: preempting (.+) on (n\d+): ")
+_PREEMPTION = re.compile(r", preempting (.+?)(?:  |$)")
 _CAPACITY = re.compile(r"lowest capacity (\d+)/\d+, minimum (\d+)")
 
 
@@ -79,6 +79,9 @@ class DryRun(Observer):
         Pending tasks of other services may use the room that is freed.
         """
         planned = Counter(effect for line in self._lines for effect in self._effects_of(line))
+        for _, victim, node in [effect for effect in planned if effect[0] == "preempt"]:
+            del planned["preempt", victim, node]  # Several tasks may share its room.
+            planned["stop", victim, node] = 1
         is_blocked = any(line.startswith("blocked") for line in self._lines)
         if self._is_disturbed or "and so on" in "".join(self._lines):
             return
@@ -103,14 +106,12 @@ class DryRun(Observer):
             yield "\n".join((f"missing {missing}, unplanned {unplanned}", *self._lines))
 
     def _effects_of(self, line: str) -> Iterator[Effect]:
-        if preemption := _PREEMPTION.search(line):
-            slot, victims, node = preemption.groups()
-            yield "start", f"{self._name}.{slot}", node
-            yield from (("stop", victim, node) for victim in re.split(", | and ", victims))
         if (move := _MOVE.search(line)) is None:
             return
         name = move["task"] or f"{self._name}.{move['slot'] or move['node']}"
         node = move["on"] or name.partition(".")[2]
+        if (preemption := _PREEMPTION.search(line)) is not None:
+            yield from (("preempt", each, node) for each in re.split(", | and ", preemption[1]))
         if move["action"] != "-task":
             yield "start", name, node
         if move["action"] != "+task":

@@ -54,7 +54,7 @@ def hold(state: ClusterState, nodes: Iterable[NodeInfo]) -> Mapping[str, str]:
     for task in loads.for_state(state).pending.values():
         if task.preemption is None:
             continue
-        left = [t for t in _victims(state, task) if not t.wanted and not t.status.state.terminal]
+        left = [t for t in victims_of(state, task) if not t.wanted and not t.status.state.terminal]
         by_id = by_id or {usage.node.id: usage for usage in nodes}
         if left and task.preemption.node_id in by_id:
             by_id[task.preemption.node_id].add(task, state.services[task.service].spec.ports)
@@ -139,7 +139,7 @@ class Preemptor:
             return False
         last = task.preemption
         recent = last is not None and abs(self.now - last.at) < COOLDOWN
-        if last is not None and recent and not any(v.wanted for v in _victims(self.state, task)):
+        if last is not None and recent and not any(v.wanted for v in victims_of(self.state, task)):
             self.wake_ups.append(last.at + COOLDOWN)
             return False
         return (task.run, task.slot) not in self._occupied_slots(task.service)
@@ -239,7 +239,7 @@ class Preemptor:
         return PreemptionCandidate(tuple(commands), _waiting_message(self.state, awaited))
 
 
-def _victims(state: ClusterState, task: Task) -> list[Task]:
+def victims_of(state: ClusterState, task: Task) -> list[Task]:
     """Returns the current state of the task's last victims. One that is still desired was not
     stopped.
     """

@@ -12,6 +12,7 @@ from datetime import datetime, timedelta
 from itertools import count
 
 from warren.core import names
+from warren.core.placement import preemption
 from warren.core.placement.headroom import Headroom
 from warren.core.plans.simulation import (
     Simulation,
@@ -348,12 +349,15 @@ class _RolloutRecorder:
             message = task.status.message
             return PlanMove(slot=task.slot, node=task.node, action="wait", message=message)
         origin = names.node_name(self._simulation.state, old[0]) if old else ""
+        message = move_message(self._simulation.state, task)
         if known is not None and known.action == "stop":
-            return replace(known, node=where, action="stop_first")
+            return replace(known, node=where, action="stop_first", message=message)
         live = self._simulation.service.live_rollout
         beside = live is not None and live.phase is not RolloutPhase.REPLACE
         action = "start" if beside or not old else "replace"
-        return PlanMove(slot=task.slot, node=where, from_node=origin, action=action)
+        return PlanMove(
+            slot=task.slot, node=where, from_node=origin, action=action, message=message
+        )
 
     def _record_stop(self, task: Task, others: Collection[Task]) -> None:
         step = self.recorded[-1]
@@ -444,6 +448,14 @@ def _wait_suffix(step: PlanStep) -> str:
     return f"  then wait for {step.waits_for}" if step.waits_for else ""
 
 
+def move_message(state: ClusterState, task: Task) -> str:
+    """Returns why a new task stays pending, or which tasks it preempts, or ""."""
+    if task.status.state is TaskState.PENDING:
+        return task.status.message
+    victims = [victim.name for victim in preemption.victims_of(state, task)]
+    return f"preempting {names.format_list(victims)}" if victims else ""
+
+
 def describe_move(move: PlanMove, mode: ServiceMode) -> str:
     """Describes a slot's move. The node is omitted for a global service, whose slot names it."""
     old, on = move.from_node, f" on {move.node or move.from_node}"
@@ -451,13 +463,14 @@ def describe_move(move: PlanMove, mode: ServiceMode) -> str:
     beside = f" (alongside the task on {old})" if old else ""
     if mode is ServiceMode.GLOBAL:
         on, moved, beside = "", "", " (alongside the old task)" if old else ""
+    note = f", {move.message}" if move.message else ""
     match move.action:
         case "start":
-            return f"+task{on}{beside}"
+            return f"+task{on}{beside}{note}"
         case "replace":
             return f"replace{on}{moved} (start first)"
         case "stop_first":
-            return f"replace{on}{moved} (stop first)"
+            return f"replace{on}{moved} (stop first){note}"
         case "stop":
             return f"-task{on}"
         case _ if old:

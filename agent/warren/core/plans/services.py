@@ -297,7 +297,8 @@ def _final_moves(simulation: Simulation, task: Task, move: PlanMove) -> tuple[Pl
     if any(t.slot == task.slot and t.id != task.id and t.wanted for t in simulation.tasks):
         return (move,)
     if new.node_id:
-        return (replace(move, action="stop_first", node=names.node_name(simulation.state, new)),)
+        placed = _creation_move(simulation.state, TaskCreation(new, ()), stop_first=True)
+        return (replace(placed, action="stop_first", from_node=move.from_node),)
     return replace(move, action="stop"), replace(move, from_node="", message=new.status.message)
 
 
@@ -315,7 +316,7 @@ def _moves(
         yield task, PlanMove(slot=task.slot, from_node=names.node_name(state, task), action="stop")
     unblocked = found.placed if found.ended else ()  # Others would be placed without the change.
     for task in (each for each in unblocked if each.id not in listed):
-        yield task, PlanMove(slot=task.slot, node=names.node_name(state, task), action="start")
+        yield task, _creation_move(state, TaskCreation(task, ()), stop_first=False)
     stopped = {task.id for task in stops}
     for move in created:
         stop_first = any(task.id in stopped for task in move.old[:1])
@@ -331,5 +332,5 @@ def _creation_move(state: ClusterState, move: TaskCreation, *, stop_first: bool)
         action = "start"
     else:
         action = "stop_first" if stop_first else "replace"
-    where, message = names.node_name(state, task), task.status.message
+    where, message = names.node_name(state, task), rollout_plans.move_message(state, task)
     return PlanMove(slot=task.slot, node=where, from_node=old, action=action, message=message)

@@ -2,7 +2,7 @@
 
 The real controllers run and their commands are applied, so their rules are not duplicated. Every
 new task that is placed becomes ready, and every stopped task ends. Only the tasks of one service
-are simulated. Plans run the simulation step by step and describe the results.
+and those that they preempt are simulated. Plans run it step by step and describe the results.
 """
 
 from collections import defaultdict
@@ -12,7 +12,7 @@ from datetime import datetime, timedelta
 
 from warren.core import orchestrator
 from warren.core.orchestrator import NewId
-from warren.core.placement import loads, scheduler, slots
+from warren.core.placement import loads, preemption, scheduler, slots
 from warren.model.records import replace
 from warren.model.services import Service
 from warren.model.tasks import DesiredState, Health, Task, TaskState
@@ -152,6 +152,8 @@ class Simulation:
         ended = self._end_stopped()
         if ended:
             placed += self._place()
+        while self._end_victims():
+            placed += self._place()
         moves = tuple(self._moves(before, decision.commands))
         return SimulationRound(moves=moves, placed=placed, ended=ended)
 
@@ -218,6 +220,19 @@ class Simulation:
         if ended:
             self.state = replace(self.state, tasks=maps.updated(self.state.tasks, ended))
         return bool(stopping)
+
+    def _end_victims(self) -> bool:
+        """Ends the tasks that pending ones have preempted. Returns whether there were any."""
+        ended = {
+            victim.id: self._as_stopped(victim)
+            for task in self._in_transition.values()
+            if task.preemption is not None and loads.is_pending(task)
+            for victim in preemption.victims_of(self.state, task)
+            if not victim.wanted and not victim.status.state.terminal
+        }
+        if ended:
+            self.state = replace(self.state, tasks=maps.updated(self.state.tasks, ended))
+        return bool(ended)
 
     def _ending(self) -> list[Task]:
         stopping = (

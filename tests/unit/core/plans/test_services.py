@@ -7,6 +7,7 @@ from typing import Any, get_type_hints
 import pytest
 from hypothesis import given
 from warren.core import redaction
+from warren.core.placement import preemption
 from warren.core.plans import services
 from warren.core.rollouts import starts
 from warren.model.errors import FailedPrecondition, InvalidInput, NotFound
@@ -405,9 +406,20 @@ class TestPlan:
         tasks = [a_task(1, "m1", service="batch")]
         state = a_state(nodes=THREE[:1], services=[batch], tasks=tasks)
 
-        assert self.plan(state, spec) == (
-            "slot 1  stays pending: preempting batch.1 on m1: waiting for it to stop",
-        )
+        assert self.plan(state, spec) == ("slot 1  +task on m1, preempting batch.1",)
+
+    def test_shows_more_preemptions_than_one_decision_makes(self) -> None:
+        count = preemption.PER_DECISION_MAX + 2
+        resources = Resources(reservations=ResourceReservations(memory=Bytes(3 * GIB)))
+        batch = a_service("batch", replicas=count, resources=resources, priority=Priority.LOW)
+        spec = a_spec(replicas=count, resources=resources, priority=Priority.HIGH, preempts=True)
+        slots = range(1, count + 1)
+        tasks = [a_task(slot, f"w{slot}", service="batch") for slot in slots]
+        state = a_state(nodes=[a_node(f"w{n}") for n in slots], services=[batch], tasks=tasks)
+
+        assert {line.partition("  ")[2] for line in self.plan(state, spec)} == {
+            f"+task on w{slot}, preempting batch.{slot}" for slot in slots
+        }
 
     def test_says_what_stays_pending_and_why(self) -> None:
         resources = Resources(reservations=ResourceReservations(memory=Bytes(3 * GIB)))
