@@ -5010,6 +5010,7 @@ class Task(_message.Message):
     PREEMPTION_FIELD_NUMBER: _builtins.int
     RUN_FIELD_NUMBER: _builtins.int
     RESTART_QUEUED_FIELD_NUMBER: _builtins.int
+    NOMINATION_FIELD_NUMBER: _builtins.int
     id: _builtins.str
     service: _builtins.str
     slot: _builtins.int
@@ -5033,6 +5034,8 @@ class Task(_message.Message):
     def withdrawn_at(self) -> _timestamp_pb2.Timestamp: ...
     @_builtins.property
     def preemption(self) -> Global___Preemption: ...
+    @_builtins.property
+    def nomination(self) -> Global___Nomination: ...
     def __init__(
         self,
         *,
@@ -5053,13 +5056,16 @@ class Task(_message.Message):
         preemption: Global___Preemption | None = ...,
         run: _builtins.int = ...,
         restart_queued: _builtins.bool = ...,
+        nomination: Global___Nomination | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_draining_since", b"_draining_since", "_preemption", b"_preemption", "_withdrawn_at", b"_withdrawn_at", "created_at", b"created_at", "draining_since", b"draining_since", "preemption", b"preemption", "status", b"status", "template", b"template", "withdrawn_at", b"withdrawn_at"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_draining_since", b"_draining_since", "_nomination", b"_nomination", "_preemption", b"_preemption", "_withdrawn_at", b"_withdrawn_at", "created_at", b"created_at", "draining_since", b"draining_since", "nomination", b"nomination", "preemption", b"preemption", "status", b"status", "template", b"template", "withdrawn_at", b"withdrawn_at"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_draining_since", b"_draining_since", "_preemption", b"_preemption", "_withdrawn_at", b"_withdrawn_at", "created_at", b"created_at", "desired", b"desired", "draining_since", b"draining_since", "id", b"id", "leaving", b"leaving", "node", b"node", "node_id", b"node_id", "preemption", b"preemption", "restart_queued", b"restart_queued", "revision", b"revision", "run", b"run", "service", b"service", "slot", b"slot", "status", b"status", "template", b"template", "version", b"version", "withdrawn_at", b"withdrawn_at"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_draining_since", b"_draining_since", "_nomination", b"_nomination", "_preemption", b"_preemption", "_withdrawn_at", b"_withdrawn_at", "created_at", b"created_at", "desired", b"desired", "draining_since", b"draining_since", "id", b"id", "leaving", b"leaving", "node", b"node", "node_id", b"node_id", "nomination", b"nomination", "preemption", b"preemption", "restart_queued", b"restart_queued", "revision", b"revision", "run", b"run", "service", b"service", "slot", b"slot", "status", b"status", "template", b"template", "version", b"version", "withdrawn_at", b"withdrawn_at"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__draining_since: _TypeAlias = _typing.Literal["draining_since"]  # noqa: Y015
     _WhichOneofArgType__draining_since: _TypeAlias = _typing.Literal["_draining_since", b"_draining_since"]  # noqa: Y015
+    _WhichOneofReturnType__nomination: _TypeAlias = _typing.Literal["nomination"]  # noqa: Y015
+    _WhichOneofArgType__nomination: _TypeAlias = _typing.Literal["_nomination", b"_nomination"]  # noqa: Y015
     _WhichOneofReturnType__preemption: _TypeAlias = _typing.Literal["preemption"]  # noqa: Y015
     _WhichOneofArgType__preemption: _TypeAlias = _typing.Literal["_preemption", b"_preemption"]  # noqa: Y015
     _WhichOneofReturnType__withdrawn_at: _TypeAlias = _typing.Literal["withdrawn_at"]  # noqa: Y015
@@ -5067,11 +5073,35 @@ class Task(_message.Message):
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__draining_since) -> _WhichOneofReturnType__draining_since | None: ...
     @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__nomination) -> _WhichOneofReturnType__nomination | None: ...
+    @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__preemption) -> _WhichOneofReturnType__preemption | None: ...
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__withdrawn_at) -> _WhichOneofReturnType__withdrawn_at | None: ...
 
 Global___Task: _TypeAlias = Task  # noqa: Y015
+
+@_typing.final
+class Nomination(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NODE_ID_FIELD_NUMBER: _builtins.int
+    REVISION_FIELD_NUMBER: _builtins.int
+    node_id: _builtins.str
+    revision: _builtins.int
+    def __init__(
+        self,
+        *,
+        node_id: _builtins.str = ...,
+        revision: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["node_id", b"node_id", "revision", b"revision"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___Nomination: _TypeAlias = Nomination  # noqa: Y015
 
 @_typing.final
 class Preemption(_message.Message):
@@ -8211,23 +8241,32 @@ class SetTaskDesired(_message.Message):
     TASK_ID_FIELD_NUMBER: _builtins.int
     DESIRED_FIELD_NUMBER: _builtins.int
     NOW_FIELD_NUMBER: _builtins.int
+    NOMINATION_FIELD_NUMBER: _builtins.int
     task_id: _builtins.str
     desired: Global___DesiredState.ValueType
     @_builtins.property
     def now(self) -> _timestamp_pb2.Timestamp: ...
+    @_builtins.property
+    def nomination(self) -> Global___Nomination: ...
     def __init__(
         self,
         *,
         task_id: _builtins.str = ...,
         desired: Global___DesiredState.ValueType = ...,
         now: _timestamp_pb2.Timestamp | None = ...,
+        nomination: Global___Nomination | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_now", b"_now", "now", b"now"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_nomination", b"_nomination", "_now", b"_now", "nomination", b"nomination", "now", b"now"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_now", b"_now", "desired", b"desired", "now", b"now", "task_id", b"task_id"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_nomination", b"_nomination", "_now", b"_now", "desired", b"desired", "nomination", b"nomination", "now", b"now", "task_id", b"task_id"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__nomination: _TypeAlias = _typing.Literal["nomination"]  # noqa: Y015
+    _WhichOneofArgType__nomination: _TypeAlias = _typing.Literal["_nomination", b"_nomination"]  # noqa: Y015
     _WhichOneofReturnType__now: _TypeAlias = _typing.Literal["now"]  # noqa: Y015
     _WhichOneofArgType__now: _TypeAlias = _typing.Literal["_now", b"_now"]  # noqa: Y015
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__nomination) -> _WhichOneofReturnType__nomination | None: ...
+    @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__now) -> _WhichOneofReturnType__now | None: ...
 
 Global___SetTaskDesired: _TypeAlias = SetTaskDesired  # noqa: Y015

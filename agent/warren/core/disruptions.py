@@ -19,7 +19,7 @@ from functools import cached_property
 from typing import assert_never
 
 from warren.core import amounts
-from warren.core.image_pulls import ImagePull, pull_for
+from warren.core.image_pulls import ImagePull, PullResults, pull_for
 from warren.core.placement import (
     capacity,
     desired_revisions,
@@ -33,7 +33,7 @@ from warren.core.placement.slots import Slot
 from warren.model.nodes import Availability
 from warren.model.rollouts import UpdatePolicy
 from warren.model.services import Service, TaskTemplate
-from warren.model.tasks import Health, Task, TaskState
+from warren.model.tasks import Health, Nomination, Task, TaskState
 from warren.state.cluster import ClusterState
 
 
@@ -87,8 +87,12 @@ class NoImage:
 
     node: str
     image: str
+    error: str = ""
+    """The reason why the last attempt failed, or "" if the pull is in progress."""
 
     def __str__(self) -> str:
+        if self.error:
+            return f"the pull of image {self.image} failed: {self.error}"
         return f"waiting for {self.node} to pull image {self.image}"
 
 
@@ -104,14 +108,16 @@ class DisruptionBudget:
     slots: Sequence[Slot]
     now: datetime
     unreported: Collection[str] = ()
-    pulled: Container[str] | None = None
-    """The keys of the image pulls that have succeeded, or None to assume that all do."""
+    pulled: PullResults | None = None
+    """None assumes that all pulls succeed."""
     pulls: list[ImagePull] = field(default_factory=list)
     """The pulls that the refusals so far wait for."""
     has_promised: bool = False
     """True once a successor has been promised room."""
     _spent: int = 0
     """The number of serving tasks that have been stopped before their successors were stable."""
+    _postponed: dict[str, NoImage] = field(default_factory=dict)
+    """The refusals of the tasks that count as stopped although they wait for a pull, by task ID."""
     _templates: dict[int, TaskTemplate | None] = field(default_factory=dict)
     _available: dict[tuple[bool, bool], int] = field(default_factory=dict)
 
@@ -120,6 +126,8 @@ class DisruptionBudget:
         placed = [task for task in tasks if task.node_id]
         if not placed or self._is_taken_over(disruption):
             return None
+        if self._postponed and placed[0].id in self._postponed:
+            return self._postponed[placed[0].id]
         if shortage := self._shortage([task for task in placed if _serves(task)], disruption):
             return shortage
         if isinstance(disruption, Replacement):
@@ -127,19 +135,33 @@ class DisruptionBudget:
             return self._successor_obstacle(old, disruption.revision)
         return None
 
-    def spend(self, task: Task, disruption: Disruption | None = None) -> None:
+    def spend(self, task: Task, disruption: Disruption | None = None) -> Nomination | None:
         """Counts a task that is being stopped, for later refusals.
 
-        The disruption must have been allowed. None means that the task is not needed.
+        The disruption must have been allowed. None means that the task is not needed. Returns the
+        successor's node, unless its reservation would find the same one anyway.
         """
         is_gap = disruption is not None and task.node_id and not self._is_taken_over(disruption)
         if is_gap and _serves(task):
             self._spent += 1
-        if is_gap and isinstance(disruption, Replacement):
-            self.room.hand_over(task, self._claim(task, disruption.revision))
-            self.has_promised = True
-        else:
+        if not (is_gap and isinstance(disruption, Replacement)):
             self.room.release(task)
+            return None
+        claim = self._claim(task, disruption.revision)
+        node_id, self.has_promised = self.room.hand_over(task, claim), True
+        if claim.is_pinned or (claim.stays and node_id == claim.node_id):
+            return None
+        return Nomination(node_id=node_id, revision=disruption.revision)
+
+    def postpone(self, task: Task, disruption: Disruption, refusal: Refusal) -> None:
+        """Keeps the turn of a task that waits only for a pull in progress.
+
+        Later successors then choose and pull as if it had stopped, and wait for it. Otherwise the
+        speed of the pulls would decide their nodes, which no plan could predict.
+        """
+        if isinstance(refusal, NoImage) and not refusal.error and task.id not in self._postponed:
+            self.spend(task, disruption)
+            self._postponed[task.id] = refusal
 
     def template(self, revision: int) -> TaskTemplate | None:
         """Returns the template of a revision. It is cached, so that its tasks share one object."""
@@ -218,10 +240,11 @@ class DisruptionBudget:
         if isinstance(node, str):
             return NoNode(node)
         pull = pull_for(old, claim.task, node)
-        if pull is None or self.pulled is None or pull.key in self.pulled:
-            return None
+        result = "" if pull is None or self.pulled is None else self.pulled.get(pull.key)
+        if pull is None or result == "":
+            return next(iter(self._postponed.values()), None)
         self.pulls.append(pull)
-        return NoImage(node=node.spec.name, image=claim.task.template.image)
+        return NoImage(node=node.spec.name, image=claim.task.template.image, error=result or "")
 
     def _claim(self, old: Task, revision: int) -> reservations.Claim:
         successor = reservations.stand_in(old, revision, self.template(revision) or old.template)

@@ -99,7 +99,7 @@ def _obstacle(state: ClusterState, service: Service, task: Task) -> str:
     """Returns why no successor could follow a task that must stop first, or ""."""
     if disruptions.drain_disruption(state, service, task) is not None:
         return ""
-    budget = replace(disruptions.budget_of(state, service, task.status.since), pulled=())
+    budget = replace(disruptions.budget_of(state, service, task.status.since), pulled={})
     refusal = budget.refusal([task], disruptions.Replacement(service.revision))
     if isinstance(refusal, disruptions.NoNode):
         return f"its replacement could not be placed: {refusal}"

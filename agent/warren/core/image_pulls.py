@@ -4,12 +4,16 @@
 remembers the result. A new leader asks again, which is cheap if the node has the image.
 """
 
+from collections.abc import Mapping
 from dataclasses import dataclass
 
 from warren.model import containers
 from warren.model.nodes import Node
 from warren.model.services import PullPolicy, TaskTemplate
 from warren.model.tasks import Task, TaskState
+
+PullResults = Mapping[str, str]
+"""The error of each pull that has ended recently, or "" after a success, by `ImagePull.key`."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

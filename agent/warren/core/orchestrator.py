@@ -42,6 +42,7 @@ from warren.core.disruptions import (
     Replacement,
     drain_disruption,
 )
+from warren.core.image_pulls import PullResults
 from warren.core.index import TasksByService
 from warren.core.placement import desired_revisions, eligibility, slots
 from warren.core.placement.desired_revisions import DesiredRevision
@@ -49,7 +50,8 @@ from warren.core.placement.slots import Slot, is_expendable, is_stable
 from warren.core.traffic import drain
 from warren.model import slot_templates
 from warren.model.services import Service, TaskTemplate
-from warren.model.tasks import Task, TaskState, TaskStatus
+from warren.model.tasks import Nomination, Task, TaskState, TaskStatus
+from warren.state import versions
 from warren.state.cluster import ClusterState
 from warren.state.commands import Command, CreateTask
 
@@ -66,7 +68,8 @@ def decide(
     unreported: Collection[str] = (),
     among: TasksByService | None = None,
     limit: int = sys.maxsize,
-    pulled: Container[str] | None = None,
+    pulled: PullResults | None = None,
+    commands_version: int = versions.COMMANDS_VERSION,
 ) -> Decision:
     """Creates and stops tasks for the services in `among` or for all services.
 
@@ -76,7 +79,9 @@ def decide(
     """
     among = index.all_services(state) if among is None else among
     decisions = [
-        decide_service(state, service, tasks.values(), now, new_id, unreported, limit, pulled)
+        decide_service(
+            state, service, tasks.values(), now, new_id, unreported, limit, pulled, commands_version
+        )
         for name, tasks in sorted(among.items())
         if (service := state.services.get(name)) is not None and not service.spec.is_job
     ]
@@ -91,11 +96,14 @@ def decide_service(
     new_id: NewId,
     unreported: Collection[str] = (),
     limit: int = sys.maxsize,
-    pulled: Container[str] | None = None,
+    pulled: PullResults | None = None,
+    commands_version: int = versions.COMMANDS_VERSION,
 ) -> Decision:
     """Returns the decision for one service, given all of its tasks."""
     groups = slots.group_by_slot(state, service, tasks)
-    return decide_slots(state, service, groups, now, new_id, unreported, limit, pulled)
+    return decide_slots(
+        state, service, groups, now, new_id, unreported, limit, pulled, commands_version
+    )
 
 
 def decide_slots(
@@ -106,7 +114,8 @@ def decide_slots(
     new_id: NewId,
     unreported: Collection[str] = (),
     limit: int = sys.maxsize,
-    pulled: Container[str] | None = None,
+    pulled: PullResults | None = None,
+    commands_version: int = versions.COMMANDS_VERSION,
 ) -> Decision:
     """Returns the decision for one service whose tasks are already grouped by slot."""
     within, beyond = groups
@@ -124,6 +133,7 @@ def decide_slots(
         new_id=new_id,
         unreported=unreported,
         waiting=slot_order.waiting_slots(state, service, within, unreported),
+        can_nominate=commands_version >= versions.SINCE[Nomination],
     )
     for task in slot_order.stoppable(service, beyond):
         # A rollout ignores these tasks, so they must all stop in the entry that may end it.
@@ -188,6 +198,8 @@ class _SlotReconciler:
     unreported: Collection[str]
     waiting: Container[int]
     """The numbers of the slots that wait for a lower slot to become ready."""
+    can_nominate: bool
+    """False while a manager is too old to store a successor's node."""
     commands: list[Command] = field(default_factory=list)
     wake_ups: list[datetime | None] = field(default_factory=list)
     initial_status: TaskStatus = field(init=False)
@@ -275,7 +287,8 @@ class _SlotReconciler:
 
     def _disrupt(self, old: Task, disruption: Disruption) -> bool:
         """Stops the task if it may be stopped, and returns whether it has."""
-        if self.budget.refusal([old], disruption):
+        if refusal := self.budget.refusal([old], disruption):
+            self.budget.postpone(old, disruption, refusal)
             return False
         self.stop(old, disruption)
         return True
@@ -403,8 +416,9 @@ class _SlotReconciler:
 
     def stop(self, task: Task, disruption: Disruption | None = None) -> None:
         """Stops the task. Without a disruption, it is not needed, or a user has asked for that."""
-        self.budget.spend(task, disruption)
-        self.commands += drain.stop(self.service, task, self.now)
+        nomination = self.budget.spend(task, disruption)
+        stored = nomination if self.can_nominate else None
+        self.commands += drain.stop(self.service, task, self.now, stored)
 
 
 @dataclass(slots=True, kw_only=True)

@@ -26,6 +26,7 @@ from warren.core import (
 )
 from warren.core.cluster import mesh, nodes
 from warren.core.decisions import Decision, Steps, merge_decisions, truncate
+from warren.core.image_pulls import PullResults
 from warren.core.index import TasksByService
 from warren.core.jobs import cron, runs
 from warren.core.placement import eligibility, loads, scheduler
@@ -61,8 +62,8 @@ class Inputs:
     """The nodes that this leader knows only from the log, because they have not reported yet."""
     prepulls: Mapping[str, PrepullStatus] = field(default_factory=dict)
     """The rollouts and volume moves that wait for their images, by ID."""
-    pulled: frozenset[str] | None = None
-    """The keys of the decisions' pulls that have succeeded, or None to assume that all do."""
+    pulled: PullResults | None = None
+    """The results of the pulls that decisions have asked for, or None to assume success."""
     commands_version: int = COMMANDS_VERSION
     """The newest version of the command set that all managers support."""
 
@@ -234,10 +235,10 @@ class _Pass:
                 state, now, new_id, among, inputs.commands_version
             ),
             lambda state, among: rollout.decide(
-                state, now, inputs.applied, unreported, among, inputs.prepulls
+                state, now, inputs.applied, unreported, among, inputs.prepulls, inputs.pulled
             ),
             lambda state, among: orchestrator.decide(
-                state, now, new_id, unreported, among, limit, inputs.pulled
+                state, now, new_id, unreported, among, limit, inputs.pulled, inputs.commands_version
             ),
             lambda state, among: dependencies.decide(state, now, among),
             lambda state, among: cron.decide(state, now, among, inputs.commands_version),

@@ -27,6 +27,7 @@ from operator import attrgetter
 from warren.core import image_volumes, rankings
 from warren.core.decisions import Decision
 from warren.core.federation import files
+from warren.core.image_pulls import PullResults
 from warren.core.placement import eligibility, loads
 from warren.core.rollouts.prepull import PrepullStatus
 from warren.model.nodes import Node
@@ -52,7 +53,7 @@ class SessionFacts:
     """The log index that all ready nodes have applied."""
     unreported: frozenset[str] = frozenset()
     prepulls: Mapping[str, PrepullStatus] = field(default_factory=dict)
-    pulled: frozenset[str] | None = None
+    pulled: PullResults | None = None
     commands_version: int = 0
 
 

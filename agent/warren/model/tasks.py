@@ -107,6 +107,15 @@ class Preemption:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class Nomination:
+    """The node that had room and the images for a task's successor when the task was stopped."""
+
+    node_id: str
+    revision: int
+    """The successor's revision. A task of another one may need another node."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Task:
     """An instance of a service revision in a slot."""
 
@@ -140,6 +149,8 @@ class Task:
     """The name of the only node that a global service's task may run on. It is set at creation."""
     preemption: Preemption | None = None
     """The latest preemption made for this task. Written by the scheduler."""
+    nomination: Nomination | None = None
+    """Where the successor will run. Written by the orchestrator when it stops the task first."""
     run: int = 0
     """The number of the job run that the task belongs to, or 0."""
     status: TaskStatus

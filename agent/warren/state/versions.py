@@ -67,7 +67,7 @@ from warren.model.services import (
     TaskTemplate,
 )
 from warren.model.sidecars import Sidecar
-from warren.model.tasks import Preemption, Task, TaskStatus
+from warren.model.tasks import Nomination, Preemption, Task, TaskStatus
 from warren.model.volumes import MountSpec, Volume
 from warren.state.cluster import ClusterState
 
@@ -109,6 +109,7 @@ SINCE: dict[type, int] = {
     CustomResourceDefinitionSpec: 6,
     CustomResource: 6,
     CustomResourceSpec: 6,
+    Nomination: 7,
 }
 """The version of each command and model type that was added after version 1."""
 _ROUTE_FIELDS_V6 = (
@@ -259,6 +260,7 @@ FIELDS_SINCE: dict[tuple[type, str], int] = {
     **{(ServiceSpec, name): 7 for name in ("keep_image_volumes", "disposable_paths")},
     (Sidecar, "optional"): 7,
     (TaskStatus, "image_volumes"): 7,
+    (Task, "nomination"): 7,
     (NodeDescription, "reserved_ports"): 7,
 }
 """The version of each field added after its type. It applies only to non-default values."""

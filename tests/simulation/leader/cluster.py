@@ -100,7 +100,8 @@ class Cluster:
         self.registry_failed_at: datetime | None = None
         self.prepulls: Callable[[], Mapping[str, PrepullStatus]] = dict
         self.requested_pulls: dict[str, ImagePull] = {}
-        self.pulled: dict[str, datetime] = {}
+        self.pulled: dict[str, tuple[str, datetime]] = {}
+        """The error or "" of each recent pull, and its time."""
         """The time of each requested pull that has succeeded under this leader, by key."""
         self.calm = False
         """True once the faults have ended."""
@@ -274,7 +275,7 @@ class Cluster:
                 self._detector.unreported({w.node_id for w in sessions if w.reported})
             ),
             prepulls=self.prepulls(),
-            pulled=frozenset(self.pulled),
+            pulled={key: error for key, (error, _) in self.pulled.items()},
         )
 
     def _decide(self, inputs: Inputs) -> Decision:

@@ -115,11 +115,13 @@ class LeaderLoops:
         cluster = self._cluster
         requested, cluster.requested_pulls = cluster.requested_pulls, {}
         cluster.pulled = {
-            k: at for k, at in cluster.pulled.items() if cluster.now - at < _PULL_LASTS
+            k: each for k, each in cluster.pulled.items() if cluster.now - each[1] < _PULL_LASTS
         }
         for key, pull in requested.items():
-            if self._pull_on(pull.node_id, pull.containers) is None:
-                cluster.pulled[key] = cluster.now
+            if key not in cluster.pulled:
+                status = self._pull_on(pull.node_id, pull.containers)
+                if status is None or status.failed:
+                    cluster.pulled[key] = status.failed if status else "", cluster.now
             cluster.look()
         for _, key, pull in self._waiting():
             if self._pulled.get(key, PrepullStatus()) == PrepullStatus():

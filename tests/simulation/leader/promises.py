@@ -10,7 +10,7 @@ from datetime import datetime
 
 from warren.core import dependencies
 from warren.core.placement import filters, loads
-from warren.model import slot_templates
+from warren.model import containers, slot_templates
 from warren.model.nodes import NodeState
 from warren.model.rollouts import RolloutPhase, RolloutState
 from warren.model.services import Service, SlotOrder, TaskTemplate
@@ -59,6 +59,7 @@ class PromiseObserver(Observer):
             emptied = {key for key, each in self._vacancies.items() if self._holds(each, after)}
             check(safety.capacity(before, after, emptied))
             check(self.pinned_task_keeps_its_room(change, placed))
+            check(self.successor_node_has_pulled(after, placed))
             check(self.revision_waits_for_its_start(change, placed))
             check(self.slots_start_in_order(change, [task for was, task in changed if not was]))
             check(serving_set_is_placed_first(change, placed))
@@ -88,6 +89,15 @@ class PromiseObserver(Observer):
                 if task.slot == slot and not is_blocked:
                     why = task.status.message
                     yield f"{vacancy.task.id} was stopped, but {task.id} is pending: {why}"
+
+    def successor_node_has_pulled(self, state: ClusterState, placed: list[Task]) -> Iterator[str]:
+        """Checks that a promised successor is placed on a node that has its images."""
+        for task in placed:
+            vacancy = self._vacancies.get((task.service, task.slot))
+            if vacancy is not None and self._holds(vacancy, state):
+                present = self._cluster.workers[task.node_id].images
+                if not present.issuperset(containers.all_images(task.template)):
+                    yield f"{task.id} follows {vacancy.task.id} on {task.node_id} without a pull"
 
     def pinned_task_keeps_its_room(self, change: Change, placed: list[Task]) -> Iterator[str]:
         """Checks that no task takes the room of a slot that waits for the node of its volume."""

@@ -109,12 +109,15 @@ class Headroom:
             self._obstacles.clear()
             vars(self).pop("free", None)
 
-    def hand_over(self, old: Task, claim: reservations.Claim) -> None:
-        """Counts a successor instead of the task that is about to stop."""
+    def hand_over(self, old: Task, claim: reservations.Claim) -> str:
+        """Counts a successor instead of a task that is about to stop, and returns its node's ID."""
         self.release(old)
         needs = self._requirements.of(claim.task)
-        if (found := reservations.find_node(self.state, claim, self._usage, needs)) is not None:
-            found.add(claim.task, self._ports)
+        found = reservations.find_node(self.state, claim, self._usage, needs)
+        if found is None:
+            return ""
+        found.add(claim.task, self._ports)
+        return found.node.id
 
     def must_stop_first(self, old: Task) -> bool:
         """Returns whether the new task can be placed only after the old one has stopped.

@@ -10,7 +10,8 @@ promise that a successor will run. Room is reserved for:
     the revision that a stop-first rollout would return to, if the new one is smaller or has no room
 
 A successor stays on its predecessor's node if it fits there and its placement rules are the same.
-Reservations are derived from the state and never stored, so every leader finds the same ones.
+Any other choice is stored with the stop (`Nomination`), because only that node has pulled the
+images. Reservations are derived from the state, so every leader finds the same ones.
 """
 
 from collections.abc import Collection, Container, Generator, Iterable, Iterator, Mapping, Sequence
@@ -132,7 +133,9 @@ def slot_key(task: Task) -> SlotKey:
 def claim_for(state: ClusterState, old: Task, successor: Task) -> Claim:
     """Returns the claim of the task that follows `old` in its slot."""
     tie = next(iter(mounts.bindings(state, successor.template)), None)
-    placement = successor.template.placement
+    nomination, placement = old.nomination, successor.template.placement
+    if tie is None and nomination is not None and nomination.revision == successor.revision:
+        return Claim(task=successor, node_id=nomination.node_id)
     return Claim(
         task=successor,
         node_id=tie.node_id if tie is not None else old.node_id,

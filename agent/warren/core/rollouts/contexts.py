@@ -1,12 +1,13 @@
 """Defines the input and the output of a rollout decision."""
 
 from collections.abc import Collection, Iterable, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from functools import cached_property
 
 from warren.core import slot_order
 from warren.core.disruptions import DisruptionBudget
+from warren.core.image_pulls import PullResults
 from warren.core.placement import capacity, eligibility, slots
 from warren.core.placement.headroom import Headroom
 from warren.core.placement.slots import Slot
@@ -36,6 +37,8 @@ class RolloutContext:
     """The log index that each node has applied to its traffic rules, by node ID."""
     prepull: PrepullStatus | None = None
     """The image pull that the rollout waits for before it stops a task."""
+    pulled: PullResults = field(default_factory=dict)
+    """The results of the pulls for single successors. Only the leader knows any."""
     simulated: bool = False
     """True when simulating for a plan, where hook jobs succeed immediately."""
 
@@ -65,14 +68,14 @@ class RolloutContext:
         return Headroom(state=self.state, service=self.service)
 
     def budget(self) -> DisruptionBudget:
-        """Returns what the service can spare. No image counts as pulled yet."""
+        """Returns what the service can spare."""
         return DisruptionBudget(
             state=self.state,
             service=self.service,
             slots=self.slots,
             now=self.now,
             unreported=self.unreported,
-            pulled=(),
+            pulled=self.pulled,
         )
 
     @cached_property
@@ -217,6 +220,7 @@ def build(
     unreported: Collection[str] = (),
     applied: Mapping[str, int] | None = None,
     prepull: PrepullStatus | None = None,
+    pulled: PullResults | None = None,
 ) -> RolloutContext:
     """Returns the context for a service that has or had a rollout."""
     assert service.rollout is not None
@@ -233,4 +237,5 @@ def build(
         unreported=unreported,
         applied=applied or {},
         prepull=prepull,
+        pulled=pulled or {},
     )

@@ -46,6 +46,7 @@ from typing import assert_never
 
 from warren.core import index, names
 from warren.core.decisions import Decision, earliest, is_in_future
+from warren.core.image_pulls import PullResults
 from warren.core.index import TasksByService
 from warren.core.placement import eligibility
 from warren.core.rollouts import (
@@ -76,6 +77,7 @@ def decide(
     unreported: Collection[str] = (),
     among: TasksByService | None = None,
     prepulls: Mapping[str, PrepullStatus] | None = None,
+    pulled: PullResults | None = None,
 ) -> Decision:
     """Advances the rollouts of the services in `among`, or of all services.
 
@@ -93,7 +95,7 @@ def decide(
             continue
         waits = prepulls.get(before.id) if prepulls else None
         step = advance(
-            contexts.build(state, service, tasks.values(), now, unreported, applied, waits)
+            contexts.build(state, service, tasks.values(), now, unreported, applied, waits, pulled)
         )
         if step.rollout != before:
             command = SetRollout(

@@ -8,6 +8,7 @@ from dataclasses import replace
 from datetime import datetime
 
 from warren.core import names, redaction
+from warren.core.image_pulls import PullResults
 from warren.core.rollouts import contexts, failures, rollout
 from warren.core.rollouts.contexts import RolloutContext, RolloutStep
 from warren.core.traffic import shares
@@ -19,10 +20,15 @@ from warren.state.cluster import ClusterState
 
 
 def view(
-    state: ClusterState, service: Service, tasks: Iterable[Task], now: datetime, of: Rollout
+    state: ClusterState,
+    service: Service,
+    tasks: Iterable[Task],
+    now: datetime,
+    of: Rollout,
+    pulled: PullResults | None = None,
 ) -> RolloutView:
     """Returns the view of one of the service's rollouts, given all of the service's tasks."""
-    context = replace(contexts.build(state, service, tasks, now), rollout=of)
+    context = replace(contexts.build(state, service, tasks, now, pulled=pulled), rollout=of)
     wanted = [task for slot in context.slots for task in slot.wanted]
     new = [task for task in wanted if task.revision == of.to_revision]
     complete = sum(context.has_completed(slot) for slot in context.slots)

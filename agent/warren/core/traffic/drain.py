@@ -25,7 +25,7 @@ from warren.core.decisions import Decision, earliest, is_in_future
 from warren.core.index import TasksByService
 from warren.model.nodes import Node
 from warren.model.services import Service
-from warren.model.tasks import DesiredState, Health, Task, TaskState
+from warren.model.tasks import DesiredState, Health, Nomination, Task, TaskState
 from warren.state.cluster import ClusterState
 from warren.state.commands import Command, SetTaskDesired, SetTaskStatus, WithdrawTask
 
@@ -39,13 +39,15 @@ def must_drain(service: Service, task: Task) -> bool:
     )
 
 
-def stop(service: Service, task: Task, now: datetime) -> tuple[Command, ...]:
+def stop(
+    service: Service, task: Task, now: datetime, nomination: Nomination | None = None
+) -> tuple[Command, ...]:
     """Returns the commands that stop a task. A PENDING one has no worker, so it is ended
     directly.
     """
+    desired = SetTaskDesired(task_id=task.id, desired=DesiredState.STOPPED, nomination=nomination)
     if must_drain(service, task):
-        return (SetTaskDesired(task_id=task.id, desired=DesiredState.DRAINING, now=now),)
-    desired = SetTaskDesired(task_id=task.id, desired=DesiredState.STOPPED)
+        return (replace(desired, desired=DesiredState.DRAINING, now=now),)
     if task.status.state is not TaskState.PENDING:
         return (desired,)
     status = replace(task.status, state=TaskState.STOPPED, since=now)

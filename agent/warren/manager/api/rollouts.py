@@ -270,10 +270,10 @@ class RolloutsApi:
 
     def _view(self, state: ClusterState, service: Service, rollout: Rollout) -> RolloutView:
         tasks = state.tasks_of(service.spec.name)
-        view = views.view(state, service, tasks, self._context.now(), rollout)
-        if self._prepuller is None or not self._context.is_leader():
-            return view
-        if rollout.id not in self._prepuller.in_progress(state):
+        prepuller = self._prepuller if self._context.is_leader() else None
+        pulled = prepuller.pulled if prepuller is not None else None
+        view = views.view(state, service, tasks, self._context.now(), rollout, pulled)
+        if prepuller is None or rollout.id not in prepuller.in_progress(state):
             return view
         return replace(view, waiting_for=prepull.WAITING_MESSAGE, until=None, deadline=None)
 

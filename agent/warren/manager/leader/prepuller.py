@@ -19,7 +19,7 @@ from datetime import timedelta
 from functools import partial
 
 from warren.api import convert, warren_pb2
-from warren.core.image_pulls import ImagePull
+from warren.core.image_pulls import ImagePull, PullResults
 from warren.core.images import copies
 from warren.core.plans import rollouts as plans
 from warren.core.rollouts import prepull
@@ -77,8 +77,8 @@ class ImagePrepuller:
         self._moves: dict[str, _MovePull] = {}
         self._requested: set[str] = set()
         self._requests: asyncio.Queue[ImagePull] = asyncio.Queue()
-        self.pulled: frozenset[str] = frozenset()
-        """The keys of the requested pulls that have succeeded recently."""
+        self.pulled: PullResults = {}
+        """The mapping is replaced on each change, so that a decision can keep and compare it."""
 
     def request(self, pulls: Iterable[ImagePull]) -> None:
         """Starts the pulls that are not running and have no recent result."""
@@ -142,7 +142,7 @@ class ImagePrepuller:
             while True:
                 group.create_task(self._fetch_for_task(await self._requests.get()))
         finally:  # Nothing is carried over to the next term.
-            self._requested, self._requests, self.pulled = set(), asyncio.Queue(), frozenset()
+            self._requested, self._requests, self.pulled = set(), asyncio.Queue(), {}
 
     async def _fetch_for_task(self, pull: ImagePull) -> None:
         """Pulls a successor's images, and forgets the result after a while."""
@@ -153,12 +153,11 @@ class ImagePrepuller:
             problem = await self._pull_each(pull.node_id, pull.containers)
         if problem:
             logger.warning("could not pull %s, so no task stops for it: %s", pull.key, problem)
-        else:
-            self.pulled |= {pull.key}
-            self._liveness.updates.set(pull.key)
+        self.pulled = {**self.pulled, pull.key: problem}
+        self._liveness.updates.set(pull.key)
         await RetryBackoff(BACKOFF if session is None else REPEAT_AFTER).wait()
         self._requested.discard(pull.key)
-        self.pulled -= {pull.key}
+        self.pulled = {key: each for key, each in self.pulled.items() if key != pull.key}
         self._liveness.updates.set(pull.key)
 
     def _follow_moves(self, state: ClusterState, group: asyncio.TaskGroup) -> None:

@@ -112,7 +112,13 @@ def _set_task_desired(
             raise Rejection("InvalidInput", f"the command to drain task {task.id} has no timestamp")
         if task.desired is not DesiredState.DRAINING:
             since = command.now
-    changed = replace(task, desired=command.desired, draining_since=since, version=state.index)
+    changed = replace(
+        task,
+        desired=command.desired,
+        draining_since=since,
+        nomination=command.nomination or task.nomination,
+        version=state.index,
+    )
     tasks.put(task.id, changed)
 
 

@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 from datetime import datetime
 
-from warren.model.tasks import DesiredState, Preemption, Task, TaskStatus
+from warren.model.tasks import DesiredState, Nomination, Preemption, Task, TaskStatus
 from warren.state.commands.versioning import since
 
 
@@ -23,6 +23,7 @@ class AssignTask:
     now: datetime
 
 
+@since(1, nomination=7)
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SetTaskDesired:
     """Sets a task's desired state.
@@ -34,6 +35,8 @@ class SetTaskDesired:
     desired: DesiredState
     now: datetime | None = None
     """The current time, which is required with DRAINING."""
+    nomination: Nomination | None = None
+    """The node for the task's successor, or None to keep the stored one."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -129,6 +129,25 @@ async def test_an_image_that_no_node_can_pull_stops_no_task(
     assert [(task.id, task.wanted) for task in tasks] == [(a_task(1, "w1").id, True)]
 
 
+async def test_a_rollout_shows_why_the_pull_for_a_later_batch_failed(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(prepuller, "ATTEMPTS", 1)
+    service = an_update(update=POLICY, rollout={"batch": (1,), "batches": 2})
+    async with a_leader(replace(STATE, services={"web": service})) as cluster:
+        sessions, updates = cluster.connect(), cluster.contacts.updates
+        async with running(cluster), asyncio.timeout(10):
+            await answer(sessions, "it does not exist")
+            while not cluster.prefetcher.pulled:
+                await updates.wait_newer(updates.count)
+            view = await RolloutsApi(cluster.kit.context, cluster.prefetcher).get_rollout(
+                warren_pb2.GetRolloutRequest(service="web"), ROOT
+            )
+
+    assert view.waiting_for.endswith(f"the pull of image {IMAGE} failed: w1: it does not exist")
+    assert [task.wanted for task in cluster.kit.state.tasks_of("web")] == [True]
+
+
 async def test_a_rollout_that_was_paused_for_its_image_pulls_it_again(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

@@ -1,0 +1,85 @@
+"""Tests that a successor runs on the node that was checked before its predecessor stopped."""
+
+from dataclasses import replace
+from itertools import count
+
+from warren.core import orchestrator
+from warren.core.placement import reservations
+from warren.model.rollouts import UpdateOrder, UpdatePolicy
+from warren.model.services import Placement
+from warren.model.tasks import DesiredState
+from warren.state import versions
+from warren.state.apply import apply
+from warren.state.commands import Batch, SetTaskDesired
+from warren.testing.builders import NOON, a_node, a_state, a_task, an_update
+
+POLICY = UpdatePolicy(order=UpdateOrder.STOP_FIRST, parallelism="100%", min_healthy="0")
+SOUTH = Placement(constraints=("node.labels.zone == south",))
+NORTH = [a_node("n1"), a_node("n2")]
+
+
+def in_the_south(name):
+    return a_node(name, labels={"zone": "south"})
+
+
+def a_move_south(replicas):
+    """Returns a state in which one batch moves all tasks to the south, with a new image."""
+    service = an_update(update=POLICY, replicas=replicas, placement=SOUTH)
+    slots = tuple(range(1, replicas + 1))
+    rollout = replace(service.rollouts[-1], batch=slots, batches=1)
+    return a_state(
+        nodes=[*NORTH, in_the_south("s2"), in_the_south("s3")],
+        services=[replace(service, rollouts=(rollout,))],
+        tasks=[a_task(slot, f"n{slot}") for slot in slots],
+    )
+
+
+def decide(state, **options):
+    ids = count()
+    return orchestrator.decide(state, NOON, lambda: f"x{next(ids)}", **options)
+
+
+def stopped(decision):
+    return [each.task_id for each in decision.commands if isinstance(each, SetTaskDesired)]
+
+
+def test_a_successor_keeps_the_node_that_pulled_its_image():
+    state = a_move_south(1)
+    (pull,) = decide(state, pulled={}).pulls
+    state, _ = apply(state, Batch(commands=decide(state, pulled={pull.key: ""}).commands))
+    better = replace(state, nodes={**state.nodes, "s1": in_the_south("s1")})
+    busier = replace(
+        better,
+        services={**state.services, "db": an_update("db")},
+        tasks={**state.tasks, "db": replace(a_task(1, pull.node_id, service="db"), id="db")},
+    )
+
+    assert state.tasks[a_task(1, "n1").id].desired is not DesiredState.RUNNING
+    assert reservations.for_state(busier).by_slot["web", 0, 1].node_id == pull.node_id
+
+
+def test_the_nodes_of_a_batch_pull_together_and_its_tasks_stop_in_order():
+    state = a_move_south(2)
+    first, second = decide(state, pulled={}).pulls
+
+    assert {first.node_id, second.node_id} == {"s2", "s3"}
+    assert stopped(decide(state, pulled={second.key: ""})) == []
+    assert stopped(decide(state, pulled={first.key: ""})) == [a_task(1, "n1").id]
+    assert len(stopped(decide(state, pulled={first.key: "", second.key: ""}))) == 2
+
+
+def test_a_failed_pull_holds_back_no_other_slot():
+    state = replace(a_move_south(2), tasks={t.id: t for t in (a_task(1, "s2"), a_task(2, "s3"))})
+    first, second = decide(state, pulled={}).pulls
+
+    decision = decide(state, pulled={first.key: "s2: no such image", second.key: ""})
+
+    assert stopped(decision) == [a_task(2, "s3").id]
+
+
+def test_older_managers_can_apply_the_stop():
+    state, older = a_move_south(1), 6
+    stop = decide(state, commands_version=older)
+
+    assert stopped(stop) == [a_task(1, "n1").id]
+    assert versions.version_of(stop.commands) <= older
