@@ -91,10 +91,16 @@ class PromiseObserver(Observer):
                     yield f"{vacancy.task.id} was stopped, but {task.id} is pending: {why}"
 
     def successor_node_has_pulled(self, state: ClusterState, placed: list[Task]) -> Iterator[str]:
-        """Checks that a promised successor is placed on a node that has its images."""
+        """Checks that a promised successor is placed on a node that has its images.
+
+        A request may have given the slot another revision than the one that its task stopped for.
+        """
         for task in placed:
             vacancy = self._vacancies.get((task.service, task.slot))
             if vacancy is not None and self._holds(vacancy, state):
+                nomination = state.tasks.get(vacancy.task.id, vacancy.task).nomination
+                if nomination is not None and nomination.revision != task.revision:
+                    continue
                 present = self._cluster.workers[task.node_id].images
                 if not present.issuperset(containers.all_images(task.template)):
                     yield f"{task.id} follows {vacancy.task.id} on {task.node_id} without a pull"

@@ -6,12 +6,12 @@ from itertools import count
 from warren.core import orchestrator
 from warren.core.placement import reservations
 from warren.model.rollouts import UpdateOrder, UpdatePolicy
-from warren.model.services import Placement
-from warren.model.tasks import DesiredState
+from warren.model.services import Placement, template_of
+from warren.model.tasks import DesiredState, Nomination
 from warren.state import versions
 from warren.state.apply import apply
 from warren.state.commands import Batch, SetTaskDesired
-from warren.testing.builders import NOON, a_node, a_state, a_task, an_update
+from warren.testing.builders import NOON, a_node, a_service, a_state, a_task, an_update
 
 POLICY = UpdatePolicy(order=UpdateOrder.STOP_FIRST, parallelism="100%", min_healthy="0")
 SOUTH = Placement(constraints=("node.labels.zone == south",))
@@ -56,6 +56,17 @@ def test_a_successor_keeps_the_node_that_pulled_its_image():
 
     assert state.tasks[a_task(1, "n1").id].desired is not DesiredState.RUNNING
     assert reservations.for_state(busier).by_slot["web", 0, 1].node_id == pull.node_id
+
+
+def test_the_old_revision_returns_to_the_node_that_has_its_image():
+    service = a_service(placement=Placement(ranking="power"))
+    old = replace(a_task(1, "n2"), template=template_of(service.spec))
+    old = replace(old, nomination=Nomination(node_id="n1", revision=old.revision + 1))
+    successor = reservations.stand_in(old, old.revision, old.template)
+
+    claim = reservations.claim_for(a_state(nodes=NORTH, services=[service]), old, successor)
+
+    assert (claim.node_id, claim.stays) == ("n2", True)
 
 
 def test_the_nodes_of_a_batch_pull_together_and_its_tasks_stop_in_order():

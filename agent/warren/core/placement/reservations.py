@@ -136,11 +136,13 @@ def claim_for(state: ClusterState, old: Task, successor: Task) -> Claim:
     nomination, placement = old.nomination, successor.template.placement
     if tie is None and nomination is not None and nomination.revision == successor.revision:
         return Claim(task=successor, node_id=nomination.node_id)
+    # After a pause or a rollback, the nomination is obsolete, and the old node has the images.
+    is_ranked = bool(placement.ranking) and nomination is None
     return Claim(
         task=successor,
         node_id=tie.node_id if tie is not None else old.node_id,
         is_pinned=tie is not None or bool(old.node),
-        stays=placement == old.template.placement and not placement.ranking,
+        stays=placement == old.template.placement and not is_ranked,
     )
 
 
