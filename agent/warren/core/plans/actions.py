@@ -10,7 +10,8 @@ from datetime import datetime
 
 from warren.core import drain_status, names, orchestrator
 from warren.core.jobs import runs
-from warren.core.placement import eligibility, loads, scheduler
+from warren.core.placement import affinity_filters, eligibility, loads, scheduler
+from warren.core.placement.headroom import Headroom
 from warren.core.plans import services
 from warren.core.plans.services import PLAN_LINES_MAX, TRUNCATED
 from warren.core.volume_moves import drains
@@ -77,15 +78,25 @@ def _placement_order(
     """Sorts services as the scheduler will get to their tasks, which decides their nodes.
 
     The first decision places all replacements that can start while the old task runs. The others
-    follow when their old tasks have ended. The tasks of global services leave a node last.
+    follow when their old tasks have ended, and so do those that must be placed `with` one of them.
+    The tasks of global services leave a node last.
     """
     ranks = scheduler.service_ranks(state, affected)
 
-    def position(name: str) -> tuple[bool, bool, tuple[int, int], str]:
+    def must_wait(name: str) -> bool:
         own = {name: {task.id: task for task in state.tasks_of(name)}}
         first = orchestrator.decide(state, now, new_id, among=own)
-        is_delayed = first.reserves or not any(isinstance(c, CreateTask) for c in first.commands)
-        return state.services[name].spec.is_global, is_delayed, ranks[name], name
+        return first.reserves or not any(isinstance(c, CreateTask) for c in first.commands)
+
+    waiting = set(filter(must_wait, affected))
+
+    def is_delayed(name: str) -> bool:
+        if waiting.isdisjoint(affinity_filters.dependencies(state.services, [name])):
+            return False
+        return name in waiting or not Headroom(state=state, service=state.services[name]).free
+
+    def position(name: str) -> tuple[bool, bool, tuple[int, int], str]:
+        return state.services[name].spec.is_global, is_delayed(name), ranks[name], name
 
     return sorted(affected, key=position)
 

@@ -74,3 +74,20 @@ def test_the_plan_lists_the_stop_of_a_task_whose_replacement_is_already_pending(
     lines = actions.of_node(draining_w1([web], tasks), "w1", NOW, counting_ids())
 
     assert lines == ("web.1  -task on w1",)
+
+
+def test_a_task_follows_the_one_that_it_is_placed_with():
+    app = a_service("app", placement=Placement(with_=("db",)))
+    services = [app, a_service("db", stateful=True)]
+    state = draining_w1(services, [a_task(1, "w1", service=name) for name in ("app", "db")])
+
+    assert planned_nodes(state) == chosen_nodes(state) == {"db.1": "w2", "app.1": "w2"}
+
+
+def test_a_task_does_not_wait_if_its_partner_also_runs_elsewhere():
+    app = a_service("app", placement=Placement(with_=("db",)))
+    services = [app, a_service("db", stateful=True, replicas=2)]
+    tasks = [a_task(1, "w1", service="app"), *(a_task(n, f"w{n}", service="db") for n in (1, 2))]
+    state = draining_w1(services, tasks)
+
+    assert planned_nodes(state) == chosen_nodes(state) == {"app.1": "w2", "db.1": "w3"}
