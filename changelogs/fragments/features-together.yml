@@ -17,6 +17,7 @@ bugfixes:
     checks, scales down although a low slot has no room, and respects ``slot_order``.
   - A blue/green rollout can be promoted after the autoscaler has filled the cluster.
   - A drain that moves volumes stops a member that no node can take, and keeps the volumes of slots apart.
+  - With ``max_per_node`` or a host port, a new slot no longer takes the node that has the volume of a failed slot.
   - A service that fails on every node no longer blocks a drain.
   - Stateful members with a failing sidecar are updated in batches instead of all at once.
   - Rebalancing no longer moves a task to a node that does not allow its privileges or lacks its devices.

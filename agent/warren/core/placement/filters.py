@@ -22,6 +22,7 @@ from warren.core.placement import (
     permissions,
     port_filters,
     ranking_filters,
+    slot_filters,
     volume_filters,
 )
 from warren.core.placement.explanations import format_rejections
@@ -330,6 +331,7 @@ def dynamic_filters(
         *temporary_filters(service, template, state),
         *port_filters.filters_for(template, ports),
         *exclusive_filters(service, template, ports, state),
+        *slot_filters.for_new_slot(state, service, template),
         *affinity_filters.filters_for(state, service, template),
         *resource_filters(template),
     )

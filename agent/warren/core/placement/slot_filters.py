@@ -1,8 +1,10 @@
 """Keeps a slot's volumes away from the nodes on which the slot could never start.
 
-Other filters count tasks, but a volume also ties a slot that has none now. Volume moves use this.
+Other filters count tasks, but a volume also ties a slot that has none now.
+This applies to the first placement of a slot, and to volume moves.
 """
 
+import sys
 from collections import Counter
 from dataclasses import dataclass
 
@@ -32,10 +34,13 @@ class FreeOfOtherSlots:
         )
 
 
-def other_slots(state: ClusterState, spec: ServiceSpec, template: TaskTemplate) -> Counter[str]:
+def other_slots(
+    state: ClusterState, spec: ServiceSpec, template: TaskTemplate, highest: int = sys.maxsize
+) -> Counter[str]:
     """Counts the slots whose volumes are on each node or on their way there, by node ID.
 
-    Slots that scaling has removed count too. `template` is that of the slot to leave out.
+    Slots that scaling has removed count too, up to `highest`. `template` is that of the slot to
+    leave out.
     """
     own = {mount.source for mount in mounts.volume_mounts(template)}
     tied = {
@@ -43,17 +48,32 @@ def other_slots(state: ClusterState, spec: ServiceSpec, template: TaskTemplate) 
         for mount in slot_templates.per_slot_mounts(spec)
         for name, volume in state.volumes.items()
         if mounts.is_slot_volume(mount, name) and name not in own
-        if volume.is_local and not volume.removing and (slot := name.rpartition("-")[2])
+        if volume.is_local and not volume.removing
+        if (slot := int(name.rpartition("-")[2])) <= highest
     }
     return Counter(node_id for node_id, _ in tied)
 
 
 def filters_for(
-    state: ClusterState, spec: ServiceSpec, template: TaskTemplate
+    state: ClusterState, spec: ServiceSpec, template: TaskTemplate, highest: int = sys.maxsize
 ) -> tuple[FreeOfOtherSlots, ...]:
     """Returns the filter for the nodes to which the volumes of a slot may move."""
     is_alone = loads.host_ports(template, spec.ports) or template.network_mode is NetworkMode.HOST
     most = 1 if is_alone else template.placement.max_per_node
-    counts = other_slots(state, spec, template).items() if most else ()
+    counts = other_slots(state, spec, template, highest).items() if most else ()
     full = frozenset(node_id for node_id, count in counts if count >= most)
     return (FreeOfOtherSlots(spec.name, full),) if full else ()
+
+
+def for_new_slot(
+    state: ClusterState, service: str, template: TaskTemplate
+) -> tuple[FreeOfOtherSlots, ...]:
+    """Returns the filter for a slot whose volumes have no node yet.
+
+    A slot that scaling has removed does not count, because that could keep this one from running.
+    """
+    is_of_slot = template.stateful and not slot_templates.per_slot_mounts(template)
+    if not is_of_slot or service not in state.services or mounts.bindings(state, template):
+        return ()
+    spec = state.services[service].spec
+    return filters_for(state, spec, template, spec.replicas)

@@ -6,8 +6,9 @@ from typing import Any
 from warren.core import orchestrator
 from warren.core.placement import scheduler
 from warren.core.reconcile import reconcile
+from warren.model import slot_templates
 from warren.model.nodes import Availability, Node, NodeState
-from warren.model.services import MountSpec, Service
+from warren.model.services import MountSpec, Placement, Service, template_of
 from warren.model.tasks import DesiredState, Health, Task, TaskState
 from warren.model.volumes import MountKind, Volume
 from warren.state import invariants
@@ -207,3 +208,25 @@ def _writers(state: ClusterState) -> str:
         if task.node_id and not task.status.state.terminal
     ]
     return ", ".join(found) or "nothing"
+
+
+def a_new_slot_beside(*, replicas: int) -> ClusterState:
+    """Returns a state in which slot 1 is new, and the only node has the volume of slot 2."""
+    values = {"stateful": True, "placement": Placement(max_per_node=1), "replicas": replicas}
+    service = a_service("pg", mounts=(a_mount(per_slot=True),), **values)
+    task = a_task(1, service="pg")
+    task = replace(task, template=slot_templates.for_slot(template_of(service.spec), 1))
+    volumes = [a_volume("data-1"), a_volume("data-2", node="n1", id="v2")]
+    state = a_state(nodes=[a_node("n1")], services=[service], volumes=volumes)
+    return replace(state, tasks={task.id: task})
+
+
+def test_a_new_slot_does_not_take_the_node_of_one_that_has_no_task() -> None:
+    (command,) = scheduler.decide(a_new_slot_beside(replicas=2), at(600)).commands
+
+    assert isinstance(command, SetTaskStatus)
+    assert command.status.message == "every node has the volume of another slot of pg (1 of 1)"
+
+
+def test_a_new_slot_may_take_the_node_of_one_that_scaling_has_removed() -> None:
+    assert list(places(a_new_slot_beside(replicas=1)).values()) == ["n1"]
