@@ -99,7 +99,7 @@ class LeaderLoops:
     def _pull_for_rollout(self, service: Service) -> PrepullStatus | None:
         cluster, needed = self._cluster, tuple(containers.containers_of(service.spec))
         plan = plans.plan_rollout(cluster.state.fork(), service.spec.name, cluster.now)
-        names = sorted({m.node for s in plan.steps for m in s.moves if m.action == "stop_first"})
+        names = sorted(prepull.target_nodes(plan))
         results = [self._pull_on(name, needed) for name in names]
         failed = [each for each in results if each is not None and each.failed]
         return (

@@ -15,7 +15,7 @@ from warren.model import containers
 from warren.model.image_names import full_name, repository_of
 from warren.model.rollouts import RolloutPhase, RolloutState, UpdateOrder
 from warren.model.services import PullPolicy, Service, TaskTemplate
-from warren.model.views import NodeImages
+from warren.model.views import NodeImages, RolloutPlan
 from warren.state.cluster import ClusterState
 
 WAITING_MESSAGE = "pulling the new image before stopping an old task"
@@ -43,6 +43,19 @@ def is_needed(state: ClusterState, service: Service) -> bool:
         return False
     stops_first = rollout.policy.order is UpdateOrder.STOP_FIRST
     return stops_first or Headroom(state=state, service=service).exclusive
+
+
+def target_nodes(plan: RolloutPlan) -> frozenset[str]:
+    """Returns the names of the nodes where a new task starts while its slot has no other.
+
+    An empty slot counts, because a restart or a drain may just have stopped its task.
+    """
+    return frozenset(
+        move.node
+        for step in plan.steps
+        for move in step.moves
+        if move.action == "stop_first" or (move.action == "start" and not move.from_node)
+    )
 
 
 def forbids_pull(container: TaskTemplate) -> bool:

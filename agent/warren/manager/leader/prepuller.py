@@ -233,13 +233,12 @@ class ImagePrepuller:
         return PrepullStatus(failed=problems[0]) if len(problems) > tolerated else None
 
     async def _target_sessions(self, state: ClusterState, service: Service) -> list[Session]:
-        """Returns the sessions of the nodes where an old task stops before the new one starts."""
+        """Returns the sessions of the nodes that must pull before the first batch."""
         name = service.spec.name
         make = partial(plans.plan_rollout, planning.fork_state(state), name, self._context.now())
         size = planning.plan_size(state, service.spec, is_rollout=True)
         plan = await self._context.plan_executor.run(make, size)
-        moves = (move for step in plan.steps for move in step.moves)
-        names = {move.node for move in moves if move.action == "stop_first"}
+        names = prepull.target_nodes(plan)
         nodes = (node for node in state.nodes.values() if node.spec.name in names)
         found = (self._sessions.get(node.id) for node in nodes)
         return [each for each in found if each is not None and each.examines_images]

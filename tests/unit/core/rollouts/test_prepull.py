@@ -5,6 +5,7 @@ from typing import Any
 
 import pytest
 from warren.core.decisions import Decision
+from warren.core.plans.rollouts import plan_rollout
 from warren.core.rollouts import prepull, rollout
 from warren.core.rollouts.prepull import PrepullStatus
 from warren.model.rollouts import (
@@ -14,8 +15,9 @@ from warren.model.rollouts import (
     UpdatePolicy,
 )
 from warren.model.services import Placement, PullPolicy, Service
+from warren.model.tasks import DesiredState
 from warren.state.commands import SetRollout
-from warren.testing.builders import a_task, an_update, at
+from warren.testing.builders import a_node, a_state, a_task, an_update, at
 
 from tests.unit.core.rollout_kit import a_world
 
@@ -68,3 +70,11 @@ def test_a_failed_pull_ends_the_rollout_before_it_stops_a_task() -> None:
     assert isinstance(ignored, SetRollout)
     assert (turned.rollout.reason, turned.rollout.failed) == (why, True)
     assert (turned.rollout.batch, ignored.rollout.batch) == ((), (1,))
+
+
+def test_the_node_of_a_slot_whose_task_is_already_stopping_pulls_too() -> None:
+    service = an_update(update=policy(), replicas=2)
+    tasks = [a_task(1, "w1", desired=DesiredState.STOPPED), a_task(2, "w2")]
+    state = a_state(nodes=[a_node("w1"), a_node("w2")], services=[service], tasks=tasks)
+
+    assert prepull.target_nodes(plan_rollout(state, "web", at(600))) == {"w1", "w2"}
