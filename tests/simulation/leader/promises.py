@@ -32,6 +32,7 @@ class _Vacancy:
     task: Task
     is_promised: bool
     """True if the cluster stopped a ready task of its own accord, so a successor must follow."""
+    is_preempted: bool
     circumstances: object
     """What the promise depends on. A later fault or request may prevent the successor."""
 
@@ -114,7 +115,7 @@ class PromiseObserver(Observer):
                 t for t in placed if t.node_id == node_id and (t.service, t.slot) != (name, slot)
             ]
             successor = next((t for t in after.tasks_of(name) if t.slot == slot and t.wanted), None)
-            if not others or (successor is not None and successor.node_id):
+            if not others or vacancy.is_preempted or (successor is not None and successor.node_id):
                 continue
             template = successor.template if successor else vacancy.task.template
             if successor is None and service.live_rollout is not None:
@@ -224,6 +225,7 @@ class PromiseObserver(Observer):
         self._vacancies[was.service, was.slot] = _Vacancy(
             task=was,
             is_promised=is_stopped and was.ready and not is_excused and self._is_informed(after),
+            is_preempted=safety.is_preempted(after, was),
             circumstances=self._circumstances(after, was),
         )
 

@@ -77,12 +77,17 @@ def is_forced(state: ClusterState, task: Task) -> bool:
     return has_deadline or bool(mounts.first_unavailable(state, task.template))
 
 
+def is_preempted(state: ClusterState, task: Task) -> bool:
+    """Returns true if the task gives its room to one with a higher priority."""
+    preemptions = (each.preemption for each in state.tasks.values() if each.preemption)
+    return any(task.id in each.victims for each in preemptions)
+
+
 def is_evicted(state: ClusterState, task: Task) -> bool:
     """Returns true if the task stops without a successor by design: it is preempted, or a drain
     has no other node for it. Only an explicit `min_healthy` prevents that.
     """
-    preemptions = (each.preemption for each in state.tasks.values() if each.preemption)
-    if any(task.id in each.victims for each in preemptions):
+    if is_preempted(state, task):
         return True
     node = state.nodes.get(task.node_id)
     if node is None or node.spec.availability is not Availability.DRAIN:
