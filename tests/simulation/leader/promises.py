@@ -10,6 +10,7 @@ from datetime import datetime
 
 from warren.core import dependencies
 from warren.core.placement import filters, loads
+from warren.core.placement.slots import has_ended_permanently
 from warren.model import containers, slot_templates
 from warren.model.nodes import NodeState
 from warren.model.rollouts import RolloutPhase, RolloutState
@@ -32,7 +33,8 @@ class _Vacancy:
     task: Task
     is_promised: bool
     """True if the cluster stopped a ready task of its own accord, so a successor must follow."""
-    is_preempted: bool
+    is_given_up: bool
+    """True if the task was preempted or has ended permanently, so its room is free."""
     circumstances: object
     """What the promise depends on. A later fault or request may prevent the successor."""
 
@@ -115,7 +117,7 @@ class PromiseObserver(Observer):
                 t for t in placed if t.node_id == node_id and (t.service, t.slot) != (name, slot)
             ]
             successor = next((t for t in after.tasks_of(name) if t.slot == slot and t.wanted), None)
-            if not others or vacancy.is_preempted or (successor is not None and successor.node_id):
+            if not others or vacancy.is_given_up or (successor is not None and successor.node_id):
                 continue
             template = successor.template if successor else vacancy.task.template
             if successor is None and service.live_rollout is not None:
@@ -222,10 +224,11 @@ class PromiseObserver(Observer):
             change.is_fresh_decision and task is not None and not task.status.state.terminal
         )
         is_excused = safety.is_forced(after, was) or safety.is_evicted(after, was)
+        has_ended = task is not None and has_ended_permanently(task)
         self._vacancies[was.service, was.slot] = _Vacancy(
             task=was,
             is_promised=is_stopped and was.ready and not is_excused and self._is_informed(after),
-            is_preempted=safety.is_preempted(after, was),
+            is_given_up=has_ended or safety.is_preempted(after, was),
             circumstances=self._circumstances(after, was),
         )
 
