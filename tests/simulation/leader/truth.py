@@ -133,6 +133,8 @@ class GroundTruth:
         deadline = eligibility.drain_deadline(self.state, task)
         if deadline is not None and deadline <= self.now:
             return  # A forced drain waits for no replacement.
+        if safety.is_evicted(self.state, task):
+            return  # It stops because of its node, whatever else its slot holds.
         others = [
             other
             for other in self.state.tasks_of(task.service)
