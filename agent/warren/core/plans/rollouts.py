@@ -22,7 +22,7 @@ from warren.core.plans.simulation import (
     can_ignore_others,
     is_placed,
 )
-from warren.core.rollouts import actions, analyses, hooks, rolling, rollout
+from warren.core.rollouts import actions, analyses, hooks, prepull, rolling, rollout
 from warren.core.rollouts.contexts import RolloutContext, RolloutStep
 from warren.model.errors import WarrenError
 from warren.model.records import replace
@@ -189,7 +189,13 @@ class _RolloutRecorder:
         after = self._next_step().rollout
         if after == live:
             return False
+        early, simulation = None, self._simulation
+        if after.batches and prepull.is_needed(simulation.state, simulation.service):
+            early = simulation.step()  # Empty slots are filled while the first batch waits.
+            after = self._next_step().rollout
         self._set(live, after)
+        if early is not None:
+            self._record_round(early)
         return True
 
     def _set(self, before: Rollout, after: Rollout) -> None:
@@ -288,14 +294,15 @@ class _RolloutRecorder:
         return True
 
     def _record_placement(self, task: Task) -> None:
-        """Records a task that was pending until its batch made room for it."""
+        """Records a task that was pending until a batch made room for it."""
         step = self.recorded[-1]
-        waited = step.moves.get(task.slot)
-        if waited is not None and waited.action == "wait":
-            block = _blocker_message(task, waited.message)
-            if block in self.blocks:
-                self.blocks.remove(block)
-            self.unplaced = bool(self.blocks)
+        for waited in (each.moves.get(task.slot) for each in self.recorded):
+            if waited is not None and waited.action == "wait":
+                block = _blocker_message(task, waited.message)
+                if block in self.blocks:
+                    self.blocks.remove(block)
+                self.unplaced = bool(self.blocks)
+        if task.slot in step.moves and step.moves[task.slot].action == "wait":
             del step.moves[task.slot]
             if stop := next(
                 (m for m in step.others if (m.slot, m.action) == (task.slot, "stop")), None
