@@ -18,7 +18,7 @@ from warren.model.services import (
     Service,
     template_of,
 )
-from warren.model.tasks import DesiredState, Health, Task, TaskState, TaskStatus
+from warren.model.tasks import DesiredState, Health, Nomination, Task, TaskState, TaskStatus
 from warren.state.cluster import ClusterState
 from warren.state.commands import Command, CreateTask, SetTaskDesired, SetTaskStatus
 from warren.testing.builders import (
@@ -55,8 +55,9 @@ def create(service: Service, slot: int, number: int = 1) -> CreateTask:
     )
 
 
-def stop(task: Task) -> SetTaskDesired:
-    return SetTaskDesired(task_id=task.id, desired=DesiredState.STOPPED)
+def stop(task: Task, successor_on: str = "") -> SetTaskDesired:
+    nomination = Nomination(node_id=successor_on, revision=2) if successor_on else None
+    return SetTaskDesired(task_id=task.id, desired=DesiredState.STOPPED, nomination=nomination)
 
 
 def drain(task: Task) -> SetTaskDesired:
@@ -185,7 +186,7 @@ class TestExclusivePlaces:
 
         decision = decide(a_state(nodes=THREE, services=[web], tasks=old))
 
-        assert decision == Decision(commands=(stop(old[0]), create(web, 1)))
+        assert decision == Decision(commands=(stop(old[0], "w1"), create(web, 1)))
 
     def test_a_waiting_replacement_gets_its_place_when_the_free_node_is_gone(self) -> None:
         web = an_update(replicas=1, rollout=FIRST, ports=(self.port,))
@@ -304,7 +305,7 @@ class TestLeavingNodes:
 
         decision = decide(a_state(nodes=nodes, services=[web], tasks=[old]))
 
-        assert decision == Decision(commands=(stop(old) if stops else create(web, 1),))
+        assert decision == Decision(commands=(stop(old, "w2") if stops else create(web, 1),))
 
     def test_a_paused_node_keeps_its_tasks(self) -> None:
         nodes = [a_node("w1", availability=Availability.PAUSE)]
