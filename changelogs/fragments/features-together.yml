@@ -19,6 +19,7 @@ bugfixes:
   - A drain that moves volumes stops a member that no node can take, and keeps the volumes of slots apart.
   - With ``max_per_node`` or a host port, a new slot no longer takes the node that has the volume of a failed slot.
   - A service that fails on every node no longer blocks a drain.
+  - A ``before`` job that the service also depends on no longer runs twice for one rollout.
   - Stateful members with a failing sidecar are updated in batches instead of all at once.
   - Rebalancing no longer moves a task to a node that does not allow its privileges or lacks its devices.
   - Plans list every task that stops or starts, and account for the pending tasks of other services.

@@ -47,7 +47,7 @@ def poll(context: RolloutContext, hook: UpdateJob, when: HookPoint) -> RolloutSt
     job = context.state.services.get(hook.job)
     if job is None or not _is_active_job(job):
         return _failed(rollout, f"update.{when}: there is no job {hook.job}")
-    key = f"rollout:{rollout.id}/{when}/{rollout.job_failures}"
+    key = _key(rollout, when)
     run = next((run for run in job.runs if run.key == key), None)
     if run is None and rollout.job_run:
         return _failed(rollout, f"run {rollout.job_run} of {hook.job} is no longer in the history")
@@ -65,6 +65,13 @@ def poll(context: RolloutContext, hook: UpdateJob, when: HookPoint) -> RolloutSt
             return _failed(rollout, _failure_message(hook.job, run))
 
 
+def has_begun_preparing(context: RolloutContext) -> bool:
+    """Returns whether the `before` job has a run whose result the rollout has yet to record."""
+    rollout, hook = context.rollout, context.rollout.policy.before
+    job = context.state.services.get(hook.job) if hook and rollout.prepares else None
+    return job is not None and any(run.key == _key(rollout, "before") for run in job.runs)
+
+
 def missing_jobs(state: ClusterState, policy: UpdatePolicy) -> Iterator[str]:
     """Yields a message for each hook job in the policy that does not exist."""
     for when in _HOOK_DESCRIPTIONS:
@@ -72,6 +79,10 @@ def missing_jobs(state: ClusterState, policy: UpdatePolicy) -> Iterator[str]:
         job = state.services.get(hook.job) if hook is not None else None
         if hook is not None and (job is None or not _is_active_job(job)):
             yield f"update.{when}: there is no job {hook.job}"
+
+
+def _key(rollout: Rollout, when: HookPoint) -> str:
+    return f"rollout:{rollout.id}/{when}/{rollout.job_failures}"
 
 
 def _is_active_job(job: Service) -> bool:

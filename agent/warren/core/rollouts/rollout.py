@@ -160,7 +160,9 @@ def _step_forward(context: RolloutContext) -> RolloutStep:
     rollout = context.rollout
     if rollout.concludes:
         return _run_after_hook(context)
-    if (waiting := _wait_for_dependencies(context)) is not None:
+    waiting = _wait_for_dependencies(context)
+    # A run that is not followed could leave the job's history, and would then be repeated.
+    if waiting and not (waiting.rollout == rollout and hooks.has_begun_preparing(context)):
         return waiting
     if rollout.prepares:
         return _run_before_hook(context)
