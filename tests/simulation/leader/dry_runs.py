@@ -85,7 +85,8 @@ class DryRun(Observer):
         is_blocked = any(line.startswith("blocked") for line in self._lines)
         if self._is_disturbed or "and so on" in "".join(self._lines):
             return
-        if self._has_ended and not is_blocked and any("wait for" in e for e in self._lines):
+        awaited = "wait for promot" if is_blocked else "wait for"
+        if self._has_ended and any(awaited in line for line in self._lines):
             return  # A dependency or a deadline for the promotion has ended the rollout.
         if self._has_ended and any("must succeed" in line for line in self._lines):
             return  # The hook has had no node.

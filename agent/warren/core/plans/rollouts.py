@@ -290,7 +290,8 @@ class _RolloutRecorder:
         if found.ended:
             self._record_capacity()
         self._record_round(found)
-        self._simulation.start_all()
+        if not found.leaves_pending:
+            self._simulation.start_all()
         return True
 
     def _record_placement(self, task: Task) -> None:

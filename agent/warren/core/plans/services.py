@@ -277,9 +277,13 @@ def simulate(
     )
     listed: set[str] = set()
     simulation.start_all()
-    while len(moves) < lines_max and (found := simulation.step()) is not None:
-        moves += sorted(_moves(simulation.state, found, listed), key=lambda each: each[0].slot)
-        simulation.start_all()
+    while len(moves) < lines_max:
+        found = simulation.step()
+        if found is not None:
+            moves += sorted(_moves(simulation.state, found, listed), key=lambda each: each[0].slot)
+        has_started = (found is None or not found.leaves_pending) and simulation.start_all()
+        if found is None and not has_started:
+            break
     mode = simulation.service.spec.mode
     lines = tuple(
         f"{label(task)}  {rollout_plans.describe_move(each, mode)}"

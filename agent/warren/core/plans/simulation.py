@@ -57,6 +57,12 @@ class SimulationRound:
     ended: bool
     """True if any task ended."""
 
+    @property
+    def leaves_pending(self) -> bool:
+        """True if a new task found no node. The leader reacts to that before any task is ready."""
+        created = (move.task for move in self.moves if isinstance(move, TaskCreation))
+        return any(map(loads.is_pending, created))
+
 
 class Simulation:
     """A simulation of one service and its tasks."""
