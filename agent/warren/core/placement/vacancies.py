@@ -34,7 +34,9 @@ def for_state(state: ClusterState) -> Vacancies:
             continue
         placed = [each for each in (was, task) if each is not None and each.node_id]
         is_filled = len(placed) == 1 and last.service in known.vacancies
-        if is_filled or not all(each.wanted for each in placed):
+        # The known state may be a later one, with a placement that has not been committed.
+        is_undone = len(placed) == 1 and placed[0] is was
+        if is_filled or is_undone or not all(each.wanted for each in placed):
             affected.add(last.service)
     changed = {name: of_tasks(state.tasks_of(name)) or None for name in affected}
     return state.cache.keep(_Index(state.tasks, maps.updated(known.vacancies, changed))).vacancies
