@@ -131,7 +131,9 @@ def test_a_rotation_waits_for_a_stopped_worker_and_continues_under_a_new_leader(
         assert client.rotate_identity_ca()
         wait_until(lambda: status() == (IdentityCaPhase.TRUST, ("w1",)), seconds=10)
         during = call(client, f"{WEB}.1", URL, "--new", count=5)
-        on_host(client.get_cluster().leader, "systemctl restart warren-manager")
+        # Waiting for the manager's start could keep the worker away until its node is down.
+        restart = "systemctl stop warren-manager && systemctl start --no-block warren-manager"
+        on_host(client.get_cluster().leader, restart)
     wait_until(lambda: status() == (IdentityCaPhase.STABLE, ()), seconds=60)
 
     after = client.get_identity_ca()
