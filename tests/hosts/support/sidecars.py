@@ -70,11 +70,8 @@ def a_recording_service(
         volumes.remove(client, name)
 
 
-def wait_story(client: Client, name: str, expected: list[str], *, at_end: bool = False) -> None:
-    """Waits until the log has as many lines as expected, compares them, and empties the log.
-
-    With `at_end`, it waits until the log ends with them.
-    """
+def wait_story(client: Client, name: str, expected: list[str]) -> None:
+    """Waits until the log has as many lines as expected, compares them, and empties the log."""
     lines: list[str] = []
 
     def is_complete() -> bool:
@@ -82,9 +79,7 @@ def wait_story(client: Client, name: str, expected: list[str], *, at_end: bool =
             lines[:] = run_in_task(client, name, "busybox cat /data/log").splitlines()
         except (FailedPrecondition, Unavailable):
             return False
-        if at_end:
-            del lines[: -len(expected)]
-        return lines == expected if at_end else len(lines) >= len(expected)
+        return len(lines) >= len(expected)
 
     wait_until(is_complete, seconds=TIMEOUT.total_seconds())
     wait_service(client, name, timeout=TIMEOUT, stable_for=timedelta())

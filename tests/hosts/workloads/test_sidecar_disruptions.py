@@ -69,8 +69,7 @@ def test_init_containers_run_again_after_a_power_cut(client, fleet):
         fleet("kill", "w2")
         fleet("start", "w2")
 
-        # After a slow boot, the task starts again before its worker learns that it is lost.
-        wait_story(client, service["name"], STARTS, at_end=True)
+        wait_story(client, service["name"], STARTS)
 
 
 def _has_stopped(client, name):
