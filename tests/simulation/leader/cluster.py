@@ -101,8 +101,7 @@ class Cluster:
         self.prepulls: Callable[[], Mapping[str, PrepullStatus]] = dict
         self.requested_pulls: dict[str, ImagePull] = {}
         self.pulled: dict[str, tuple[str, datetime]] = {}
-        """The error or "" of each recent pull, and its time."""
-        """The time of each requested pull that has succeeded under this leader, by key."""
+        """The error or "" and the time of each recent pull under this leader, by key."""
         self.calm = False
         """True once the faults have ended."""
         self.is_punctual = False

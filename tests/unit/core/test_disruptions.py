@@ -1,7 +1,6 @@
 """Tests that a successor runs on the node that was checked before its predecessor stopped."""
 
 from dataclasses import replace
-from itertools import count
 
 from warren.core import orchestrator
 from warren.core.placement import reservations
@@ -11,7 +10,15 @@ from warren.model.tasks import DesiredState, Nomination
 from warren.state import versions
 from warren.state.apply import apply
 from warren.state.commands import Batch, SetTaskDesired
-from warren.testing.builders import NOON, a_node, a_service, a_state, a_task, an_update
+from warren.testing.builders import (
+    NOON,
+    a_node,
+    a_service,
+    a_state,
+    a_task,
+    an_update,
+    counting_ids,
+)
 
 POLICY = UpdatePolicy(order=UpdateOrder.STOP_FIRST, parallelism="100%", min_healthy="0")
 SOUTH = Placement(constraints=("node.labels.zone == south",))
@@ -35,8 +42,7 @@ def a_move_south(replicas):
 
 
 def decide(state, **options):
-    ids = count()
-    return orchestrator.decide(state, NOON, lambda: f"x{next(ids)}", **options)
+    return orchestrator.decide(state, NOON, counting_ids(), **options)
 
 
 def stopped(decision):

@@ -54,7 +54,7 @@ def hold(state: ClusterState, nodes: Iterable[NodeInfo]) -> Mapping[str, str]:
     for task in loads.for_state(state).pending.values():
         if task.preemption is None:
             continue
-        left = [t for t in victims_of(state, task) if not t.wanted and not t.status.state.terminal]
+        left = stopping_victims(state, task)
         by_id = by_id or {usage.node.id: usage for usage in nodes}
         if left and task.preemption.node_id in by_id:
             by_id[task.preemption.node_id].add(task, state.services[task.service].spec.ports)
@@ -245,6 +245,11 @@ def victims_of(state: ClusterState, task: Task) -> list[Task]:
     """
     ids = task.preemption.victims if task.preemption is not None else ()
     return [state.tasks[each] for each in ids if each in state.tasks]
+
+
+def stopping_victims(state: ClusterState, task: Task) -> list[Task]:
+    """Returns the victims that the task still waits for."""
+    return [t for t in victims_of(state, task) if not t.wanted and not t.status.state.terminal]
 
 
 def _is_preemptible(state: ClusterState, task: Task) -> bool:

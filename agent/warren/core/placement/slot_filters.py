@@ -57,7 +57,7 @@ def other_slots(
 def filters_for(
     state: ClusterState, spec: ServiceSpec, template: TaskTemplate, highest: int = sys.maxsize
 ) -> tuple[FreeOfOtherSlots, ...]:
-    """Returns the filter for the nodes to which the volumes of a slot may move."""
+    """Returns the filter for the nodes that may hold the volumes of a slot."""
     is_alone = loads.host_ports(template, spec.ports) or template.network_mode is NetworkMode.HOST
     most = 1 if is_alone else template.placement.max_per_node
     counts = other_slots(state, spec, template, highest).items() if most else ()

@@ -301,8 +301,9 @@ def _final_moves(simulation: Simulation, task: Task, move: PlanMove) -> tuple[Pl
     if any(t.slot == task.slot and t.id != task.id and t.wanted for t in simulation.tasks):
         return (move,)
     if new.node_id:
-        placed = _creation_move(simulation.state, TaskCreation(new, ()), stop_first=True)
-        return (replace(placed, action="stop_first", from_node=move.from_node),)
+        where = names.node_name(simulation.state, new)
+        message = rollout_plans.move_message(simulation.state, new)
+        return (replace(move, action="stop_first", node=where, message=message),)
     return replace(move, action="stop"), replace(move, from_node="", message=new.status.message)
 
 

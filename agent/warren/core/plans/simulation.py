@@ -233,8 +233,7 @@ class Simulation:
             victim.id: self._as_stopped(victim)
             for task in self._in_transition.values()
             if task.preemption is not None and loads.is_pending(task)
-            for victim in preemption.victims_of(self.state, task)
-            if not victim.wanted and not victim.status.state.terminal
+            for victim in preemption.stopping_victims(self.state, task)
         }
         if ended:
             self.state = replace(self.state, tasks=maps.updated(self.state.tasks, ended))
