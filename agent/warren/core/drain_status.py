@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from warren.core import amounts, disruptions, names
+from warren.core.image_pulls import PullResults
 from warren.core.images import views as image_views
 from warren.core.placement import capacity, eligibility, pinning, slots
 from warren.core.placement.headroom import Headroom
@@ -19,7 +20,9 @@ from warren.model.views import Departure
 from warren.state.cluster import ClusterState
 
 
-def remaining_tasks(state: ClusterState, node: Node) -> tuple[Departure, ...]:
+def remaining_tasks(
+    state: ClusterState, node: Node, pulled: PullResults | None = None
+) -> tuple[Departure, ...]:
     """Returns the tasks per service, the volumes and the images that have yet to leave the node."""
     if not eligibility.is_leaving(node):
         return ()
@@ -28,7 +31,7 @@ def remaining_tasks(state: ClusterState, node: Node) -> tuple[Departure, ...]:
         if not task.status.state.terminal:
             by_service.setdefault(task.service, []).append(task)
     services = (
-        Departure(service=name, tasks=len(tasks), reason=reason(state, tasks))
+        Departure(service=name, tasks=len(tasks), reason=reason(state, tasks, pulled))
         for name, tasks in sorted(by_service.items())
     )
     volumes = (
@@ -66,7 +69,7 @@ def _is_kept_by_min_healthy(service: Service) -> bool:
     return bool(least) and amounts.to_slots(least, service.spec.replicas) >= service.spec.replicas
 
 
-def reason(state: ClusterState, tasks: Sequence[Task]) -> str:
+def reason(state: ClusterState, tasks: Sequence[Task], pulled: PullResults | None = None) -> str:
     """Returns what the first task that is not stopping yet waits for, or how many are stopping."""
     wanted = [task for task in tasks if task.wanted]
     if not wanted:
@@ -85,21 +88,23 @@ def reason(state: ClusterState, tasks: Sequence[Task]) -> str:
         each for each in state.tasks_of(task.service) if _is_replacement(state, each, task)
     ]
     if not replacements:
-        return _obstacle(state, service, task) or _availability_message(state, service)
+        return _obstacle(state, service, task, pulled) or _availability_message(state, service)
     replacement = max(replacements, key=lambda each: each.created_at)
     if not replacement.node_id and (pin := pinning.for_task(state, service, task)):
         return f"{pin.reason}, and {_availability_message(state, service)}"
     is_in_the_way = not replacement.node_id and Headroom(
         state=state, service=service
     ).must_stop_first(task)
-    return (is_in_the_way and _obstacle(state, service, task)) or _progress(state, replacement)
+    return (is_in_the_way and _obstacle(state, service, task, pulled)) or _progress(
+        state, replacement
+    )
 
 
-def _obstacle(state: ClusterState, service: Service, task: Task) -> str:
+def _obstacle(state: ClusterState, service: Service, task: Task, pulled: PullResults | None) -> str:
     """Returns why no successor could follow a task that must stop first, or ""."""
     if disruptions.drain_disruption(state, service, task) is not None:
         return ""
-    budget = replace(disruptions.budget_of(state, service, task.status.since), pulled={})
+    budget = replace(disruptions.budget_of(state, service, task.status.since), pulled=pulled or {})
     refusal = budget.refusal([task], disruptions.Replacement(service.revision))
     if isinstance(refusal, disruptions.NoNode):
         return f"its replacement could not be placed: {refusal}"

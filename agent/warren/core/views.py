@@ -12,6 +12,7 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 
 from warren.core import drain_status, names, rankings, redaction
+from warren.core.image_pulls import PullResults
 from warren.core.jobs import views as job_views
 from warren.core.placement import device_filters, eligibility, slots
 from warren.core.plans import imports as import_plans
@@ -404,7 +405,12 @@ def _completed(service: Service, tasks: Iterable[Task], within: Collection[int])
 
 
 def node_view(
-    state: ClusterState, node: Node, *, leader_id: str, reachable: frozenset[str]
+    state: ClusterState,
+    node: Node,
+    *,
+    leader_id: str,
+    reachable: frozenset[str],
+    pulled: PullResults | None = None,
 ) -> NodeView:
     """Returns the view of a node with its reserved resources, which include stopping tasks."""
     live = [task for task in state.tasks_on(node.id) if not task.status.state.terminal]
@@ -417,7 +423,7 @@ def node_view(
         reserved_cpus=round(sum(each.cpus for each in reserved), 3),
         reserved_memory=Bytes(sum(each.memory for each in reserved)),
         reserved_devices=device_filters.reserved_on(node, (task.template for task in live)),
-        departures=drain_status.remaining_tasks(state, node),
+        departures=drain_status.remaining_tasks(state, node, pulled),
     )
 
 

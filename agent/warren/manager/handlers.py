@@ -98,7 +98,7 @@ def api_handlers(
         secrets=SecretsApi(context),
         configs=ConfigsApi(context),
         volumes=VolumesApi(context, sessions),
-        nodes=NodesApi(context, sessions),
+        nodes=NodesApi(context, sessions, prepuller),
         cluster=ClusterApi(
             context, query_member, sessions.ca_followed, silence, sessions.identity_reports
         ),

@@ -21,6 +21,7 @@ from warren.state.commands import HoldVolume, ScaleService, SetNodeStatus
 from warren.testing.builders import a_node
 
 from tests.harness.in_memory.manager import InMemoryManager
+from tests.harness.waiting import wait_until
 from tests.unit.cli.command import CliResult, Run
 
 Apply = Callable[..., CliResult]
@@ -186,9 +187,9 @@ def test_a_drain_keeps_a_member_whose_image_no_other_node_can_pull(
     (task,) = manager.state.tasks_of("queue")
     manager.hosts.image_errors["queue:1"] = "the registry is down"
 
-    drained = warren("node", "drain", task.node_id, "--wait-timeout", "1s")
+    drain = ("node", "drain", task.node_id, "--wait-timeout", "1s")
 
-    assert "to pull image queue:1" in drained.err
+    wait_until(lambda: "the registry is down" in warren(*drain).err, seconds=15)
     assert manager.state.tasks[task.id].wanted
 
 

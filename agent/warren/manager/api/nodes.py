@@ -30,6 +30,7 @@ from warren.manager.api.writes import (
 )
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
+from warren.manager.leader.prepuller import ImagePrepuller
 from warren.manager.workers import conditions
 from warren.manager.workers.sessions import Sessions
 from warren.model import manifest
@@ -55,9 +56,15 @@ KEEPALIVE_MAX = timedelta(seconds=65535)
 class NodesApi:
     """Handles the node RPCs."""
 
-    def __init__(self, context: ManagerContext, sessions: Sessions | None = None) -> None:
+    def __init__(
+        self,
+        context: ManagerContext,
+        sessions: Sessions | None = None,
+        prepuller: ImagePrepuller | None = None,
+    ) -> None:
         self._context = context
         self._sessions = sessions
+        self._prepuller = prepuller
 
     async def apply_node(
         self, request: warren_pb2.ApplyNodeRequest, caller: ApiCaller
@@ -214,9 +221,12 @@ class NodesApi:
         context = self._context
         leader_id, reachable = context.leader_id(), context.reachable()
         sessions = self._sessions if context.is_leader() else None
+        pulled = self._prepuller.pulled if self._prepuller is not None else None
 
         def view_of(node: Node) -> warren_pb2.NodeView:
-            view = views.node_view(state, node, leader_id=leader_id, reachable=reachable)
+            view = views.node_view(
+                state, node, leader_id=leader_id, reachable=reachable, pulled=pulled
+            )
             if sessions is not None:
                 view = conditions.with_report(view, context.store, sessions.get(node.id))
             message: warren_pb2.NodeView = convert.to_message(view)
