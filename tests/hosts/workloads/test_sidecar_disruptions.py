@@ -1,7 +1,10 @@
 """Tests that a task's containers keep their order through agent crashes, drains and reboots."""
 
+from datetime import timedelta
+
 import pytest
 from warren.client import drains
+from warren.model.clusters import ClusterSpec
 from warren.model.errors import FailedPrecondition, Unavailable
 from warren.model.nodes import Availability
 
@@ -60,6 +63,16 @@ def test_the_order_holds_at_a_drain(client):
         wait_story(client, service["name"], STOPS + STARTS)
 
 
+@pytest.fixture
+def patient_managers(client):
+    """Keeps a node from being declared down during its boot, which would replace its tasks."""
+    fields = ("node_down_after",)
+    before = client.apply_cluster(ClusterSpec(node_down_after=timedelta(minutes=5)), fields).before
+    yield
+    client.apply_cluster(before, fields)
+
+
+@pytest.mark.usefixtures("patient_managers")
 def test_init_containers_run_again_after_a_power_cut(client, fleet):
     with a_recording_service(client, "w2") as service:
         deploy(client, service)
