@@ -10,6 +10,7 @@
     - "'Could not find the requested service' not in __ingress_stopped.msg"
 
 # This role or the agent role has masked the unit. It must also be disabled, or it would start at boot.
+# The package recorded no links for the masked unit, so without update-state its next upgrade would enable it.
 - name: Unmask and disable the distribution's HAProxy unit
   ansible.builtin.shell:
     cmd: |
@@ -17,7 +18,8 @@
       if [ "$(readlink {{ __ingress_package_unit }})" = /dev/null ]; then
         rm {{ __ingress_package_unit }}
         systemctl daemon-reload
-        systemctl --quiet disable haproxy.service
+        systemctl --quiet disable haproxy.service &&
+          DPKG_MAINTSCRIPT_PACKAGE=haproxy deb-systemd-helper update-state haproxy.service
         echo changed
       fi
   register: __ingress_package

@@ -36,6 +36,7 @@
   changed_when: "'removed' in __reset_address.stdout"
 
 # The dns role masked the package's unit. It must also be disabled, or it would start at boot.
+# The package recorded no links for the masked unit, so without update-state its next upgrade would enable it.
 - name: Unmask and disable the distribution's unbound unit
   ansible.builtin.shell:
     cmd: |
@@ -43,7 +44,8 @@
         [ "$(readlink /etc/systemd/system/unbound.service)" = /dev/null ]; then
         rm /etc/systemd/system/unbound.service
         systemctl daemon-reload
-        systemctl --quiet disable unbound.service
+        systemctl --quiet disable unbound.service &&
+          DPKG_MAINTSCRIPT_PACKAGE=unbound deb-systemd-helper update-state unbound.service
         echo changed
       fi
   register: __reset_unit

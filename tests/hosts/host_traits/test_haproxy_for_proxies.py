@@ -71,3 +71,9 @@ def test_reset_unmasks_the_unit_and_leaves_another_haproxy_alone(hosts: Cluster)
 
     assert hosts.ssh("m1", STATE).split() == ["disabled", "inactive", "/usr/sbin/haproxy"]
     assert hosts.ssh("w1", STATE).split() == ["enabled", "active"]
+
+
+def test_a_package_upgrade_after_the_reset_starts_nothing(hosts: Cluster) -> None:
+    hosts.ssh("m1", "dpkg-reconfigure haproxy")  # This runs the same scripts as an upgrade.
+
+    assert hosts.ssh("m1", STATE).split() == ["disabled", "inactive", "/usr/sbin/haproxy"]

@@ -291,9 +291,14 @@ def test_the_cluster_is_backed_up_reset_and_restored(
 
     cluster.play("reset.yml", warren_reset_confirm="yes")
     left = [cluster.ssh(host, "find /var/lib -maxdepth 1 -name warren") for host in cluster.hosts]
+    # dpkg-reconfigure runs the same scripts as an upgrade of the packages.
+    units = cluster.ssh(
+        "m1", "dpkg-reconfigure haproxy unbound >&2; systemctl is-active haproxy unbound; true"
+    )
     cluster.play("restore.yml", warren_restore_archive=archive)
 
     assert left == [""] * 3
+    assert units.split() == ["inactive", "inactive"]
     with cluster.client() as restored:
         assert settings(restored) == before
 
