@@ -91,8 +91,8 @@ def _run(run: Run, suites: Sequence[Suite]) -> int:
             f"{len(left)} suites remain, of {min(minutes)} to {max(minutes)} minutes each: "
             f"{' '.join(suite.name for suite in left)}\nRun the same command to continue."
         )
-    if run.failed:
-        print(f"Failed: {' '.join(suite.name for suite in run.failed)}")
+    for suite in run.failed:
+        print(f"Failed: {suite.name}", *run.errors(suite), sep="\n  ")
     print(f"suites: {len(run.passed)} passed, {len(run.failed)} failed")
     return 1 if run.failed else 3 if left else 0
 

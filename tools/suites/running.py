@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import re
 import signal
 import subprocess
 import time
@@ -22,6 +23,10 @@ UNKNOWN_SECONDS = {"static": 60, "gate": 300, "full": 1200}
 TIMEOUT_SECONDS = 2 * 3600
 CLEANUP_SECONDS = 120
 SHOWN_LINES = 150
+SHOWN_ERRORS = 12
+_COLOR = re.compile(r"\x1b\[[0-9;]*m")
+_ERROR = re.compile(r"^[ │]*((?:FAILED|ERROR|E  |fatal:) .{,300})", re.MULTILINE)
+"""Matches the errors of pytest and Ansible, also inside Molecule's frame."""
 INTERRUPTS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 OVERRIDES = (
     *("PYTEST_ADDOPTS", "HYPOTHESIS_PROFILE", "TUTORIAL_FLEET", "WITHOUT_MANAGERS"),
@@ -69,6 +74,14 @@ class Run:
             return unknown
         return earlier.seconds if earlier.passed else max(earlier.seconds, unknown)
 
+    def errors(self, suite: Suite) -> list[str]:
+        """Returns the last lines of a suite's log that name a failed test or task."""
+        text = _COLOR.sub("", self._log(suite).read_text(errors="replace"))
+        return _ERROR.findall(text)[-SHOWN_ERRORS:]
+
+    def _log(self, suite: Suite) -> Path:
+        return self._root / f"dist/tests/{suite.name}.log"
+
     def _interrupt(self, *_: object) -> None:
         self._interrupted = True
 
@@ -99,7 +112,7 @@ class Run:
 
     def _start(self, suite: Suite) -> None:
         key = Checkout(self._root, self._table).key(suite)
-        log = self._root / f"dist/tests/{suite.name}.log"
+        log = self._log(suite)
         log.parent.mkdir(parents=True, exist_ok=True)
         if suite.tier == "full":
             print(f"{suite.name:<24} started, writing to {log.relative_to(self._root)}")

@@ -73,6 +73,18 @@ def test_a_failed_static_check_ends_the_run_and_another_failure_does_not(reposit
     assert repository.run("gate") == (1, ["lint"])
 
 
+def test_the_summary_repeats_the_failed_tests_and_tasks(repository, capsys):
+    errors = ["fatal: [m1]: FAILED! => no route", "E   assert 1 == 2", "FAILED t.py::test_a"]
+    lines = ["collected 2 items", f"  \x1b[31m│\x1b[0m {errors[0]}", *errors[1:], "cleaned up"]
+    repository.write("dist/output", "\n".join(lines))
+    repository.write("dist/core.sh", "cat dist/output; false")
+
+    repository.run("gate")
+
+    summary = capsys.readouterr().out.splitlines()[-5:-1]
+    assert summary == ["Failed: core", *(f"  {error}" for error in errors)]
+
+
 def test_a_failed_static_check_interrupts_the_others(repository):
     entry = '[{}]\ntier = "static"\nload = 1\nrun = "{}"\n'
     table = entry.format("a", "tail -f /dev/null") + entry.format("b", "false")
