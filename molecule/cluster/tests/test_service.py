@@ -172,6 +172,9 @@ def test_a_task_over_its_memory_limit_reports_out_of_memory(client: Client, scra
     client.apply_service(spec, ("name", "image", "command", "resources"))
 
     # The runtime may report the exit before the OOM kill. The next attempt then has the reason.
-    told = "out of memory (limit 8MiB)"
-    wait_until(lambda: told in client.get_service(scratch).status.reason, seconds=30)
-    assert client.get_service(scratch).tasks[0].status.exit_code == 137
+    def is_reported() -> bool:
+        view = client.get_service(scratch)
+        exit_codes = [task.status.exit_code for task in view.tasks]
+        return "out of memory (limit 8MiB)" in view.status.reason and exit_codes == [137]
+
+    wait_until(is_reported, seconds=30)
