@@ -171,10 +171,12 @@ def test_a_task_over_its_memory_limit_reports_out_of_memory(client: Client, scra
 
     client.apply_service(spec, ("name", "image", "command", "resources"))
 
-    # The runtime may report the exit before the OOM kill. The next attempt then has the reason.
-    def is_reported() -> bool:
-        view = client.get_service(scratch)
-        exit_codes = [task.status.exit_code for task in view.tasks]
-        return "out of memory (limit 8MiB)" in view.status.reason and exit_codes == [137]
+    views = []
 
+    def is_reported() -> bool:
+        views.append(client.get_service(scratch))
+        return "out of memory (limit 8MiB)" in views[-1].status.reason
+
+    # The runtime may report the exit before the OOM kill. The next attempt then has the reason.
     wait_until(is_reported, seconds=30)
+    assert views[-1].tasks[0].status.exit_code == 137

@@ -190,6 +190,7 @@ def test_a_drain_keeps_a_member_whose_image_no_other_node_can_pull(
     drain = ("node", "drain", task.node_id, "--wait-timeout", "1s")
 
     wait_until(lambda: "the registry is down" in warren(*drain).err, seconds=15)
+    assert "the pull of image queue:1 failed" in warren(*drain).err
     assert manager.state.tasks[task.id].wanted
 
 
