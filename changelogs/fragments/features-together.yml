@@ -26,5 +26,5 @@ bugfixes:
   - A plan shows where a preempting task starts, instead of saying that it stays pending.
   - A dry run of several services no longer plans each of them into the same free room, and uses the room
     that a pruned or scaled-down service gives up.
-  - A drain shows the error if a replacement's node cannot pull its image.
+  - A drain or a restart shows the error if a replacement's node cannot pull its image.
   - After ``reset.yml``, an upgrade of the packages ``haproxy`` and ``unbound`` no longer starts their units.

@@ -31,20 +31,25 @@ from warren.state.cluster import ClusterState
 
 
 def service_view(
-    state: ClusterState, name: str, now: datetime, behind: Collection[Node] = ()
+    state: ClusterState,
+    name: str,
+    now: datetime,
+    behind: Collection[Node] = (),
+    pulled: PullResults | None = None,
 ) -> ServiceView:
     """Returns the view of a service and its tasks, or raises NotFound.
 
-    `behind` holds the nodes that have not applied the service's current traffic rules yet.
+    `behind` holds the nodes that have not applied the service's current traffic rules yet. Only
+    the leader has `pulled`.
     """
     service = state.require_service(name)
     tasks = _sort_tasks(state.tasks_of(name))
     return ServiceView(
         service=redaction.redact_service(service),
-        status=service_status(state, service, tasks, behind),
+        status=service_status(state, service, tasks, behind, pulled),
         tasks=tuple(_task_view(task) for task in tasks),
         node_names=tuple(names.node_name(state, task) for task in tasks),
-        rollout=_rollout(state, service, tasks, now),
+        rollout=_rollout(state, service, tasks, now, pulled),
         fails_over_to=_failover_peers(state, name),
     )
 
@@ -77,12 +82,16 @@ def _failover_peers(state: ClusterState, name: str) -> tuple[str, ...]:
 
 
 def _rollout(
-    state: ClusterState, service: Service, tasks: tuple[Task, ...], now: datetime
+    state: ClusterState,
+    service: Service,
+    tasks: tuple[Task, ...],
+    now: datetime,
+    pulled: PullResults | None,
 ) -> RolloutView | None:
     newest = service.rollout
     if newest is None or service.removing:
         return None
-    return views.view(state, service, tasks, now, newest)
+    return views.view(state, service, tasks, now, newest, pulled)
 
 
 def _task_view(task: Task) -> Task:
@@ -99,8 +108,9 @@ def service_status(
     service: Service,
     tasks: tuple[Task, ...],
     behind: Collection[Node] = (),
+    pulled: PullResults | None = None,
 ) -> ServiceStatus:
-    """Returns a service's status, given all of its tasks. `behind` is as in `service_view`."""
+    """Returns a service's status, given all of its tasks. See `service_view` for the options."""
     if service.spec.is_job:
         status = job_views.status(service, tasks)
         warnings = tuple(service_mesh.status_warnings(state, service.spec))
@@ -125,8 +135,10 @@ def service_status(
     failing = complete if is_down else _failing(service, others, within) if others else ()
     if is_down:
         reason = _exit_message(state, complete[0])
+    elif converged:
+        reason = ""
     else:
-        reason = "" if converged else _reason(state, service, _sort_tasks(tasks), within, behind)
+        reason = _reason(state, service, _sort_tasks(tasks), within, behind, pulled)
     return ServiceStatus(
         desired=desired,
         running=len(running),
@@ -302,6 +314,7 @@ def _reason(
     tasks: tuple[Task, ...],
     within: Collection[int],
     behind: Collection[Node],
+    pulled: PullResults | None,
 ) -> str:
     """Explains why the service has not converged: failures first, then blockers, then progress."""
     live = [task for task in tasks if not task.status.state.terminal]
@@ -315,6 +328,9 @@ def _reason(
     complete = slots.completed_tasks(service, tasks, within)
     progress = _progress(service, heard, len(within), len(complete))
     obstacle = vips.explain_none(state, service) or _first_blocker(state, service, tasks, within)
+    if not obstacle and (stuck := [t for t in tasks if t.wanted and t.leaving and t.node_id]):
+        why = drain_status.reason(state, stuck[:1], pulled)
+        obstacle = f"{stuck[0].name} cannot be replaced yet: {why}"
     if not obstacle and service.live_rollout is not None:
         obstacle = f"rollout {service.live_rollout.id} has not finished yet"
     if not obstacle and (queued := sum(task.restart_queued and task.wanted for task in live)):
@@ -372,8 +388,6 @@ def _first_blocker(
         drains = drain.is_draining(leaving[0])
         doing = f"is {_draining_message(leaving[0])}" if drains else "has not stopped yet"
         return f"{leaving[0].name} on {names.node_name(state, leaving[0])} {doing}"
-    for task in (each for each in wanted if each.leaving and each.node_id):
-        return f"{task.name} cannot be replaced yet: {drain_status.reason(state, [task])}"
     return ""
 
 

@@ -103,7 +103,7 @@ def api_handlers(
             context, query_member, sessions.ca_followed, silence, sessions.identity_reports
         ),
         services=ServicesApi(
-            context, convergence, ImageInspector(sessions, context.now), autoscale_status
+            context, convergence, ImageInspector(sessions, context.now), autoscale_status, prepuller
         ),
         routes=RoutesApi(context, sessions),
         imports=ImportsApi(context),

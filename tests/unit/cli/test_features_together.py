@@ -194,6 +194,20 @@ def test_a_drain_keeps_a_member_whose_image_no_other_node_can_pull(
     assert manager.state.tasks[task.id].wanted
 
 
+def test_a_restart_that_waits_for_an_image_shows_why_its_pull_fails(
+    apply, warren, manager, monkeypatch
+):
+    monkeypatch.setattr(prepuller, "ATTEMPTS", 1)
+    apply(queue={"image": "queue:1", "stateful": True, "pull": "always"})
+    manager.hosts.image_errors["queue:1"] = "the registry is down"
+
+    restart = ("service", "restart", "queue", "--wait-timeout", "1s")
+
+    wait_until(lambda: "the registry is down" in warren(*restart).err, seconds=15)
+    assert "queue.1 cannot be replaced yet: the pull of image queue:1" in warren(*restart).err
+    assert ready(manager, "queue") == [(1, 1)]
+
+
 def test_members_with_a_failing_sidecar_are_updated_one_at_a_time(apply, manager):
     etcd = {**MEMBERS, "sidecars": [{"name": "exporter", "image": "exporter:1"}]}
     apply(etcd=etcd)

@@ -32,6 +32,7 @@ from warren.manager.api import pages, route_certificates, service_checks, watche
 from warren.manager.api.writes import Decide, WriteIntent, WriteOptions, execute_write
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
+from warren.manager.leader.prepuller import ImagePrepuller
 from warren.manager.workers.convergence import ConvergenceTracker, NodeProgress
 from warren.manager.workers.image_inspector import ImageInspector
 from warren.manager.workers.task_files import NO_SECRETS, SecretDecryptor
@@ -85,11 +86,13 @@ class ServicesApi:
         convergence: ConvergenceTracker | None = None,
         inspector: ImageInspector | None = None,
         autoscale_status: AutoscaleStatusOf = lambda _: None,
+        prepuller: ImagePrepuller | None = None,
     ) -> None:
         self._context = context
         self._inspector = inspector
         self._autoscale_status = autoscale_status
         self._convergence = convergence
+        self._prepuller = prepuller
         self._decryptor = SecretDecryptor(context.keyring)
 
     async def apply_service(
@@ -389,7 +392,8 @@ class ServicesApi:
         if summary:
             view = views.service_summary(state, name, behind)
         else:
-            view = views.service_view(state, name, self._context.now(), behind)
+            pulled = self._prepuller.pulled if self._prepuller is not None else None
+            view = views.service_view(state, name, self._context.now(), behind, pulled)
         if view.service.spec.autoscale is not None:
             view = replace(view, autoscale=self._autoscale_status(name))
         if self._convergence is None or not self._context.is_leader():
