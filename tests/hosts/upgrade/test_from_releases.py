@@ -28,7 +28,9 @@ from tests.hosts.support import proxied_pair, service_mesh, workload
 
 FIRST_RELEASE = "c011b27"
 """The first release, which has no routes, jobs or `allow_from`."""
-RELEASES = (FIRST_RELEASE, "4087e76")
+LATEST_RELEASE = "fde201a"
+"""The first release with the service mesh, federation, extensions and a usage history."""
+RELEASES = (FIRST_RELEASE, "4087e76", LATEST_RELEASE)
 REQUESTS_PER_SECOND = 20
 """Each stream sends at this rate."""
 PACKAGE_ON_HOST = "/opt/warren/venv/lib/python3*/site-packages/warren"
@@ -51,20 +53,22 @@ def test_an_upgrade_loses_no_request_and_restarts_no_task(
     assert source_digest(cluster, "m1") != checkout_digest()
 
     with load(streams(cluster, release), fleets.existing(cluster.name).ssh_config) as report:
-        assert_the_service_mesh_is_refused(cluster)
-        assert_federation_is_refused(cluster)
-        assert_extensions_are_refused(cluster)
+        for managers in (MANAGERS[:-1], MANAGERS[-1:]):
+            if release != LATEST_RELEASE:
+                assert_the_service_mesh_is_refused(cluster)
+                assert_federation_is_refused(cluster)
+                assert_extensions_are_refused(cluster)
+            assert_a_restart_replaces_the_tasks_on_w1(cluster)
+            assert_a_stop_first_update_moves_the_tasks_from_w1(cluster)
+            cluster.play("upgrade.yml", "--limit", ",".join(managers))
         assert_a_restart_replaces_the_tasks_on_w1(cluster)
-        cluster.play("upgrade.yml", "--limit", ",".join(MANAGERS[:-1]))
-        assert_the_service_mesh_is_refused(cluster)
-        assert_federation_is_refused(cluster)
-        assert_extensions_are_refused(cluster)
-        assert_a_restart_replaces_the_tasks_on_w1(cluster)
-        cluster.play("upgrade.yml", "--limit", MANAGERS[-1])
-        assert_a_restart_replaces_the_tasks_on_w1(cluster)
-        assert_the_usage_history_lacks_only_w1(cluster)
-        with tasks_that_wait_for_the_upgrade_of_w1(cluster):
+        assert_a_stop_first_update_moves_the_tasks_from_w1(cluster)
+        if release == LATEST_RELEASE:
             cluster.play("upgrade.yml")
+        else:
+            assert_the_usage_history_lacks_only_w1(cluster)
+            with tasks_that_wait_for_the_upgrade_of_w1(cluster):
+                cluster.play("upgrade.yml")
 
     print(f"\nupgrade from {release}: {report}")
     assert report.failures == [], report
@@ -122,6 +126,20 @@ def assert_a_restart_replaces_the_tasks_on_w1(cluster: Cluster) -> None:
         before = {task.id for task in client.get_service("restarted").tasks}
         view = restart(client, "restarted", timeout=workload.TIMEOUT)
         assert [task.id in before for task in view.tasks if task.ready] == [False, False]
+
+
+def assert_a_stop_first_update_moves_the_tasks_from_w1(cluster: Cluster) -> None:
+    """The leader stores the successors' nodes only when no manager is old."""
+    service = {"name": "moved", "image": f"{cluster.registry}/hello:1", "replicas": 2}
+    service |= {"update": {"order": "stop_first", "monitor": "0s"}, "stop_grace_period": "0s"}
+    with (
+        cluster.client() as client,
+        service_mesh.deployed(client, service | {"placement": service_mesh.on_node("w1")}),
+    ):
+        service_mesh.deploy(client, service | {"placement": {"constraints": ["node.name != w1"]}})
+        view = client.get_service("moved")
+        nodes = [node for task, node in zip(view.tasks, view.node_names, strict=True) if task.ready]
+        assert [node in MANAGERS for node in nodes] == [True, True]
 
 
 def assert_the_usage_history_lacks_only_w1(cluster: Cluster) -> None:
