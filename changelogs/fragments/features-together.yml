@@ -27,4 +27,5 @@ bugfixes:
   - A dry run of several services no longer plans each of them into the same free room, and uses the room
     that a pruned or scaled-down service gives up.
   - A drain or a restart shows the error if a replacement's node cannot pull its image.
+  - A healthy node keeps its tasks if its new session times out while many other nodes are connecting.
   - After ``reset.yml``, an upgrade of the packages ``haproxy`` and ``unbound`` no longer starts their units.

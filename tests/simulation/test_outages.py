@@ -104,6 +104,18 @@ def nodes_reconnect_slowly(cluster: OutageSimulation) -> None:
     cluster.require_repaired()
 
 
+def a_worker_gives_up_as_the_new_leader_accepts_it(cluster: OutageSimulation) -> None:
+    """The leader has heard it once, and its next attempt waits behind all other nodes."""
+    length = cluster.random.uniform(8, 25)
+    (unlucky,) = cluster.some_workers(1)
+    cluster.elect(lambda name: 0.5 if name == unlucky else cluster.random.uniform(0, length))
+    cluster.run(1)
+    cluster.disconnect([unlucky], lambda _: length + 2)
+    cluster.run(length + 4)
+
+    cluster.require_repaired()
+
+
 def the_leader_changes_during_the_wait(cluster: OutageSimulation) -> None:
     cut_off = set(cluster.some_workers(len(cluster.names) // 3))
     cluster.disconnect(sorted(cut_off), lambda _: inf)
@@ -146,6 +158,7 @@ WAITS: tuple[Scenario, ...] = (
     a_short_partition_leaves_one_straggler,
     the_managers_are_cut_off_for_minutes,
     nodes_reconnect_slowly,
+    a_worker_gives_up_as_the_new_leader_accepts_it,
     the_leader_changes_during_the_wait,
     the_leader_is_overloaded,
     a_late_leader_is_slow_to_accept_one_worker,

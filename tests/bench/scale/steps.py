@@ -16,6 +16,7 @@ from datetime import timedelta
 from functools import partial
 from pathlib import Path
 
+from warren.core.cluster import outages
 from warren.model.nodes import NodeRole
 from warren.model.stores import StoreEngine
 
@@ -182,7 +183,7 @@ def kill(step: StepContext) -> Values:
     """Kills the leader, and waits until all nodes have sessions with its successor."""
     step.cluster.leader().kill()
     seconds = _wait_new_sessions(step)
-    _wait_until_nodes_can_be_down(step.cluster)
+    _wait_until_nodes_can_be_down(step.cluster, seconds)
     return {"seconds": seconds}
 
 
@@ -243,7 +244,7 @@ def _move(step: StepContext, engine: StoreEngine) -> Values:
         if not client.move_store(engine).changed:
             raise StepFailed(f"the cluster already uses {engine.value}")
         seconds = _wait_new_sessions(step)
-    _wait_until_nodes_can_be_down(cluster)
+    _wait_until_nodes_can_be_down(cluster, seconds)
     return {"seconds": seconds, "pause_seconds": max(pauses)}
 
 
@@ -260,9 +261,10 @@ def _wait_new_sessions(step: StepContext) -> float:
     return step.elapsed
 
 
-def _wait_until_nodes_can_be_down(cluster: ScaleCluster) -> None:
+def _wait_until_nodes_can_be_down(cluster: ScaleCluster, reconnection: float) -> None:
     """Waits for the part of a new leader's term in which it cannot declare a node down."""
-    time.sleep(cluster.spec.node_down_after.total_seconds())
+    end = outages.reconnection_end(cluster.spec, cluster.node_count, 0.0, reconnection)
+    time.sleep(end - reconnection)
 
 
 def _idle_cpu_share(cluster: ScaleCluster, seconds: float) -> float:

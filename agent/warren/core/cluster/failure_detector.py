@@ -89,7 +89,7 @@ class FailureDetector:
         )
         self._outage: outages.Outage | None = None
         self._returned_at: dict[str, float] = {}
-        """The time at which each node last ended a suspiciously long silence."""
+        """The time at which each node last started, or ended a suspiciously long silence."""
         self._lags: deque[tuple[float, float]] = deque()
         self._spec = ClusterSpec()
         self._down_after = self._spec.node_down_after.total_seconds()
@@ -109,7 +109,7 @@ class FailureDetector:
         if waiting is not None and node_id in waiting.missing:
             waiting.missing.remove(node_id)
             waiting.arrived_at = clock
-        elif node_id in self._ready and clock - self._heard_at[node_id] >= self._suspect_after:
+        elif node_id not in self._ready or clock - self._heard_at[node_id] >= self._suspect_after:
             self._returned_at[node_id] = clock
         self._heard_at[node_id] = clock
         self._assumed.discard(node_id)
@@ -283,9 +283,10 @@ class FailureDetector:
         }
 
     def _reconnection_end(self, waiting: _Reconnection) -> float:
-        if not waiting.missing:
-            return -inf
+        # In a slow reconnection, a node that has arrived may have timed out and be waiting again.
         was_quick = waiting.arrived_at - waiting.started_at < self._down_after
+        if was_quick and not waiting.missing:
+            return -inf
         is_one_manager = len(waiting.missing) == 1 and all(map(self._is_manager, waiting.missing))
         if waiting.reason == _NEW_LEADER and was_quick and is_one_manager:
             return -inf  # The failure of that host explains the election.

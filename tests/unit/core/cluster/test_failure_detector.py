@@ -168,6 +168,20 @@ def test_an_assumed_heartbeat_does_not_revive_a_node_that_the_previous_leader_ma
     assert detector.check(state, at(61), 61).statuses == {"w2": ready}
 
 
+@pytest.mark.parametrize("before", [NodeState.UNKNOWN, NodeState.DOWN])
+def test_a_node_that_loses_its_session_while_many_nodes_start_keeps_its_tasks(before) -> None:
+    leader = Leader(21, before)
+    leader.hear(["w1"])
+    leader.decide()
+
+    for second in range(1, 11):
+        leader.alive.update(leader.names[1 : 1 + 2 * second])
+        leader.run_until(second)
+
+    assert leader.down() == set()
+    assert leader.detector.silence.count == 1
+
+
 def test_one_short_delay_of_the_leader_does_not_postpone_a_repair() -> None:
     leader = Leader(5)
     leader.alive.remove("w1")
