@@ -20066,12 +20066,15 @@ class ExecStart(_message.Message):
     USER_FIELD_NUMBER: _builtins.int
     COPY_FIELD_NUMBER: _builtins.int
     UPLOAD_FIELD_NUMBER: _builtins.int
+    ACCEPTS_COMPRESSED_FIELD_NUMBER: _builtins.int
     task: _builtins.str
     """See ExecRequest."""
     input: _builtins.bool
     """The caller will send input, or at least its end."""
     user: _builtins.str
     """See ExecRequest."""
+    accepts_compressed: _builtins.bool
+    """The caller can read compressed output."""
     @_builtins.property
     def command(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
@@ -20101,10 +20104,11 @@ class ExecStart(_message.Message):
         user: _builtins.str = ...,
         copy: Global___CopyStart | None = ...,
         upload: Global___BlobUpload | None = ...,
+        accepts_compressed: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_copy", b"_copy", "_terminal", b"_terminal", "_upload", b"_upload", "copy", b"copy", "terminal", b"terminal", "timeout", b"timeout", "upload", b"upload"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_copy", b"_copy", "_terminal", b"_terminal", "_upload", b"_upload", "command", b"command", "copy", b"copy", "input", b"input", "task", b"task", "terminal", b"terminal", "timeout", b"timeout", "upload", b"upload", "user", b"user"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_copy", b"_copy", "_terminal", b"_terminal", "_upload", b"_upload", "accepts_compressed", b"accepts_compressed", "command", b"command", "copy", b"copy", "input", b"input", "task", b"task", "terminal", b"terminal", "timeout", b"timeout", "upload", b"upload", "user", b"user"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__copy: _TypeAlias = _typing.Literal["copy"]  # noqa: Y015
     _WhichOneofArgType__copy: _TypeAlias = _typing.Literal["_copy", b"_copy"]  # noqa: Y015
@@ -20229,12 +20233,15 @@ class ExecInput(_message.Message):
     END_FIELD_NUMBER: _builtins.int
     SIGNAL_FIELD_NUMBER: _builtins.int
     RESIZE_FIELD_NUMBER: _builtins.int
+    COMPRESSED_FIELD_NUMBER: _builtins.int
     data: _builtins.bytes
     """The total must not exceed the `wanted` bytes."""
     end: _builtins.bool
     """The input has ended."""
     signal: _builtins.str
     """For example, SIGINT."""
+    compressed: _builtins.bool
+    """If set, `data` is a gzip member with at most 256 KiB of content, which counts against `wanted`."""
     @_builtins.property
     def start(self) -> Global___ExecStart:
         """This is the first message."""
@@ -20249,10 +20256,11 @@ class ExecInput(_message.Message):
         end: _builtins.bool = ...,
         signal: _builtins.str = ...,
         resize: Global___TerminalSize | None = ...,
+        compressed: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["data", b"data", "end", b"end", "input", b"input", "resize", b"resize", "signal", b"signal", "start", b"start"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["data", b"data", "end", b"end", "input", b"input", "resize", b"resize", "signal", b"signal", "start", b"start"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["compressed", b"compressed", "data", b"data", "end", b"end", "input", b"input", "resize", b"resize", "signal", b"signal", "start", b"start"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType_input: _TypeAlias = _typing.Literal["start", "data", "end", "signal", "resize"]  # noqa: Y015
     _WhichOneofArgType_input: _TypeAlias = _typing.Literal["input", b"input"]  # noqa: Y015
@@ -20292,6 +20300,8 @@ class ExecOutput(_message.Message):
     STDERR_FIELD_NUMBER: _builtins.int
     EXIT_CODE_FIELD_NUMBER: _builtins.int
     FAILURE_FIELD_NUMBER: _builtins.int
+    ACCEPTS_COMPRESSED_FIELD_NUMBER: _builtins.int
+    COMPRESSED_FIELD_NUMBER: _builtins.int
     started: _builtins.str
     """This is the first message, with the task ID."""
     wanted: _builtins.int
@@ -20300,6 +20310,10 @@ class ExecOutput(_message.Message):
     stderr: _builtins.bytes
     exit_code: _builtins.int
     """This is the last message."""
+    accepts_compressed: _builtins.bool
+    """Set with `started` if the node can read compressed input."""
+    compressed: _builtins.bool
+    """If set, `stdout` or `stderr` is a gzip member, as in ExecInput."""
     @_builtins.property
     def failure(self) -> Global___ExecFailure:
         """This replaces `exit_code` on failure."""
@@ -20313,10 +20327,12 @@ class ExecOutput(_message.Message):
         stderr: _builtins.bytes = ...,
         exit_code: _builtins.int = ...,
         failure: Global___ExecFailure | None = ...,
+        accepts_compressed: _builtins.bool = ...,
+        compressed: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["exit_code", b"exit_code", "failure", b"failure", "output", b"output", "started", b"started", "stderr", b"stderr", "stdout", b"stdout", "wanted", b"wanted"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["exit_code", b"exit_code", "failure", b"failure", "output", b"output", "started", b"started", "stderr", b"stderr", "stdout", b"stdout", "wanted", b"wanted"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["accepts_compressed", b"accepts_compressed", "compressed", b"compressed", "exit_code", b"exit_code", "failure", b"failure", "output", b"output", "started", b"started", "stderr", b"stderr", "stdout", b"stdout", "wanted", b"wanted"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType_output: _TypeAlias = _typing.Literal["started", "wanted", "stdout", "stderr", "exit_code", "failure"]  # noqa: Y015
     _WhichOneofArgType_output: _TypeAlias = _typing.Literal["output", b"output"]  # noqa: Y015

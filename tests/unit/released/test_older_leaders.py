@@ -38,6 +38,9 @@ MAY_BE_IGNORED = {
     # The response is only larger, or the client filters it.
     *("summary", "page_size", "page_token", "EventsRequest.kinds", "LogsRequest.notices"),
     *("MeasureMeshRequest.nodes", "MeasureMeshRequest.among"),
+    "ExecStart.accepts_compressed",
+    # Only a node that has offered it gets compressed input, which leaders relay unchanged.
+    "ExecInput.compressed",
     # The dry run fails instead of assuming that an object exists.
     *("foresee", "foreseen"),
     # These come with a method that the leader lacks too.
