@@ -6,6 +6,7 @@ so that obsolete ones can be found and other programs' routes are never touched.
 
 import errno
 import os
+import socket
 from collections.abc import Set
 from dataclasses import dataclass
 from ipaddress import IPv4Network
@@ -18,6 +19,7 @@ from warren.model.errors import DriverError
 NO_KERNEL_WIREGUARD = (
     'the kernel on this node does not support WireGuard: set mesh_driver = "userspace"'
 )
+_IP_MTU = 14
 _ROUTE_PROTOCOL = 87
 """The protocol number of our routes. It is in the kernel's range for routing daemons (5-255), and
 no other program is known to use it.
@@ -49,12 +51,14 @@ class NetlinkClient:
     """Opens a netlink socket for each change, because changes are rare and sockets can go stale."""
 
     async def mtu_of_address(self, address: str) -> int:
-        """Returns the MTU of the interface that has `address`, or raises DriverError."""
+        """Returns the MTU of the interface that has `address`, or raises DriverError.
+
+        An address that NAT translates is on no interface. It belongs to the router, so the route to
+        it is the one that this node's packets take.
+        """
         index = next((a.link for a in netlink_dumps.addresses() if a.address == address), None)
         link = None if index is None else netlink_dumps.link(index)
-        if link is None:
-            raise DriverError(f"no interface on this node has the address {address}")
-        return link.mtu
+        return _mtu_of_route(address) if link is None else link.mtu
 
     async def ensure_wireguard(self, name: str) -> None:
         """Creates the WireGuard interface if it does not exist."""
@@ -121,6 +125,18 @@ def is_configured(config: InterfaceConfig) -> bool:
 def foreign_routes() -> list[Route]:
     """Returns the host's routes, other than those that `configure` has added."""
     return netlink_dumps.routes_except(_ROUTE_PROTOCOL)
+
+
+def _mtu_of_route(address: str) -> int:
+    try:
+        with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
+            probe.connect((address, 9))  # This selects a route, and sends nothing.
+            return probe.getsockopt(socket.IPPROTO_IP, _IP_MTU)
+    except OSError as error:
+        raise DriverError(
+            f"this node has neither the address {address} nor a route to it: check its network "
+            "and its warren_advertise_address"
+        ) from error
 
 
 async def _configure_link(link: Link, mtu: int) -> None:

@@ -18,6 +18,7 @@ from warren.api import channels, convert, exposition, warren_pb2
 from warren.api.metrics_server import MetricsServer
 from warren.bootstrap import volume_places
 from warren.config import Config
+from warren.core.cluster import addresses
 from warren.core.specs.placeholders import NodeFacts
 from warren.core.traffic import dns
 from warren.drivers import systemd
@@ -597,7 +598,13 @@ class Worker:
         return node_metrics.of_ingress(await ingress.figures())
 
     def _connect_with_certificate(self, address: str) -> grpc.aio.Channel:
-        return channels.for_worker(address, self._identity.channel_credentials())
+        target = addresses.from_worker(
+            address,
+            (self._assignment or self._member).managers,
+            node_id=self._member.node_id,
+            listen_address=self._config.listen_address,
+        )
+        return channels.for_worker(target, self._identity.channel_credentials())
 
     async def _close_drivers(self) -> None:
         await self._drivers.prober.close()

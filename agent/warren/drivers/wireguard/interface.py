@@ -75,7 +75,7 @@ class WireGuard:
         device: DeviceDriver | None = None,
         now: Callable[[], datetime] = lambda: datetime.now(UTC),
     ) -> None:
-        """Takes this node's `underlay_address`, whose interface carries the mesh's packets."""
+        """Takes this node's `underlay_address`, at which its peers reach it."""
         self._interface = interface
         kind = UserspaceDevice if userspace else KernelDevice
         self._device: DeviceDriver = device or kind(interface)

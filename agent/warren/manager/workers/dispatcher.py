@@ -333,9 +333,13 @@ class Dispatcher:
 
 
 def _description(node: Node, hello: warren_pb2.Hello) -> NodeDescription:
-    """Reads a Hello's description. The key for links stays, so that a restart removes no link."""
+    """Reads a Hello's description. The key for links stays, so that a restart removes no link.
+
+    So does the MTU if it is missing: a manager's own worker connects even without a network.
+    """
     description = convert.from_message(hello.description, NodeDescription)
-    return replace(description, border_key=node.description.border_key)
+    known = node.description
+    return replace(description, border_key=known.border_key, mtu=description.mtu or known.mtu)
 
 
 def _record_report(

@@ -34,7 +34,7 @@ async def describe(
 
 
 async def _mtu(mesh: Mesh) -> int:
-    """Returns the mesh MTU, or 0 while the host does not have its advertised address."""
+    """Returns the mesh MTU, or 0 while the host's network is down."""
     try:
         return await mesh.mtu()
     except WarrenError:

@@ -7,6 +7,7 @@ import pytest
 from warren.drivers import netlink, netlink_dumps
 from warren.drivers.netlink import InterfaceConfig, NetlinkClient, RouteConfig
 from warren.drivers.netlink_dumps import Address, Link, Route
+from warren.model.errors import DriverError
 
 from tests.contract.support import namespaces
 from tests.contract.support.namespaces import run
@@ -70,3 +71,26 @@ async def test_checking_many_unchanged_routes_does_not_use_pyroute2(index: int) 
     assert library.call_count == 0
     assert len(netlink_dumps.routes_of(87)) == 601  # They take more than one datagram.
     assert netlink_dumps.link(index) == Link(index=index, mtu=1300, is_up=True)
+
+
+@pytest.mark.parametrize(
+    ("address", "route", "mtu"),
+    [
+        ("192.168.9.1", "mtu 1300", 1400),
+        ("203.0.113.10", "", 1400),
+        ("203.0.113.10", "mtu 1300", 1300),
+    ],
+)
+async def test_the_mtu_of_a_translated_address_is_that_of_its_route(
+    index: int, address: str, route: str, mtu: int
+) -> None:
+    run("ip link set br0 up")
+    run("ip address add 192.168.9.1/24 dev br0")
+    run(f"ip route add default via 192.168.9.254 {route}".strip())
+
+    assert await NetlinkClient().mtu_of_address(address) == mtu
+
+
+async def test_an_address_without_a_route_has_no_mtu(index: int) -> None:
+    with pytest.raises(DriverError, match=r"neither the address 203\.0\.113\.10 nor a route"):
+        await NetlinkClient().mtu_of_address("203.0.113.10")

@@ -158,6 +158,19 @@ async def test_mesh_data_that_would_break_other_nodes_is_rejected(
         assert manager.context.store.state.nodes == before
 
 
+async def test_a_node_keeps_its_mtu_if_its_worker_connects_before_the_network_is_up() -> None:
+    async with running_manager() as manager:
+        for mtu in (1380, 0):
+            worker = ScriptedWorker(manager, node_id(manager))
+            description = convert.to_message(NodeDescription(mtu=mtu))
+            worker.say(hello=warren_pb2.Hello(description=description))
+            await worker.hears_assignment()
+            worker.leave()
+            await worker.session
+
+        assert manager.context.store.state.nodes[node_id(manager)].description.mtu == 1380
+
+
 async def test_a_newer_worker_is_accepted_while_managers_are_upgraded() -> None:
     """Host properties that older managers cannot store are recorded when the worker reconnects."""
     allows = Allowances(devices=("/dev/kvm",), apparmor_profiles=("unconfined",))
