@@ -3,8 +3,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Writes a bundle's images as OCI archives for `ctr images import`.
 
-The pause image is built here from Debian's static catatonit, because an air-gapped site has no
-registry to pull it from. The archives are reproducible: the same input yields the same bytes.
+The sandbox image is built here from Debian's static catatonit, so that no node needs a registry to
+start a task. The archives are reproducible: the same input yields the same bytes.
 """
 
 from __future__ import annotations
@@ -20,6 +20,13 @@ LAYER = "application/vnd.oci.image.layer.v1.tar"
 CONFIG = "application/vnd.oci.image.config.v1+json"
 MANIFEST = "application/vnd.oci.image.manifest.v1+json"
 INDEX = "application/vnd.oci.image.index.v1+json"
+
+
+def write_sandbox(archive: Path, name: str, catatonit: Path, architecture: str) -> None:
+    """Writes the sandbox image. `catatonit -P` only waits and reaps child processes."""
+    write_single_program(
+        archive, name=name, program=catatonit, arguments=["-P"], architecture=architecture
+    )
 
 
 def write_single_program(

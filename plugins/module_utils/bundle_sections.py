@@ -141,13 +141,7 @@ class Builder:
             version = self._catatonit_from_apt(debian_releases[-1], program)
         else:
             version = self._catatonit_from_archive(program)
-        bundle_images.write_single_program(
-            target / "pause.tar",
-            name=name,
-            program=program,
-            arguments=["-P"],
-            architecture=self.architecture,
-        )
+        bundle_images.write_sandbox(target / "pause.tar", name, program, self.architecture)
         purpose = f"sandbox of every task: catatonit={version}"
         entries = {"images/pause.tar": _image_entry(target / "pause.tar", name, purpose)}
         for image in self.params["images"]:

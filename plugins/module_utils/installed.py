@@ -19,7 +19,7 @@ from ansible_collections.warren.core.plugins.module_utils.programs import output
 
 PACKAGES = (
     *("ca-certificates", "conntrack", "containerd", "containernetworking-plugins", "crun"),
-    *("haproxy", "iproute2", "nftables", "python3-venv", "unbound"),
+    *("catatonit", "haproxy", "iproute2", "nftables", "python3-venv", "unbound"),
     *("wireguard-go", "wireguard-tools"),
 )
 UNITS = (

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: warren_images
-short_description: Import the images of an offline bundle into containerd
+short_description: Import the images of an offline bundle, or a sandbox image, into containerd
 version_added: 0.1.0
 description:
   - Imports every OCI archive in a directory into the containerd namespace that tasks use. The
@@ -20,9 +20,16 @@ author:
   - The Warren authors (@warren)
 options:
   directory:
-    description: Directory on the host that contains the OCI archives.
+    description:
+      - Directory on the host that contains the OCI archives.
+      - Either this option or O(sandbox_image) is required.
     type: path
-    required: true
+  sandbox_image:
+    description:
+      - Name of a sandbox (pause) image to build on the host and import. It runs the host's
+        C(/usr/bin/catatonit), which Debian's package C(catatonit) installs.
+    type: str
+    version_added: 0.4.0
   namespace:
     description: The containerd namespace to import into.
     type: str
@@ -49,6 +56,10 @@ EXAMPLES = r"""
 - name: Import the images of the bundle
   warren.core.warren_images:
     directory: /opt/warren/bundle/images
+
+- name: Build and import the sandbox image
+  warren.core.warren_images:
+    sandbox_image: warren.local/pause:1
 """
 
 RETURN = r"""
@@ -62,25 +73,32 @@ imported:
 """
 
 import json
+import platform
 import shutil
 import tarfile
 from pathlib import Path
 
 from ansible.module_utils.basic import AnsibleModule
+from ansible_collections.warren.core.plugins.module_utils import bundle_images
+from ansible_collections.warren.core.plugins.module_utils.host_system import ARCHITECTURES
 from ansible_collections.warren.core.plugins.module_utils.image_names import full_name
 
 NAME = "io.containerd.image.name"
 PIN = "io.cri-containerd.pinned=pinned"
+SANDBOX_PROGRAM = Path("/usr/bin/catatonit")
 
 
 def main() -> None:
     module = AnsibleModule(
         argument_spec={
-            "directory": {"type": "path", "required": True},
+            "directory": {"type": "path"},
+            "sandbox_image": {"type": "str"},
             "namespace": {"type": "str", "default": "k8s.io"},
             "ctr": {"type": "str", "default": "ctr"},
             "address": {"type": "path"},
         },
+        required_one_of=[("directory", "sandbox_image")],
+        mutually_exclusive=[("directory", "sandbox_image")],
         supports_check_mode=True,
     )
     program, address = module.params["ctr"], module.params["address"]
@@ -93,7 +111,7 @@ def main() -> None:
     ]
     desired = {
         full_name(archive_name): (archive, archive_name, digest)
-        for archive in sorted(Path(module.params["directory"]).glob("*.tar"))
+        for archive in sorted(archive_directory(module).glob("*.tar"))
         for archive_name, digest in archive_images(archive).items()
     }
     is_running = shutil.which(program) and (not address or Path(address).exists())
@@ -124,6 +142,25 @@ def main() -> None:
                 module.run_command([*ctr, "tag", "--force", source, name], check_rc=True)
             module.run_command([*ctr, "label", name, PIN], check_rc=True)
     module.exit_json(changed=bool(missing), imported=missing)
+
+
+def archive_directory(module: AnsibleModule) -> Path:
+    """Returns the directory with the archives to import, after building the sandbox image."""
+    name = module.params["sandbox_image"]
+    if not name:
+        return Path(module.params["directory"])
+    if not SANDBOX_PROGRAM.exists():
+        if module.check_mode:
+            module.exit_json(changed=True, imported=[full_name(name)])
+        module.fail_json(
+            msg=f"cannot build the sandbox image, because {SANDBOX_PROGRAM} is missing: "
+            "reinstall the package catatonit"
+        )
+    directory = Path(module.tmpdir)
+    bundle_images.write_sandbox(
+        directory / "pause.tar", name, SANDBOX_PROGRAM, ARCHITECTURES[platform.machine()]
+    )
+    return directory
 
 
 def archive_images(archive: Path) -> dict[str, str]:

@@ -9,9 +9,9 @@
 warren_containerd_registries: []
 # The OCI runtime: crun, runc or auto. With auto, Debian 13 and later use crun, which is faster.
 warren_containerd_oci_runtime: auto
-# The sandbox (pause) image for all tasks when no bundle is used.
-warren_containerd_sandbox_image: registry.k8s.io/pause:3.9
-# The name of the sandbox image in the bundle.
+# A sandbox (pause) image to pull instead of Warren's own. It is ignored with a bundle or the portable runtime.
+warren_containerd_sandbox_image: ""
+# The name of Warren's own sandbox image, which comes from the bundle or is built on the host.
 warren_containerd_bundled_sandbox_image: warren.local/pause:1
 
 # The offline bundle to install from, on the control node. If empty, hosts install from their package

@@ -41,11 +41,12 @@ argument_specs:
         choices: [auto, crun, runc]
         default: auto
       warren_containerd_sandbox_image:
-        description: The sandbox (pause) image for all tasks when no bundle is used.
+        description: >-
+          A sandbox (pause) image to pull instead of Warren's own. It is ignored with a bundle or the portable runtime.
         type: str
-        default: registry.k8s.io/pause:3.9
+        default: ""
       warren_containerd_bundled_sandbox_image:
-        description: The name of the sandbox image in the bundle.
+        description: The name of Warren's own sandbox image, which comes from the bundle or is built on the host.
         type: str
         default: warren.local/pause:1
       warren_bundle:

@@ -15,6 +15,11 @@
   register: __containerd_installed
   when: __containerd_packages | warren.core.missing_packages(__containerd_host, warren_bundle) | length > 0
 
+# A node that runs tasks must have its sandbox image before the configuration names it.
+- name: Import the images into a containerd that is in use
+  ansible.builtin.import_tasks: images.yml
+  when: __containerd_in_use
+
 - name: Install the runc and crun wrappers
   warren.core.warren_files:
     files: >-
@@ -61,9 +66,6 @@
 - name: Run handlers to apply the containerd configuration
   ansible.builtin.meta: flush_handlers
 
-- name: Import the images from the bundle
-  warren.core.warren_images:
-    directory: "{{ warren_bundle_host_dir }}/images"
-    ctr: "{{ __containerd_runtime.ctr }}"
-    address: "{{ __containerd_runtime.containerd_socket }}"
-  when: __containerd_has_images
+- name: Import the images into a new containerd
+  ansible.builtin.import_tasks: images.yml
+  when: not __containerd_in_use

@@ -18,7 +18,7 @@ from warren.model.services import PullPolicy
 from tests.contract import ROOT
 from tests.contract.support.private_containerd import PrivateContainerd
 
-Import = Callable[[], dict[str, Any]]
+Import = Callable[..., dict[str, Any]]
 
 
 def archived(directory: Path, name: str, version: str = "") -> None:
@@ -40,8 +40,8 @@ def run_import(containerd: PrivateContainerd, tmp_path: Path) -> Import:
     result.
     """
 
-    def run() -> dict[str, Any]:
-        options = ["-o", "-m", "warren.core.warren_images", "-a", f"directory={tmp_path}"]
+    def run(arguments: str = f"directory={tmp_path}") -> dict[str, Any]:
+        options = ["-o", "-m", "warren.core.warren_images", "-a", arguments]
         done = subprocess.run(
             ["ansible", "localhost", *options],
             capture_output=True,
@@ -85,6 +85,18 @@ async def test_tasks_find_imported_images_by_the_names_that_were_typed(
     assert "httpd:2.4" in images(containerd, "ls", "-q")
     for name in names:
         assert await real_runtime.ensure_image(name, PullPolicy.NEVER, None)
+
+
+async def test_the_sandbox_image_is_built_on_the_host_once_and_pinned(
+    real_runtime: Containerd, containerd: PrivateContainerd, run_import: Import
+) -> None:
+    name = "warren.local/built:1"
+
+    first, second = run_import(f"sandbox_image={name}"), run_import(f"sandbox_image={name}")
+
+    assert (first["imported"], second["changed"]) == ([name], False)
+    assert name in images(containerd, "ls", "-q", 'labels."io.cri-containerd.pinned"==pinned')
+    assert await real_runtime.ensure_image(name, PullPolicy.NEVER, None)
 
 
 def test_a_name_that_moves_is_not_the_source_of_another_tag(

@@ -30,7 +30,6 @@ from tests.harness.waiting import wait_until
 HOST = "w4"
 SERVED = (CLUSTER.gateway, 5100)
 URL = f"http://{SERVED[0]}:{SERVED[1]}"
-PAUSE = f"{REGISTRY}/pause:1"
 
 
 class Sources(http.server.BaseHTTPRequestHandler):
@@ -101,8 +100,6 @@ def host(sources: None) -> Iterator[str]:
         f"trusted-host = {SERVED[0]}\\n' > /etc/pip.conf"
     )
     CLUSTER.ssh(HOST, setup)
-    archive = f"oci-archive:{ROOT}/bundle/images/pause.tar"
-    run("skopeo", "copy", "--quiet", "--dest-tls-verify=false", archive, f"docker://{PAUSE}")
     yield HOST
     CLUSTER.fleet("kill", HOST)
     with connect(context=FLEET) as client:
@@ -116,7 +113,7 @@ def test_a_host_joins_and_runs_tasks_without_a_bundle(
     tmp_path: Path,
 ) -> None:
     playbook = partial(playbook, *inventory_with(host, tmp_path))
-    variables = ("-e", "warren_bundle=", "-e", f"warren_containerd_sandbox_image={PAUSE}")
+    variables = ("-e", "warren_bundle=")
 
     looked = playbook("site.yml", "--limit", host, *variables, "--check")
     done = playbook("site.yml", "--limit", host, *variables)
