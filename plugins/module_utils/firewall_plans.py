@@ -44,6 +44,8 @@ class Needs(NamedTuple):
     """The ports whose rules are neither added nor removed, because another role manages them."""
     border_interface: str = ""
     """The interface of a border node's links. The agent's own rules restrict its traffic."""
+    outgoing_ports: tuple[int, ...] = ()
+    """The TCP ports of other hosts that this host connects to outside the mesh."""
 
 
 class Command(NamedTuple):
@@ -85,8 +87,17 @@ def is_installed(program: str) -> bool:
 
 def is_active(service: str) -> bool:
     """Returns True if the systemd service is running."""
+    return _systemctl("is-active", service)
+
+
+def is_enabled(service: str) -> bool:
+    """Returns True if the systemd service starts at boot."""
+    return _systemctl("is-enabled", service)
+
+
+def _systemctl(question: str, service: str) -> bool:
     try:
-        run("systemctl", "is-active", "--quiet", f"{service}.service")
+        run("systemctl", question, "--quiet", f"{service}.service")
     except FirewallError:
         return False
     return True

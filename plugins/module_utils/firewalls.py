@@ -5,34 +5,31 @@
 
 from __future__ import annotations
 
-import contextlib
-import json
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from typing import Any, NamedTuple
 
 from ansible_collections.warren.core.plugins.module_utils import (
     docker_forwarding,
     firewalld,
     network_manager,
+    packet_filters,
     ufw,
 )
 from ansible_collections.warren.core.plugins.module_utils.firewall_plans import (
     Firewall,
     FirewallError,
     Needs,
-    is_active,
 )
 from ansible_collections.warren.core.plugins.module_utils.host_networks import (
     BORDER_INTERFACE,
     EDGE_PORTS,
 )
-from ansible_collections.warren.core.plugins.module_utils.programs import output
 
-IPTABLES_FORWARD = "ip filter FORWARD"
-OTHER_IPTABLES_FORWARD = "FORWARD of iptables-legacy"
+PLAIN_RULES = "iptables or nftables"
 OPTIONS: dict[str, dict[str, Any]] = {
     "managed": {"type": "bool", "default": True},
     "tcp_ports": {"type": "list", "elements": "int", "default": []},
+    "outgoing_tcp_ports": {"type": "list", "elements": "int", "default": []},
     "mesh_interface": {"type": "str", "default": "warren0"},
     "mesh_network": {"type": "str", "default": ""},
     "task_networks": {"type": "list", "elements": "str", "default": []},
@@ -47,24 +44,23 @@ class Kind(NamedTuple):
     is_on: Callable[[], bool]
     has_own_rules: Callable[[], bool]
     load: Callable[[], Firewall]
-    chain: str
-    """The chain in which it drops forwarded packets, or empty if it is not a firewall."""
+    is_firewall: bool = True
 
 
 KINDS = {
     # NetworkManager goes first: it controls the firewalld zone of an interface that it manages.
     "NetworkManager": Kind(
-        network_manager.is_on, network_manager.has_own_rules, network_manager.load, ""
+        network_manager.is_on,
+        network_manager.has_own_rules,
+        network_manager.load,
+        is_firewall=False,
     ),
-    "firewalld": Kind(
-        firewalld.is_on, firewalld.has_own_rules, firewalld.load, "inet firewalld filter_FORWARD"
-    ),
-    "ufw": Kind(ufw.is_on, ufw.has_own_rules, ufw.load, IPTABLES_FORWARD),
+    "firewalld": Kind(firewalld.is_on, firewalld.has_own_rules, firewalld.load),
+    "ufw": Kind(ufw.is_on, ufw.has_own_rules, ufw.load),
+    # These go before Docker, whose steps change the numbers of the rules.
+    PLAIN_RULES: Kind(packet_filters.is_on, packet_filters.has_own_rules, packet_filters.load),
     "Docker": Kind(
-        docker_forwarding.is_on,
-        docker_forwarding.has_own_rules,
-        docker_forwarding.load,
-        IPTABLES_FORWARD,
+        docker_forwarding.is_on, docker_forwarding.has_own_rules, docker_forwarding.load
     ),
 }
 
@@ -76,7 +72,7 @@ def detect() -> list[str]:
     found = []
     for name, kind in KINDS.items():
         try:
-            if kind.has_own_rules() or kind.is_on():
+            if kind.is_on() or kind.has_own_rules():
                 found.append(name)
         except FirewallError:  # The role's module reports the error.
             found.append(name)
@@ -98,12 +94,13 @@ def needs_of(options: dict[str, Any]) -> Needs:
         task_networks=tuple(options["task_networks"]),
         zones=tuple(options["zones"]),
         border_interface=BORDER_INTERFACE if border_ports else "",
+        outgoing_ports=tuple(options.get("outgoing_tcp_ports", ())),
     )
 
 
 def problems(address: str, options: dict[str, Any], edge_ports: list[int]) -> list[str]:
-    """Reports the rules that are missing if Warren may not add them, and unknown firewalls that
-    drop forwarded packets. `options` are those of `warren_preflight`.
+    """Reports the rules that are missing if Warren may not or cannot add them. `options` are those
+    of `warren_preflight`.
     """
     if options["foreign_firewalls"] == "ignore":
         return []
@@ -112,43 +109,26 @@ def problems(address: str, options: dict[str, Any], edge_ports: list[int]) -> li
         return foreign_firewalls()
     ports = {"udp_ports": options["udp_ports"], "border_port": options.get("border_port", 0)}
     needs = needs_of({**own, **ports, "address": address, "edge": bool(edge_ports)})
-    found, checked = [], []
+    found = []
     for name, kind in KINDS.items():
         try:
-            if not kind.chain or not kind.is_on():
+            if not kind.is_firewall or not kind.is_on():
                 continue
-            checked.append(kind.chain)
-            commands = [] if own["managed"] else kind.load().missing_commands(needs)
+            if name == PLAIN_RULES:
+                found += packet_filters.load().refusals(needs, is_managed=own["managed"])
+            elif not own["managed"] and (commands := kind.load().missing_commands(needs)):
+                run = " && ".join(commands)
+                found.append(f"{name} blocks traffic that Warren needs. Run: {run}")
         except FirewallError as error:
             found.append(f"cannot check the rules of {name}: {error}")
-            continue
-        if commands:
-            found.append(f"{name} blocks traffic that Warren needs. Run: {' && '.join(commands)}")
-    return found + foreign_firewalls(checked)
+    return found
 
 
-def foreign_firewalls(checked: Iterable[str] = ()) -> list[str]:
-    """Reports third-party chains that drop forwarded packets, which includes inter-task traffic."""
-    chains = set()
-    if "-P FORWARD DROP" in output(["iptables", "-S", "FORWARD"]):
-        chains.add(IPTABLES_FORWARD)
-    is_legacy_dropping = "-P FORWARD DROP" in output(["iptables-legacy", "-S", "FORWARD"])
-    if is_legacy_dropping and "legacy" not in output(["iptables", "--version"]):
-        chains.add(OTHER_IPTABLES_FORWARD)
-    with contextlib.suppress(ValueError, KeyError):
-        for entry in json.loads(output(["nft", "-j", "list", "chains"]))["nftables"]:
-            chain = entry.get("chain", {})
-            # firewalld's chain has an accept policy, but a rule rejects whatever no zone allows.
-            drops = chain.get("hook") == "forward" and (
-                chain.get("policy") == "drop" or chain["table"] == "firewalld"
-            )
-            if drops and chain["family"] in ("ip", "inet") and chain["table"] != "warren":
-                chains.add(f"{chain['family']} {chain['table']} {chain['name']}")
-    chains.difference_update(checked)
-    services = [name for name in ("docker", "ufw", "firewalld") if chains and is_active(name)]
-    by = f" (active services: {', '.join(services)})" if services else ""
-    return [
-        f"another firewall drops forwarded packets: chain {chain}{by}; configure it to accept "
-        "forwarded packets, or set warren_preflight_foreign_firewalls to warn"
-        for chain in sorted(chains)
-    ]
+def foreign_firewalls() -> list[str]:
+    """Reports any firewall that denies the forwarded packets of a cluster with default settings."""
+    filters = packet_filters.load()._replace(has_ufw=False, has_docker=False)
+    gaps = filters.gaps(Needs(mesh_interface="warren0", task_networks=("10.88.0.0/14",)))
+    found = packet_filters.describe(gap for gap in gaps if gap.traffic.hook == "forward")
+    if any(table.name == "firewalld" for _, table in filters.tables):
+        found.append("firewalld rejects forwarded packets, in chain inet firewalld filter_FORWARD")
+    return found

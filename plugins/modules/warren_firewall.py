@@ -7,11 +7,13 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: warren_firewall
-short_description: Allow Warren's traffic in firewalld, ufw and Docker's forwarding rules
+short_description: Allow Warren's traffic in the host's firewall
 version_added: 0.3.0
 description:
-  - Adds the rules that a host needs to whichever of firewalld, ufw and Docker it uses, and tells
-    NetworkManager not to manage Warren's interfaces.
+  - Adds the rules that a host needs to whichever of firewalld, ufw, iptables, nftables and Docker
+    it uses, and tells NetworkManager not to manage Warren's interfaces.
+  - Also adds plain iptables and nftables rules to the file from which the host loads its firewall.
+    If it cannot add them, it warns with the commands.
   - Removes only rules that it has added, and never reloads firewalld.
 author:
   - The Warren authors (@warren)
@@ -44,6 +46,12 @@ options:
     type: list
     elements: int
     default: []
+  outgoing_tcp_ports:
+    description: TCP ports of other hosts that this host connects to outside the mesh.
+    type: list
+    elements: int
+    default: []
+    version_added: 0.4.0
   udp_ports:
     description: UDP ports to open.
     type: list
@@ -184,7 +192,7 @@ def plan(
     if not kind.is_on():
         return []
     firewall = kind.load()
-    if kind.chain and not module.params["managed"]:
+    if kind.is_firewall and not module.params["managed"]:
         result["missing"] += firewall.missing_commands(needs)
         return []
     if state == "pruned":
@@ -218,8 +226,10 @@ def write(module: AnsibleModule, file: File) -> None:
     handle, draft = tempfile.mkstemp(dir=file.path.parent, prefix=f".{file.path.name}.")
     with os.fdopen(handle, "w", encoding="utf-8") as opened:
         opened.write(file.content)
-    module.atomic_move(draft, str(file.path))  # This also sets the SELinux label.
-    file.path.chmod(0o644)
+    is_new = not file.path.exists()
+    module.atomic_move(draft, str(file.path))  # This sets the SELinux label, and keeps the mode.
+    if is_new:
+        file.path.chmod(0o644)
 
 
 if __name__ == "__main__":

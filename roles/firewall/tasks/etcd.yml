@@ -4,6 +4,7 @@
     managed: "{{ __firewall_answers.warren_manage_firewall }}"
     address: "{{ __etcd_host.address }}"
     tcp_ports: "{{ __firewall_etcd_ports }}"
+    outgoing_tcp_ports: "{{ __firewall_etcd_ports }}"
     mesh_interface: ""
     zones: "{{ __firewall_answers.warren_firewall_zones }}"
   register: __firewall_etcd

@@ -13,6 +13,7 @@
     address: "{{ ansible_facts.warren_host.address }}"
     tcp_ports: "{{ __firewall_needs.tcp_ports }}"
     kept_tcp_ports: "{{ __firewall_etcd_ports }}"
+    outgoing_tcp_ports: "{{ __firewall_needs.outgoing_tcp_ports | default([]) }}"
     udp_ports: "{{ __firewall_needs.udp_ports }}"
     edge: "{{ __firewall_needs.edge }}"
     border_port: "{{ __firewall_needs.border_port | default(0) }}"

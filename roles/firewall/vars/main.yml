@@ -8,6 +8,7 @@ __firewall_manager_ports: >-
      + ([warren_gateway_port] if warren_gateway_port | int else []) }}
 __firewall_node:
   tcp_ports: "{{ __firewall_manager_ports if 'warren_managers' in group_names else [] }}"
+  outgoing_tcp_ports: ["{{ warren_cluster_api_port }}", "{{ warren_cluster_join_port }}"]
   udp_ports: ["{{ warren_cluster_mesh_port }}"]
   edge: "{{ __firewall_answers.warren_ingress }}"
   border_port: >-

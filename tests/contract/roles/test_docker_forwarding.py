@@ -9,7 +9,11 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from ansible_collections.warren.core.plugins.module_utils import docker_forwarding, firewalls
+from ansible_collections.warren.core.plugins.module_utils import (
+    docker_forwarding,
+    firewalls,
+    packet_filters,
+)
 from ansible_collections.warren.core.plugins.module_utils.docker_forwarding import Docker
 from ansible_collections.warren.core.plugins.module_utils.firewall_plans import Command, File, Needs
 
@@ -84,7 +88,7 @@ def test_the_printed_commands_satisfy_the_check() -> None:
 
 def test_preflight_reports_the_policy_only_if_no_known_program_explains_it() -> None:
     assert len(firewalls.foreign_firewalls()) == 1
-    assert firewalls.foreign_firewalls(checked=[firewalls.IPTABLES_FORWARD]) == []
+    assert packet_filters.load()._replace(has_docker=True).gaps(NEEDS) == []
 
 
 def test_the_links_of_a_border_node_are_accepted_until_it_is_none() -> None:
