@@ -21,7 +21,7 @@ from datetime import timedelta
 from itertools import count
 from pathlib import Path
 
-from warren.drivers import commands, transient_units
+from warren.drivers import transient_units
 from warren.model.errors import DriverError
 
 _TIMEOUT = timedelta(days=1)
@@ -60,17 +60,24 @@ class DirectoryMove:
 
 async def move(order: DirectoryMove) -> None:
     """Moves the directory, unless that has been done. Raises DriverError."""
+    failure = f"cannot move {order.source} to {Path(order.root, order.below)}"
     # A rename cannot leave a mount, so only a copy can be confined to the destination.
     for copies, writable in ((False, transient_units.EVERYWHERE), (True, order.top)):
-        command = transient_units.command((sys.executable, "-m", __name__), writable)
-        request = json.dumps(asdict(replace(order, copies=copies)))
-        code, _, reason = await commands.run(command, request, _TIMEOUT)
-        if code != _OTHER_FILE_SYSTEM:
-            break
-    if code:
-        raise DriverError(
-            f"cannot move {order.source} to {Path(order.root, order.below)}: {reason}"
+        program = transient_units.Program(
+            command=(sys.executable, "-m", __name__),
+            deadline=_TIMEOUT,
+            sandbox=transient_units.for_volumes(writable),
+            outlives_caller=True,
         )
+        request = json.dumps(asdict(replace(order, copies=copies))).encode()
+        try:
+            done = await transient_units.run(program, request)
+        except DriverError as error:
+            raise DriverError(f"{failure}: {error}") from error
+        if done.code != _OTHER_FILE_SYSTEM:
+            break
+    if done.code:
+        raise DriverError(f"{failure}: {done.reason}")
 
 
 def is_vacant(order: DirectoryMove) -> bool:

@@ -1,25 +1,22 @@
 """Implements `ports.HostMounts`: mounts file systems on this host.
 
 The worker is not allowed to mount, and its mounts would be in a private mount namespace that
-containers cannot see. `mount` and `umount` therefore run through systemd, if it is available.
+containers cannot see. `mount` and `umount` therefore run in a transient unit.
 Directories are removed only when empty, never recursively, because they may contain user data.
 """
 
 import os
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
+from datetime import timedelta
 from pathlib import Path
 
-from warren.drivers import commands
+from warren.drivers import transient_units
 from warren.model.errors import DriverError
 
 Run = Callable[[Sequence[str]], Awaitable[tuple[int, str, str]]]
 
-_SYSTEMD = Path("/run/systemd/system")
-_SYSTEMD_RUN = (
-    *("systemd-run", "--quiet", "--wait", "--collect", "--pipe"),
-    *("--property=RuntimeMaxSec=25", "--"),
-)
+_DEADLINE = timedelta(seconds=25)
 _OPTIONS_BYTES_MAX = 4095
 """The maximum size of the mount options. mount(2) silently truncates longer ones."""
 _LOWER = "lowerdir="
@@ -30,9 +27,9 @@ _ESCAPES = (("\\040", " "), ("\\011", "\t"), ("\\012", "\n"), ("\\134", "\\"))
 class SystemMounts:
     """Runs `mount` and `umount` on the local host."""
 
-    def __init__(self, run: Run = commands.run, *, systemd: bool | None = None) -> None:
-        self._run = run
-        self._prefix = _SYSTEMD_RUN if (systemd is None and _SYSTEMD.exists()) or systemd else ()
+    def __init__(self, run: Run | None = None, *, systemd: bool | None = None) -> None:
+        self._run = run or self._run_in_unit
+        self._systemd = systemd
 
     async def mount(self, kind: str, source: str, target: Path, options: Sequence[str]) -> None:
         if is_mounted(target):
@@ -60,11 +57,17 @@ class SystemMounts:
         _remove(target)
 
     async def _execute(self, command: Sequence[str], what: str) -> None:
-        if self._prefix:  # systemd expands $ as the start of a variable name.
-            command = (*self._prefix, *(word.replace("$", "$$") for word in command))
-        code, _, stderr = await self._run(command)
+        try:
+            code, _, stderr = await self._run(command)
+        except DriverError as error:
+            raise DriverError(f"cannot {what}: {error}") from error
         if code:
             raise DriverError(f"cannot {what}: {stderr}")
+
+    async def _run_in_unit(self, command: Sequence[str]) -> tuple[int, str, str]:
+        program = transient_units.Program(command=command, deadline=_DEADLINE, environment={})
+        done = await transient_units.run(program, systemd=self._systemd)
+        return done.code, "", done.reason
 
 
 def _with_relative_layers(options: Sequence[str]) -> tuple[str, Sequence[str]]:

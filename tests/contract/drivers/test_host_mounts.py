@@ -19,7 +19,7 @@ def target(tmp_path: Path) -> Path:
 
 @pytest.fixture(params=["fake", "real"])
 async def mounts(request: pytest.FixtureRequest, target: Path) -> AsyncIterator[HostMounts]:
-    made = FakeMounts() if request.param == "fake" else SystemMounts(systemd=False)
+    made = FakeMounts() if request.param == "fake" else SystemMounts()
     yield made
     await made.unmount(target)
 
@@ -92,9 +92,7 @@ async def test_options_that_the_kernel_would_truncate_are_refused(target: Path) 
     layers = ":".join(f"/snapshots/{number}/fs" for number in range(1000))
 
     with pytest.raises(DriverError, match="the kernel accepts at most 4095"):
-        await SystemMounts(systemd=False).mount(
-            "overlay", "overlay", target, (f"lowerdir={layers}",)
-        )
+        await SystemMounts().mount("overlay", "overlay", target, (f"lowerdir={layers}",))
 
 
 async def test_a_mount_point_that_cannot_be_made_is_a_driver_error(

@@ -57,7 +57,7 @@ async def exports(tmp_path: Path) -> AsyncIterator[Exports]:
 
 
 def nfs(directory: Path, exports: Exports) -> NfsVolumes:
-    return NfsVolumes(directory / "volumes", SystemMounts(exports, systemd=False))
+    return NfsVolumes(directory / "volumes", SystemMounts(exports))
 
 
 @pytest.fixture(params=["fake", "local", "nfs"])
@@ -115,7 +115,7 @@ async def test_a_server_that_refuses_is_named_with_its_reason(tmp_path: Path) ->
     async def refuse(_: Sequence[str]) -> tuple[int, str, str]:
         return 32, "", "mount.nfs: access denied by server"
 
-    driver = NfsVolumes(tmp_path, SystemMounts(refuse, systemd=False))
+    driver = NfsVolumes(tmp_path, SystemMounts(refuse))
 
     with pytest.raises(DriverError) as caught:
         await driver.mount(a_volume(driver="nfs", options=EXPORTS["options"]))
@@ -137,37 +137,6 @@ async def test_a_mounted_export_that_does_not_answer_is_an_error(
 
     with pytest.raises(DriverError, match="cannot use volume data: Stale file handle"):
         await driver.mount(volume)
-
-
-async def test_a_host_with_systemd_lets_it_mount(tmp_path: Path) -> None:
-    ran: list[Sequence[str]] = []
-
-    async def note(command: Sequence[str]) -> tuple[int, str, str]:
-        ran.append(command)
-        return 0, "", ""
-
-    await SystemMounts(note, systemd=True).mount("tmpfs", "tmpfs", tmp_path / "m", ("mode=1777",))
-
-    assert ran == [
-        (
-            *("systemd-run", "--quiet", "--wait", "--collect", "--pipe"),
-            *("--property=RuntimeMaxSec=25", "--"),
-            *("mount", "-t", "tmpfs", "-o", "mode=1777", "--", "tmpfs", str(tmp_path / "m")),
-        )
-    ]
-
-
-async def test_systemd_gets_a_dollar_as_a_dollar(tmp_path: Path) -> None:
-    ran: list[Sequence[str]] = []
-
-    async def note(command: Sequence[str]) -> tuple[int, str, str]:
-        ran.append(command)
-        return 0, "", ""
-
-    driver = NfsVolumes(tmp_path, SystemMounts(note, systemd=True))
-    await driver.mount(a_volume(driver="nfs", options={"server": "nas", "path": "/C$/${HOME}"}))
-
-    assert ran[0][-2] == "nas:/C$$/$${HOME}"
 
 
 @pytest.mark.parametrize(
@@ -193,7 +162,7 @@ async def test_invalid_options_stored_by_an_earlier_release_are_not_mounted(
 
 
 async def test_memory_is_mounted_with_its_size_and_mode_and_is_gone_after(tmp_path: Path) -> None:
-    mounts, target = SystemMounts(systemd=False), tmp_path / "memory"
+    mounts, target = SystemMounts(), tmp_path / "memory"
 
     await mounts.mount("tmpfs", "tmpfs", target, ("size=65536", "mode=0750"))
 

@@ -2,7 +2,8 @@
 
 Kernel and nft versions differ in what they accept and how they behave. The test loads a small table
 into a private network namespace and opens connections through it, so it cannot affect the host's
-rules or interfaces. This requires a separate process, which is started with `python -m`.
+rules or interfaces. The worker may not create namespaces, so this module runs as a program in a
+transient unit.
 """
 
 import ctypes
@@ -13,8 +14,9 @@ import sys
 import threading
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
-from pathlib import Path
+from datetime import timedelta
 
+from warren.drivers import fallbacks, transient_units
 from warren.drivers.balancer import nftables_text
 from warren.drivers.balancer.nftables_chains import ChainsLayout
 from warren.drivers.balancer.nftables_linear import LinearLayout
@@ -34,9 +36,14 @@ LAYOUTS: Mapping[str, Callable[[], Layout]] = {
 }
 """The layouts in order of preference."""
 
-_CLONE_NEWUSER = 0x10000000
 _CLONE_NEWNET = 0x40000000
 _NO_NAMESPACE = 3
+_DEADLINE = timedelta(minutes=1)
+_SANDBOX = (
+    *transient_units.confined("SYS_ADMIN", "NET_ADMIN", "NET_BIND_SERVICE"),
+    "RestrictNamespaces=net",
+    "ProtectSystem=strict",
+)
 _CONFIG = BalancerConfig(
     node_id="this",
     vip_network="10.92.0.0/16",
@@ -52,10 +59,16 @@ _FIRST, _SECOND = "10.88.1.2", "10.88.1.3"
 async def check_layout(layout: str, command: Sequence[str] = ("nft",)) -> str:
     """Runs the self-test and returns the error, or an empty string if the layout works."""
     module = (sys.executable, "-m", "warren.drivers.balancer.selftest", layout, *command)
-    code, _, stderr = await run(module)
-    if code != _NO_NAMESPACE:
-        return stderr if code else ""
-    # This host does not allow creating namespaces, so fall back to nft's check of the rules.
+    program = transient_units.Program(command=module, deadline=_DEADLINE, sandbox=_SANDBOX)
+    try:
+        done = await transient_units.run(program)
+    except DriverError as error:
+        cause = str(error)
+    else:
+        if done.code != _NO_NAMESPACE:
+            return done.reason if done.code else ""
+        cause = done.reason
+    fallbacks.report("the balancer's rules are only checked with `nft -c`, and not tested", cause)
     text = _first_load(LAYOUTS[layout](), BalancerPlan("this"))
     code, _, stderr = await run((*command, "-c", "-f", "-"), text)
     return stderr if code else ""
@@ -63,7 +76,10 @@ async def check_layout(layout: str, command: Sequence[str] = ("nft",)) -> str:
 
 def main() -> None:
     """Runs the self-test in the child process."""
-    if not _enter_namespace():
+    try:
+        _enter_namespace()
+    except (OSError, subprocess.SubprocessError) as error:
+        sys.stderr.write(f"cannot set up a network namespace: {error}\n")
         sys.exit(_NO_NAMESPACE)
     try:
         _test_layout(LAYOUTS[sys.argv[1]](), sys.argv[2:])
@@ -109,25 +125,11 @@ def _first_load(layout: Layout, plan: BalancerPlan) -> str:
     return rules.text + first
 
 
-def _enter_namespace() -> bool:
-    """Enters a new network namespace with the test addresses. Returns False if not permitted.
-
-    A user namespace is created too, because the agent has few privileges outside of one.
-    """
-    user, group = os.geteuid(), os.getegid()
-    if ctypes.CDLL(None).unshare(_CLONE_NEWUSER | _CLONE_NEWNET) != 0:
-        return False
-    try:
-        for file, mapping in (
-            ("setgroups", "deny"),
-            ("uid_map", f"0 {user} 1"),
-            ("gid_map", f"0 {group} 1"),
-        ):
-            Path(f"/proc/self/{file}").write_text(mapping)
-        _build_network()
-    except (OSError, subprocess.SubprocessError):
-        return False
-    return True
+def _enter_namespace() -> None:
+    """Enters a new network namespace with the test addresses."""
+    if ctypes.CDLL(None, use_errno=True).unshare(_CLONE_NEWNET) != 0:
+        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+    _build_network()
 
 
 def _services(*addresses: str) -> dict[str, ServiceTraffic]:
@@ -191,7 +193,7 @@ def _connect(address: str, *, source: str = "") -> str:
     except ConnectionRefusedError:
         return "refused"
     except TimeoutError:
-        return "silence"
+        raise DriverError(f"a connection to {address} timed out") from None
 
 
 def _load(command: Sequence[str], text: str) -> None:

@@ -7,8 +7,9 @@ the receiver's only in the directory for volumes.
 
 import asyncio
 import json
+import socket
 import sys
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
@@ -37,47 +38,55 @@ class TransferRequest:
 class TransferProcess:
     """One run of a transfer process."""
 
-    def __init__(
-        self, request: TransferRequest, changed: Callable[[], None], *, systemd: bool | None = None
-    ) -> None:
+    def __init__(self, request: TransferRequest, changed: Callable[[], None]) -> None:
         """`changed` is called whenever `status` has changed."""
         self._request = request
         self._changed = changed
-        self._systemd = systemd
         self._input: asyncio.StreamWriter | None = None
         self.status = TransferStatus()
 
     async def run(self) -> None:
         """Runs the process until this call is canceled. Raises DriverError if it exits earlier."""
+        writable = Path(self._request.directory).parent if self._request.port else None
+        program = transient_units.Program(
+            command=(sys.executable, "-m", "warren.drivers.moving"),
+            sandbox=transient_units.for_volumes(writable),
+        )
         with as_driver_error("start the transfer"):
-            process = await asyncio.create_subprocess_exec(
-                *self._command(),
-                stdin=asyncio.subprocess.PIPE,
-                stdout=asyncio.subprocess.PIPE,
-                stderr=asyncio.subprocess.STDOUT,
-            )
-        assert process.stdin is not None
-        assert process.stdout is not None
-        try:
-            self._input = process.stdin
-            process.stdin.write(json.dumps(asdict(self._request)).encode() + b"\n")
-            last_message = await self._follow(process.stdout)
-            code = await process.wait()
-            raise DriverError(f"the transfer process exited with code {code}{last_message}")
-        finally:
-            process.stdin.close()
-            with suppress(TimeoutError):
-                await asyncio.wait_for(process.wait(), _EXIT_SECONDS)
+            ours, theirs = socket.socketpair()
+        with ours, theirs:
+            streams = [theirs.fileno()] * 3
+            async with transient_units.started(program, streams) as process:
+                theirs.close()
+                code, last_message = await self._supervise(process, ours)
+        raise DriverError(f"the transfer process exited with code {code}{last_message}")
 
     def finish(self) -> None:
         """Tells a sender that nothing can write to the volume anymore."""
         assert self._input is not None, "the sender has reported its port"
         self._input.write(b"\n")
 
+    async def _supervise(
+        self, process: transient_units.Process, streams: socket.socket
+    ) -> tuple[int, str]:
+        """Returns the exit code and the last message. The process writes nothing afterward."""
+        output, self._input = await asyncio.open_unix_connection(sock=streams)
+        try:
+            self._input.write(json.dumps(asdict(self._request)).encode() + b"\n")
+            last_message = await self._follow(output)
+        except BaseException:
+            process.kill()
+            with suppress(TimeoutError, DriverError):
+                await asyncio.wait_for(process.wait(), _EXIT_SECONDS)
+            raise
+        finally:
+            self._input.close()
+        return await process.wait(), last_message
+
     async def _follow(self, output: asyncio.StreamReader) -> str:
-        """Applies the status lines. Returns the last other line, such as an error of systemd."""
+        """Applies the status lines. Returns the last other line, such as a Python error."""
         last_message = ""
-        async for line in output:
+        while line := await _next_line(output):
             if not line.startswith(b"{"):
                 last_message = f": {line.decode(errors='replace').strip()}"
                 continue
@@ -92,7 +101,8 @@ class TransferProcess:
             self._changed()
         return last_message
 
-    def _command(self) -> Sequence[str]:
-        program = (sys.executable, "-m", "warren.drivers.moving")
-        writable = Path(self._request.directory).parent if self._request.port else None
-        return transient_units.command(program, writable, systemd=self._systemd)
+
+async def _next_line(output: asyncio.StreamReader) -> bytes:
+    with suppress(ConnectionError):  # The process has exited without reading its input.
+        return await output.readline()
+    return b""

@@ -7,7 +7,6 @@ empty.
 """
 
 import asyncio
-import logging
 import os
 import shutil
 import stat
@@ -17,14 +16,12 @@ from pathlib import Path
 
 import grpc
 
-from warren.drivers import commands, transient_units
+from warren.drivers import fallbacks, transient_units
 from warren.drivers.host_errors import as_driver_error
 from warren.drivers.ports import HostMounts, Mount
 from warren.drivers.runtime import containerd_pb2 as own
 from warren.drivers.runtime.containerd_calls import invoke
 from warren.model.errors import DriverError
-
-log = logging.getLogger(__name__)
 
 _COPY_TIMEOUT = timedelta(minutes=10)
 _LINKS_MAX = 40
@@ -47,16 +44,19 @@ class VolumePopulator:
         async with self._filling:
             empty = [mount for mount in mounts if _needs_populating(mount)]
             layers = await layers_of_container(channel, container_id) if empty else ()
-            if len(layers) == 1:
+            # The worker's unit hides the layers if containerd stores them below /home.
+            if len(layers) == 1 and os.access(layers[0], os.F_OK):
                 await _copy_all(Path(layers[0]), empty)
             elif layers:
                 await self._copy_mounted(layers, empty)
 
     async def _copy_mounted(self, layers: Sequence[str], empty: Sequence[Mount]) -> None:
-        options = (f"lowerdir={':'.join(layers)}",)
+        kind, source, option = "overlay", "overlay", f"lowerdir={':'.join(layers)}"
+        if len(layers) == 1:  # A read-only overlay needs two layers.
+            kind, source, option = "none", layers[0], "bind"
         await self._mounts.unmount(self._directory)  # A killed agent may have left it mounted.
         try:
-            await self._mounts.mount("overlay", "overlay", self._directory, options)
+            await self._mounts.mount(kind, source, self._directory, (option,))
             await _copy_all(self._directory, empty)
         finally:
             await self._mounts.unmount(self._directory)
@@ -73,7 +73,7 @@ async def layers_of_container(channel: grpc.aio.Channel, container_id: str) -> S
     except grpc.aio.AioRpcError as error:
         if error.code() is not grpc.StatusCode.UNIMPLEMENTED:
             raise
-        log.warning("the container runtime does not expose image layers; new volumes start empty")
+        fallbacks.report("new volumes start empty", "the container runtime does not expose layers")
         return ()
     return [
         layer for mount in found for layer in layers_of(mount.type, mount.source, mount.options)
@@ -147,11 +147,16 @@ async def copy(source: Path, volume: Path) -> None:
             await asyncio.to_thread(volume.chmod, mode)
 
 
-async def _run(volume: Path, *program: str) -> None:
-    command = transient_units.command(program, volume.parent)
-    code, _, stderr = await commands.run(command, timeout=_COPY_TIMEOUT)
-    if code:
-        raise DriverError(f"cannot copy the image's files into {volume}: {stderr}")
+async def _run(volume: Path, *command: str) -> None:
+    sandbox = transient_units.for_volumes(volume.parent)
+    program = transient_units.Program(command=command, deadline=_COPY_TIMEOUT, sandbox=sandbox)
+    failure = f"cannot copy the image's files into {volume}"
+    try:
+        done = await transient_units.run(program)
+    except DriverError as error:
+        raise DriverError(f"{failure}: {error}") from error
+    if done.code:
+        raise DriverError(f"{failure}: {done.reason}")
 
 
 def _remove(path: Path) -> None:

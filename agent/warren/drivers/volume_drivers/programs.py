@@ -14,14 +14,13 @@ import os
 import stat
 from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from datetime import timedelta
 from pathlib import Path
 from typing import Any, TypeVar
 from weakref import WeakValueDictionary
 
-from warren.drivers import host_mounts, threads
-from warren.drivers.volume_drivers import processes
+from warren.drivers import host_mounts, threads, transient_units
 from warren.model.errors import DriverError
 from warren.model.volume_drivers import SIZE, DriverTraits, parse_size
 from warren.model.volumes import Volume, VolumeUsage
@@ -40,7 +39,6 @@ class ProgramHost:
 
     mounts_dir: Path
     volumes_dir: Path
-    systemd: bool = field(default_factory=processes.has_systemd)
     describe_deadline: timedelta = timedelta(seconds=5)
     deadline: timedelta = timedelta(minutes=1)
     mount_points: Callable[[], Collection[str]] = host_mounts.mounted
@@ -50,9 +48,9 @@ async def describe(program: Path, host: ProgramHost) -> DriverTraits:
     """Returns the traits of a program. Raises DriverError with the reason why it is unusable."""
     _check_file(program)
     command = (str(program), "describe")
-    invocation = processes.Invocation(command=command, deadline=host.describe_deadline)
+    call = transient_units.Program(command=command, deadline=host.describe_deadline, environment={})
     try:
-        return _traits(await _exchange(invocation, host))
+        return _traits(await _exchange(call, b""))
     except DriverError as error:
         raise DriverError(f"describe failed: {error}") from error
 
@@ -117,14 +115,14 @@ class ProgramVolumes:
         directory = self._directory(volume)
         lock = directory.with_name(f".{directory.name}.lock")
         request = self._request(volume)
-        invocation = processes.Invocation(
+        call = transient_units.Program(
             command=("flock", str(lock), str(self._program), verb),
             deadline=self._host.deadline,
-            input=json.dumps(request).encode() + b"\n",
+            outlives_caller=True,
             environment={
                 f"WARREN_VOLUME_{key.upper()}": str(value)
                 for key, value in request.items()
-                if type(value) in (str, int)  # Options may be secret, and any user can list units.
+                if type(value) in (str, int)  # Options may be secret, and children inherit this.
             },
         )
         async with self._turns.setdefault(volume.directory, asyncio.Lock()):
@@ -132,7 +130,7 @@ class ProgramVolumes:
                 self._create(lock, Path(request["data_directory"]))
                 if not self._mounts_in(directory):  # Accessing a mount point could hang.
                     self._create(directory)
-                response = await _exchange(invocation, self._host)
+                response = await _exchange(call, json.dumps(request).encode() + b"\n")
             except DriverError as error:
                 raise self._failure(verb, volume, error) from error
             if not self._mounts_in(directory):
@@ -223,12 +221,9 @@ def _check_file(program: Path) -> None:
         raise DriverError(f"{program} needs {_one_line(interpreter)}, which is not installed")
 
 
-async def _exchange(invocation: processes.Invocation, host: ProgramHost) -> Mapping[str, Any]:
+async def _exchange(call: transient_units.Program, request: bytes) -> Mapping[str, Any]:
     """Runs a call and returns its response. No output is the same as `{}`."""
-    try:
-        done = await processes.run(invocation, systemd=host.systemd)
-    except OSError as error:
-        raise DriverError(f"cannot run {error.filename or 'it'}: {error.strerror}") from error
+    done = await transient_units.run(call, request)
     if done.code:
         last_line = done.errors.decode(errors="replace").strip().rpartition("\n")[2]
         raise DriverError(_one_line(last_line) or f"it exited with code {done.code}")

@@ -56,14 +56,11 @@ class VolumeTransfers:
         config: Config,
         volumes: VolumeManager,
         address: Callable[[], str],
-        *,
-        systemd: bool | None = None,
     ) -> None:
         """`address` returns the node's mesh address."""
         self._config = config
         self._volumes = volumes
         self._address = address
-        self._systemd = systemd
         self._transfers: dict[str, _Transfer] = {}
         """The transfers by the ID of the new copy."""
 
@@ -128,7 +125,7 @@ class VolumeTransfers:
             port=order.endpoint.port,
         )
         changed = asyncio.Event()
-        process = TransferProcess(request, changed.set, systemd=self._systemd)
+        process = TransferProcess(request, changed.set)
         transfer = self._transfers[order.copy_id] = _Transfer(process=process, changed=changed)
         transfer.job = asyncio.create_task(self._run(volume, order, transfer))
         return transfer

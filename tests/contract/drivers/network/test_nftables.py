@@ -1,12 +1,12 @@
 """Tests all balancer layouts in the kernel, on a node with neighbors."""
 
 import time
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator
 from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from warren.drivers import commands
+from warren.drivers import transient_units
 from warren.drivers.balancer import selftest
 from warren.drivers.balancer.nftables import Nftables
 from warren.model.assignments import ServiceTraffic
@@ -572,21 +572,26 @@ async def test_the_first_layout_that_works_is_taken(
     assert _heard(network, netns="", count=1) == {SECOND}
 
 
-async def test_without_user_namespaces_nft_checks_the_rules_of_services_too(
-    network: Network, monkeypatch: pytest.MonkeyPatch
+async def test_without_namespaces_nft_checks_the_rules_of_services_too(
+    network: Network, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
-    async def run_without_namespace(command: Sequence[str], text: str = "") -> tuple[int, str, str]:
-        if selftest.__name__ in command:
-            return selftest._NO_NAMESPACE, "", ""
-        return await commands.run(command, text)
+    run = transient_units.run
 
-    monkeypatch.setattr(selftest, "run", run_without_namespace)
+    async def run_without_privileges(program: transient_units.Program) -> transient_units.Exit:
+        command = ("setpriv", "--bounding-set=-sys_admin", *program.command)
+        return await run(replace(program, command=command))
+
+    monkeypatch.setattr(transient_units, "run", run_without_privileges)
     old = ("sh", "-c", _OLD_NFT, " map [{]")
 
     errors = [await selftest.check_layout(layout, old) for layout in ("chains", "linear")]
     errors += [await selftest.check_layout(layout) for layout in selftest.LAYOUTS]
 
     assert errors == ["not supported", "", "", "", ""]
+    assert [each for each in caplog.messages if "balancer" in each] == [
+        "fallback: the balancer's rules are only checked with `nft -c`, and not tested: "
+        "cannot set up a network namespace: [Errno 1] Operation not permitted"
+    ]
 
 
 async def test_the_layout_of_choice_works_here(network: Network, no_rules: None) -> None:

@@ -30,7 +30,6 @@ def a_host(directory: Path, **values: Any) -> ProgramHost:
     return ProgramHost(
         mounts_dir=directory / "run",
         volumes_dir=directory / "data",
-        systemd=False,
         mount_points=lambda: [str(each.parent) for each in directory.glob("run/*/*/*/mounted")],
         **values,
     )

@@ -4,15 +4,13 @@ import json
 from pathlib import Path
 
 import pytest
-from warren.drivers import transient_units
 from warren.model.errors import DriverError
 from warren.worker.tasks import image_volumes
 
 
 @pytest.fixture
-def worker(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+def worker(tmp_path: Path) -> Path:
     """Returns the directory of a worker whose container has data that belongs in a volume."""
-    monkeypatch.setattr(transient_units, "command", lambda command, _: command)
     (tmp_path / "container/a1").mkdir(parents=True)
     (tmp_path / "container/a1/rows").write_text("400")
     transfer = dict.fromkeys(("task_id", "slot", "container_id", "path"), "db") | {"volume": ""}

@@ -36,9 +36,7 @@ class Host:
         drivers = replace(fake_mount_drivers(directory), volumes={LOCAL: self.driver})
         self.volumes = VolumeManager(drivers, directory.name, directory / "holds.json")
         self.volumes.learn([OLD])
-        self.transfers = VolumeTransfers(
-            self.config, self.volumes, lambda: "127.0.0.1", systemd=False
-        )
+        self.transfers = VolumeTransfers(self.config, self.volumes, lambda: "127.0.0.1")
 
     def directories(self) -> list[str]:
         return sorted(each.name for each in self.config.volumes_dir.iterdir())
