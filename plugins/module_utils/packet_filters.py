@@ -77,7 +77,7 @@ class Gap(NamedTuple):
 
     @property
     def place(self) -> tuple[str, ...]:
-        """Identifies the chain. It gets all rules or none, because their numbers are in sequence."""
+        """Identifies the chain, which gets all rules or none: their numbers are in sequence."""
         return (self.program, self.table.family, self.table.name, self.block.chain)
 
 
@@ -352,7 +352,7 @@ def _tables(listings: dict[str, str]) -> list[tuple[str, Table]]:
         (table.family, table.name, chain)
         for program, table in found
         for chain in table.hooks
-        if "(nf_tables)" in listings[program] or "iptables-nft" in listings[program]
+        if program.endswith("-nft") or f"{program}-legacy" in listings
     }
     chains = (each["chain"] for each in _nft("chains") if "chain" in each)
     for family, name in dict.fromkeys(

@@ -101,10 +101,9 @@ def find_block(table: Table, chain: str, traffic: Traffic) -> Block | None:
                 continue
             applies, way = is_sure and None not in results, (*path, *rule.conditions)
             is_general = all(condition.field in _GENERAL_FIELDS for condition in way)
-            if rule.verdict in (JUMP, GOTO):
-                outcome = follow(rule.target, way, is_sure=applies)
-                if outcome != RETURN:
-                    return outcome
+            is_call = rule.verdict in (JUMP, GOTO)
+            if is_call and (outcome := follow(rule.target, way, is_sure=applies)) != RETURN:
+                return outcome
             if rule.verdict == ACCEPT and not applies:
                 exceptions.append(way)
             elif rule.verdict == ACCEPT:

@@ -113,15 +113,17 @@ options:
     default: false
     version_added: 0.3.0
   foreign_firewalls:
-    description: How to handle other firewalls on the host that drop forwarded traffic.
+    description:
+      - How to handle a firewall that blocks Warren's traffic, if Warren may not or cannot add its
+        rules. Plain iptables and nftables rules are never a problem on a host that is a node.
     type: str
     choices: [refuse, warn, ignore]
     default: refuse
   firewall:
     description:
-      - Traffic that firewalld, ufw and Docker must allow, in addition to O(udp_ports) and the ports
+      - Traffic that the host's firewalls must allow, in addition to O(udp_ports) and the ports
         for O(edge). The options are those of M(warren.core.warren_firewall).
-      - Without this option, they are treated like any other firewall.
+      - Without this option, only the forwarding of the default task network is checked.
     type: dict
     version_added: 0.3.0
     suboptions:
@@ -136,6 +138,12 @@ options:
         type: list
         elements: int
         default: []
+      outgoing_tcp_ports:
+        description: TCP ports of other hosts that this host connects to outside the mesh.
+        type: list
+        elements: int
+        default: []
+        version_added: 0.4.0
       mesh_interface:
         description: Name of the mesh interface.
         type: str

@@ -28,6 +28,7 @@
     firewall:
       managed: "{{ __preflight_options.warren_manage_firewall }}"
       tcp_ports: "{{ __preflight_public_ports if 'warren_managers' in group_names else [] }}"
+      outgoing_tcp_ports: ["{{ warren_cluster_api_port }}", "{{ warren_cluster_join_port }}"]
       mesh_interface: "{{ warren_wireguard_interface | default('warren0') }}"
       mesh_network: "{{ warren_cluster_mesh_network }}"
       task_networks: "{{ [warren_cluster_task_network] + __preflight_options.warren_cluster_extra_task_networks }}"

@@ -32,7 +32,7 @@ def backend(
     monkeypatch: pytest.MonkeyPatch,
 ) -> Iterator[None]:
     namespaces.require("iptables-nft", "iptables-legacy")
-    for name in ("iptables", "iptables-restore"):
+    for name in ("iptables", "iptables-restore", "iptables-save"):
         (tmp_path / name).symlink_to(str(shutil.which(f"iptables-{request.param}")))
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
     with namespaces.own_network():

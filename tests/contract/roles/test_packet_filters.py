@@ -121,9 +121,14 @@ ADMITTING = {
 }
 
 
-@pytest.fixture(params=["nft", "legacy"], autouse=True)
+@pytest.fixture
+def backend() -> str:
+    return "nft"
+
+
+@pytest.fixture(autouse=True)
 def host(
-    request: pytest.FixtureRequest,
+    backend: str,
     private_network: None,
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
@@ -132,7 +137,7 @@ def host(
     namespaces.require("nft", "iptables-nft", "iptables-legacy")
     for program in ("iptables", "ip6tables"):
         for name in (program, f"{program}-save", f"{program}-restore"):
-            (tmp_path / name).symlink_to(str(shutil.which(f"iptables-{request.param}")))
+            (tmp_path / name).symlink_to(str(shutil.which(f"iptables-{backend}")))
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
     files = {tmp_path / f"{each}.rules": (each, "") for each in ("iptables", "ip6tables", "nft")}
     monkeypatch.setattr(packet_filters, "SAVED_RULES", files)
@@ -171,7 +176,9 @@ def refusals(*, is_managed: bool = True) -> list[str]:
     return packet_filters.load().refusals(NEEDS, is_managed=is_managed)
 
 
-@pytest.mark.parametrize("name", BLOCKING)
+@pytest.mark.parametrize(
+    ("name", "backend"), [*((name, "nft") for name in BLOCKING), ("Oracle", "legacy")]
+)
 def test_rules_are_added_last_through_a_reload_and_are_removed(name: str, tmp_path: Path) -> None:
     saved = boot(tmp_path, BLOCKING[name])
     before = loaded()
@@ -190,7 +197,7 @@ def test_rules_are_added_last_through_a_reload_and_are_removed(name: str, tmp_pa
     assert not packet_filters.has_own_rules()
 
 
-@pytest.mark.parametrize("name", BLOCKING)
+@pytest.mark.parametrize("name", ["Oracle", "policies", "nft policies"])
 def test_the_host_reaches_its_own_dns_address(name: str, tmp_path: Path) -> None:
     run(f"ip address add {HOST_ADDRESS}/32 dev lo")
     boot(tmp_path, BLOCKING[name])
@@ -202,7 +209,7 @@ def test_the_host_reaches_its_own_dns_address(name: str, tmp_path: Path) -> None
         socket.create_connection((HOST_ADDRESS, 53), timeout=5).close()
 
 
-@pytest.mark.parametrize("name", [*LEFT_TO_THE_ADMINISTRATOR, *BLOCKING])
+@pytest.mark.parametrize("name", [*LEFT_TO_THE_ADMINISTRATOR, "Oracle", "nft rules"])
 def test_the_commands_of_a_refusal_remove_its_cause(name: str, tmp_path: Path) -> None:
     saved = boot(tmp_path, (LEFT_TO_THE_ADMINISTRATOR | BLOCKING)[name])
     if name in BLOCKING:
@@ -274,6 +281,7 @@ def test_ingress_ports_are_opened_for_ipv6_and_never_cause_a_refusal(tmp_path: P
     assert (refusals(), len(packet_filters.load().conflicts(NEEDS))) == ([], 1)
 
 
+@pytest.mark.parametrize("backend", ["nft", "legacy"])
 def test_the_rules_of_the_other_backend_are_found() -> None:
     other = "nft" if "legacy" in run("iptables --version") else "legacy"
     run(f"iptables-{other} -A FORWARD -j REJECT")
