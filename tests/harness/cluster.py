@@ -28,7 +28,7 @@ from warren.model.errors import WarrenError
 from warren.model.nodes import NodeState
 
 from tests.harness import ROOT, commands, snapshots, subnets
-from tests.harness.fleet import base, fleets, locks, ssh
+from tests.harness.fleet import base, fleets, locks, profiles, ssh
 from tests.harness.fleet import host as fleet_host
 from tests.harness.waiting import EMULATED_SECONDS, wait_until
 
@@ -64,6 +64,8 @@ class Cluster:
     """The release of each host that does not run `release`."""
     vms: tuple[str, ...] = ()
     """The hosts that are virtual machines."""
+    profile: str = ""
+    """The profile of all hosts, such as `cloud`."""
     behind_nat: str = ""
     """The fleet that this one reaches through its router, if it has one."""
     variables: Mapping[str, Any] = field(default_factory=dict, hash=False)
@@ -85,6 +87,10 @@ class Cluster:
     @property
     def hosts(self) -> tuple[str, ...]:
         return (*self.managers, *self.workers)
+
+    @property
+    def has_vms(self) -> bool:
+        return bool(self.vms) or profiles.named(self.profile).vm
 
     @property
     def subnet(self) -> IPv4Network:
@@ -236,6 +242,7 @@ class Cluster:
         """Boots the hosts that are off, after creating those that do not exist."""
         options = ["--subnet", str(self.subnet)]
         options += ["--compile-once"] if self.tuned else []
+        options += ["--profile", self.profile] if self.profile else []
         options += ["--behind-nat", self.behind_nat] if self.behind_nat else []
         kinds = {host: (self._release_of(host), host in self.vms) for host in hosts}
         for release, is_vm in dict.fromkeys(kinds.values()):
@@ -353,18 +360,21 @@ class Cluster:
             "warren_cluster_name": self.name,
             "warren_containerd_registries": [{"host": self.registry, "insecure": True}],
             **(FOR_SHARED_CPUS if self.tuned else {}),
-            **(FOR_EMULATED_CPUS if self.vms else {}),
+            **(FOR_EMULATED_CPUS if self.has_vms else {}),
             **self.variables,
         }
 
     def _description(self) -> list[object]:
         """Returns what distinguishes this installation from another of the same sources."""
         images = {
-            host: base.Image(release=self._release_of(host), vm=host in self.vms).directory.name
+            host: base.Image(
+                release=self._release_of(host), vm=host in self.vms, profile=self.profile
+            ).directory.name
             for host in self.hosts
         }
         bundle = (self.bundle / "manifest.json").read_text()
-        return [images, bundle, self.managers, self.groups, self.behind_nat, self._all_variables()]
+        network = (self.behind_nat, self.profile)
+        return [images, bundle, self.managers, self.groups, *network, self._all_variables()]
 
     def _reset(self) -> None:
         self.remove()
@@ -408,6 +418,6 @@ class Cluster:
                 stdin=subprocess.DEVNULL,
                 stdout=output,
                 stderr=subprocess.STDOUT,
-                timeout=3600 if self.vms else 1200,
+                timeout=3600 if self.has_vms else 1200,
             )
         return subprocess.CompletedProcess(command, done.returncode, log.read_text())

@@ -12,7 +12,7 @@ import os
 import time
 from pathlib import Path
 
-from tests.harness.fleet import arm64, cgroups, commands, fleets, foreign, locks, mounts
+from tests.harness.fleet import arm64, cgroups, commands, fleets, foreign, locks, mounts, profiles
 from tests.harness.fleet.errors import FleetError
 
 KEYRING = Path("/usr/share/keyrings/debian-archive-keyring.gpg")
@@ -91,9 +91,12 @@ class Image:
 
     release: str
     vm: bool = False
+    profile: str = ""
 
     @property
     def name(self) -> str:
+        if profiles.named(self.profile).packages:
+            return f"{self.profile}-{self.release}"
         return f"vm-{self.release}" if self.vm else self.release
 
     @property
@@ -108,7 +111,7 @@ class Image:
             return (*common, *foreign.PACKAGES)
         if self.release == arm64.NAME:
             return (*common, *arm64.PACKAGES)
-        return (*common, *VM_PACKAGES) if self.vm else common
+        return (*common, *(VM_PACKAGES if self.vm else ()), *profiles.named(self.profile).packages)
 
     @property
     def finish(self) -> str:
@@ -116,7 +119,7 @@ class Image:
             return FINISH + foreign.FINISH
         if self.release == arm64.NAME:
             return arm64.FINISH
-        return FINISH + VM_FINISH if self.vm else FINISH
+        return FINISH + (VM_FINISH if self.vm else "") + profiles.named(self.profile).finish
 
     @property
     def directory(self) -> Path:
@@ -133,9 +136,9 @@ def snapshots() -> Path:
     return cache() / "snapshots"
 
 
-def ready(release: str, *, vm: bool = False) -> Path:
+def ready(release: str, *, vm: bool = False, profile: str = "") -> Path:
     """Returns the root directory of the release's image, and builds it first if necessary."""
-    image = Image(release=release, vm=vm)
+    image = Image(release=release, vm=vm, profile=profile)
     if image.directory.is_dir():
         return image.directory
     with locks.held(f"base-{release}"):
@@ -184,7 +187,7 @@ def _bootstrap(image: Image, target: Path) -> None:
     elif release == foreign.NAME:
         argv.insert(1, f"--setup-hook={foreign.MERGE_USR}")
     try:
-        cgroups.run(_group(release), ["unshare", "--mount", *argv], _environment())
+        cgroups.run(_group(release), ["unshare", "--mount", *argv], apt_environment())
     except FleetError as error:
         if any(word in str(error) for word in ("NO_PUBKEY", "Missing key", "is not signed")):
             raise FleetError(
@@ -210,7 +213,7 @@ def mirror() -> str:
     raise FleetError("apt on this machine has no Debian package lists: run `apt-get update` first")
 
 
-def _environment() -> dict[str, str]:
+def apt_environment() -> dict[str, str]:
     """Returns the environment for mmdebstrap, with the C locale and apt's proxy, if any."""
     environment = {**os.environ, "LC_ALL": "C", "DEBIAN_FRONTEND": "noninteractive"}
     environment["INITRD"] = "No"  # VMs boot with the initrd of vm_disks.py

@@ -17,12 +17,15 @@ from typing import TypeAlias, TypeVar
 from tests.harness.fleet import (
     base,
     cgroups,
+    cloud,
     fleets,
     host,
     inventory,
     locks,
+    mirror,
     mounts,
     network,
+    profiles,
     registry,
     ssh,
 )
@@ -55,9 +58,10 @@ def up(options: argparse.Namespace) -> int:
     with locks.held(name):
         fleet, wanted = _claim(options)
         hosts = [fleet.host(name) for name in wanted]
-        for release, vm in sorted({(h.release, h.vm) for h in hosts if not h.root.is_dir()}):
-            base.ready(release, vm=vm)
-        network.create(fleet)
+        for each in hosts:
+            if not each.root.is_dir():
+                base.ready(each.release, vm=each.vm, profile=each.profile)
+        _connect(fleet)
         if options.behind_nat:
             Router(name).create(fleet, fleets.existing(options.behind_nat))
         ssh.create_key(fleet)
@@ -83,6 +87,7 @@ def down(options: argparse.Namespace) -> int:
         steps: list[Callable[[], None]] = [
             *(functools.partial(cgroups.kill, group) for group in sorted(cgroups.groups(name))),
             Router(name).remove,
+            lambda: cloud.remove(name),
             lambda: network.remove(name, empty.bridge),
             lambda: host.clean_up(empty),
             lambda: mounts.remove_tree(empty.directory),
@@ -114,7 +119,7 @@ def status(options: argparse.Namespace) -> int:
             continue
         print(f"fleet {fleet.name}: {fleet.subnet}, files in {fleet.directory}")
         for each in fleet.hosts:
-            system = f"{each.release} VM" if each.vm else each.release
+            system = (each.profile or each.release) + (" VM" if each.vm else "")
             print(f"  {each.name:4} {each.address:15} {system:11} {host.condition(each)}")
         print(f"  registry {registry.condition(fleet)}")
     return 0
@@ -170,6 +175,13 @@ def registry_status(options: argparse.Namespace) -> int:
     return 0
 
 
+def _connect(fleet: Fleet) -> None:
+    """Provides the networks and the mirror that the fleet's hosts need."""
+    network.create(fleet)
+    cloud.create(fleet)
+    mirror.start(fleet)
+
+
 def _ensure_running(fleet: Fleet, each: Host) -> bool:
     """Boots the host if it is down, and returns True if it did."""
     if host.is_running(each) and ssh.answers(each):
@@ -190,7 +202,7 @@ def _start_as_container(fleet: Fleet, each: Host) -> None:
 def _on_host(options: argparse.Namespace, act: Callable[[Fleet, Host], object]) -> int:
     with locks.held(fleets.check_name(options.name)):
         fleet = fleets.existing(options.name)
-        network.create(fleet)
+        _connect(fleet)
         act(fleet, fleet.host(options.host))
     return 0
 
@@ -200,7 +212,9 @@ def _claim(options: argparse.Namespace) -> tuple[Fleet, tuple[str, ...]]:
     with locks.held("subnets"):
         fleet = fleets.named(options.name, options.subnet)
         wanted = _wanted(options, fleet)
-        fleet = fleets.extend(fleet, wanted, options.release, vm=options.vm)
+        fleet = fleets.extend(
+            fleet, wanted, options.release, vm=options.vm, profile=options.profile
+        )
         if options.behind_nat:
             fleet = dataclasses.replace(fleet, behind_nat=True)
         network.refuse_overlap(fleet)
@@ -252,6 +266,9 @@ def _add_fleet_verbs(verbs: Verbs) -> None:
     )
     verb.add_argument(
         "--behind-nat", metavar="FLEET", help="new hosts reach that fleet through a NAT router"
+    )
+    verb.add_argument(
+        "--profile", choices=profiles.BY_NAME, default="", help="new hosts resemble rented servers"
     )
     verb.add_argument("--no-boot", action="store_true", help="create the hosts without booting")
     _verb(verbs, "down", down, "remove the fleet completely")

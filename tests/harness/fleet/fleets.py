@@ -10,7 +10,7 @@ import re
 from collections.abc import Sequence
 from pathlib import Path
 
-from tests.harness.fleet import arm64, foreign
+from tests.harness.fleet import arm64, foreign, profiles
 from tests.harness.fleet.errors import FleetError
 
 STATE = Path("/var/lib/warren-fleet")
@@ -37,6 +37,8 @@ class Host:
     release: str
     vm: bool = False
     """True if it boots Debian's kernel under qemu instead of sharing this machine's kernel."""
+    profile: str = ""
+    """The name of its profile, or "" for a plain host."""
 
     @property
     def is_arm64(self) -> bool:
@@ -149,10 +151,14 @@ def in_order(hosts: Sequence[Host]) -> tuple[Host, ...]:
     return tuple(sorted(hosts, key=lambda host: ipaddress.IPv4Address(host.address)))
 
 
-def extend(fleet: Fleet, names: Sequence[str], release: str | None, *, vm: bool = False) -> Fleet:
+def extend(
+    fleet: Fleet, names: Sequence[str], release: str | None, *, vm: bool = False, profile: str = ""
+) -> Fleet:
     """Returns the fleet with these hosts added. Without a release, existing hosts keep theirs."""
     if vm and release == foreign.NAME:
         raise FleetError(f"--release {release}: only available as a container, so omit --vm")
+    if profile and (vm or release not in (None, profiles.RELEASE)):
+        raise FleetError(f"--profile {profile}: determines the host, so omit --vm and --release")
     known = {host.name: host for host in fleet.hosts}
     for name in names:
         host = known.get(name)
@@ -161,8 +167,14 @@ def extend(fleet: Fleet, names: Sequence[str], release: str | None, *, vm: bool 
                 fleet=fleet.name,
                 name=name,
                 address=address_of(name, fleet.subnet),
-                release=release or DEFAULT_RELEASE,
-                vm=vm or release == arm64.NAME,
+                release=profiles.RELEASE if profile else release or DEFAULT_RELEASE,
+                vm=vm or release == arm64.NAME or profiles.named(profile).vm,
+                profile=profile,
+            )
+        elif profile not in ("", host.profile):
+            raise FleetError(
+                f"{name} of fleet {fleet.name} does not have the profile {profile}: "
+                "take the fleet down first"
             )
         elif vm and not host.vm:
             raise FleetError(
@@ -198,7 +210,7 @@ def existing(name: str) -> Fleet:
 def save(fleet: Fleet) -> None:
     fleet.directory.mkdir(parents=True, exist_ok=True)
     hosts = [
-        {"name": host.name, "address": host.address, "release": host.release, "vm": host.vm}
+        {name: value for name, value in dataclasses.asdict(host).items() if name != "fleet"}
         for host in fleet.hosts
     ]
     document = {"name": fleet.name, "subnet": fleet.subnet, "hosts": hosts}

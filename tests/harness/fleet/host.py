@@ -16,9 +16,12 @@ from pathlib import Path
 from tests.harness.fleet import (
     base,
     cgroups,
+    cloud,
     commands,
+    mirror,
     mounts,
     network,
+    profiles,
     qemu,
     router,
     ssh,
@@ -36,7 +39,7 @@ POWER_OFF = signal.SIGRTMIN + 4  # systemd powers off on this signal
 NETWORK_FILE = "etc/systemd/network/10-host0.network"
 NETWORK = """\
 [Match]
-Name=host0
+Name=host0 eth0
 
 [Network]
 Address={address}/24
@@ -53,12 +56,17 @@ def create(fleet: Fleet, host: Host, *, compile_once: bool = False) -> None:
     mounts.remove_tree(part)
     host.directory.mkdir(parents=True, exist_ok=True)
     host.disk.unlink(missing_ok=True)  # it belonged to a root that has been removed
-    image = base.ready(host.release, vm=host.vm)
+    image = base.ready(host.release, vm=host.vm, profile=host.profile)
     commands.run(["cp", "--archive", "--no-target-directory", str(image), str(part)])
     _personalise(host, part)
-    if fleet.behind_nat:
-        with (part / NETWORK_FILE).open("a", encoding="ascii") as settings:
-            settings.write(f"Gateway={router.address_in(fleet.subnet)}\n")
+    if host.profile == profiles.CLOUD:
+        cloud.write_seed(fleet, host, part)
+    else:
+        route = f"Gateway={router.address_in(fleet.subnet)}\n" if fleet.behind_nat else ""
+        settings = NETWORK.format(address=host.address) + route
+        (part / NETWORK_FILE).write_text(settings, encoding="ascii")
+    if host.profile:
+        mirror.configure(fleet, part)
     if compile_once:
         _let_compile_once(part)
     ssh.admit(fleet, host, part)
@@ -70,8 +78,6 @@ def _personalise(host: Host, root: Path) -> None:
     (root / "etc/hostname").write_text(f"{host.name}\n", encoding="ascii")
     hosts = f"127.0.0.1 localhost\n127.0.1.1 {host.name}\n::1 localhost ip6-localhost\n"
     (root / "etc/hosts").write_text(hosts, encoding="ascii")
-    network = root / NETWORK_FILE
-    network.write_text(NETWORK.format(address=host.address), encoding="ascii")
 
 
 def _let_compile_once(root: Path) -> None:
@@ -96,7 +102,7 @@ def boot(fleet: Fleet, host: Host) -> None:
     """Starts a stopped host and returns immediately. Use `wait_ready` to wait for it."""
     if not host.root.is_dir():
         raise FleetError(f"{host.name}: has no root directory; run `up` to create it")
-    network.unplug(fleet, host)  # a crash may have left its interface
+    network.unplug(host, _namespace(host))  # a crash may have left its interface
     if not host.vm:
         cgroups.start(host.cgroup, _nspawn(fleet, host), host.console)
         return
@@ -107,8 +113,15 @@ def boot(fleet: Fleet, host: Host) -> None:
     cgroups.prioritize(host.cgroup)
 
 
+def _namespace(host: Host) -> str:
+    """Returns the network namespace that has the host's bridge, or "" for this machine's."""
+    return cloud.namespace(host.fleet) if host.profile == profiles.CLOUD else ""
+
+
 def _nspawn(fleet: Fleet, host: Host) -> list[str]:
+    namespace = _namespace(host)
     return [
+        *(["nsenter", f"--net=/run/netns/{namespace}"] if namespace else []),
         "systemd-nspawn",
         "--quiet",
         "--keep-unit",  # works without systemd on this machine
@@ -116,7 +129,7 @@ def _nspawn(fleet: Fleet, host: Host) -> list[str]:
         f"--directory={host.root}",
         f"--machine={host.machine}",
         f"--hostname={host.name}",
-        f"--network-bridge={fleet.bridge}",
+        f"--network-bridge={cloud.BRIDGE if namespace else fleet.bridge}",
         "--capability=all",
         "--system-call-filter=add_key keyctl bpf",  # runc needs these
         "--resolv-conf=off",
@@ -162,7 +175,7 @@ def stop(fleet: Fleet, host: Host) -> None:
 
 def kill(fleet: Fleet, host: Host) -> None:
     """Simulates a power failure: disconnects the host and kills all its processes."""
-    network.unplug(fleet, host)
+    network.unplug(host, _namespace(host))
     cgroups.kill(host.cgroup)
 
 

@@ -8,6 +8,7 @@ that Warren brings everything that it installs.
 import ipaddress
 import json
 import re
+from collections.abc import Sequence
 
 from tests.harness.fleet import commands
 from tests.harness.fleet.errors import FleetError
@@ -17,9 +18,12 @@ from tests.harness.fleet.fleets import Fleet, Host
 SERVED_PORTS = "5000-5999"
 
 
-def refuse_overlap(fleet: Fleet) -> None:
-    """Rejects a subnet that this machine already uses, because it would break that network."""
-    wanted = ipaddress.IPv4Network(fleet.subnet)
+def refuse_overlap(fleet: Fleet, needed: ipaddress.IPv4Network | None = None) -> None:
+    """Rejects a subnet that this machine already uses, because it would break that network.
+
+    `needed` is a further network of the fleet, to check instead of its subnet.
+    """
+    wanted = needed or ipaddress.IPv4Network(fleet.subnet)
     for interface in json.loads(commands.run(["ip", "-json", "-4", "address", "show"])):
         if interface["ifname"] == fleet.bridge:
             continue
@@ -27,7 +31,7 @@ def refuse_overlap(fleet: Fleet) -> None:
             taken = ipaddress.IPv4Interface(f"{info['local']}/{info['prefixlen']}").network
             if wanted.overlaps(taken):
                 raise FleetError(
-                    f"--subnet {wanted}: {interface['ifname']} of this machine is on {taken}"
+                    f"--subnet {fleet.subnet}: {interface['ifname']} of this machine is on {taken}"
                 )
 
 
@@ -87,33 +91,33 @@ def create_tap(fleet: Fleet, host: Host) -> None:
     commands.run(["ip", "link", "set", name, "master", fleet.bridge, "up"])
 
 
-def unplug(fleet: Fleet, host: Host) -> None:
+def unplug(host: Host, namespace: str = "") -> None:
     """Deletes the host's interface, so that it can send no more packets.
 
     A killed host's connections linger in the kernel and keep its interface alive for minutes. They
     would also close cleanly, which cannot happen after a real power failure.
     """
-    _delete_cables(re.escape(f"vb-{host.machine}"))
+    _delete_cables(re.escape(f"vb-{host.machine}"), ("-n", namespace) if namespace else ())
 
 
-def _delete_cables(pattern: str) -> None:
+def _delete_cables(pattern: str, options: Sequence[str] = ()) -> None:
     """Deletes the interfaces whose name or alternative name matches the pattern."""
-    for link in json.loads(commands.run(["ip", "-json", "link", "show"])):
+    for link in json.loads(commands.run(["ip", *options, "-json", "link", "show"])):
         if any(re.fullmatch(pattern, name) for name in (link["ifname"], *link.get("altnames", ()))):
-            _delete(link["ifname"])
+            _delete(link["ifname"], options)
 
 
-def _delete(interface: str) -> None:
+def _delete(interface: str, options: Sequence[str] = ()) -> None:
     """Deletes an interface if it exists. It may disappear concurrently when its host exits."""
     try:
-        commands.run(["ip", "link", "delete", interface])
+        commands.run(["ip", *options, "link", "delete", interface])
     except FleetError:
-        if exists(interface):
+        if exists(interface, options):
             raise
 
 
-def exists(interface: str) -> bool:
-    return commands.succeeds(["ip", "link", "show", "dev", interface])
+def exists(interface: str, options: Sequence[str] = ()) -> bool:
+    return commands.succeeds(["ip", *options, "link", "show", "dev", interface])
 
 
 def _table(name: str) -> str:

@@ -5,12 +5,11 @@ import os
 import subprocess
 from pathlib import Path
 
-from tests.harness.fleet import network, vm_disks
+from tests.harness.fleet import network, profiles, vm_disks
 from tests.harness.fleet.errors import FleetError
 from tests.harness.fleet.fleets import Host
 
 PROGRAM = "qemu-system-x86_64"
-MEMORY_MIB = 2048
 KVM_PROBE_TIMEOUT_S = 15
 ACCELERATORS = {
     "kvm": ("-accel", "kvm", "-cpu", "host"),
@@ -27,10 +26,13 @@ FAST_KERNEL = (
     *("mitigations=off", "norandmaps", "nowatchdog", "no_timer_check", "tsc=reliable"),
     *("cryptomgr.notests", "init_on_alloc=0"),
 )
-MASKED_UNITS = (
+# A host of a profile runs these units, so that it manages its network as a real server does.
+NETWORK_UNITS = (
     *("systemd-udevd.service", "systemd-udevd-control.socket", "systemd-udevd-kernel.socket"),
     *("systemd-udev-trigger.service", "systemd-networkd.service", "systemd-networkd.socket"),
     *("systemd-networkd-wait-online.service", "systemd-network-generator.service"),
+)
+MASKED_UNITS = (
     *("systemd-binfmt.service", "systemd-logind.service", "modprobe@.service", "timers.target"),
     *("getty.target", "e2scrub_reap.service"),
 )
@@ -42,11 +44,13 @@ def argv(host: Host, gateway: str = "") -> list[str]:
     # `cache=unsafe` still loses the guest's page cache when qemu is killed, as a power cut does.
     drive = "format=raw,if=virtio,cache=unsafe"
     machine = ARM64 if host.is_arm64 else (PROGRAM, *ACCELERATORS[accelerator(host)])
+    profile = profiles.named(host.profile)
     return [
-        *(*machine, *HEADLESS, "-m", str(MEMORY_MIB)),
+        *(*machine, *HEADLESS, "-m", str(profile.memory_mib)),
         *("-kernel", str(vm_disks.kernel(host)), "-initrd", str(host.initrd)),
         *("-append", " ".join(_kernel_arguments(host, gateway)), "-serial", "stdio"),
-        *("-drive", f"file={host.disk},{drive}", "-drive", f"file={host.swap},{drive}"),
+        *("-drive", f"file={host.disk},{drive}"),
+        *(("-drive", f"file={host.swap},{drive}") if profile.swap else ()),
         *("-netdev", f"tap,id=net,ifname={network.tap(host)},script=no,downscript=no"),
         *("-device", f"virtio-net-pci,netdev=net,romfile=,mac={mac}", "-device", "virtio-rng-pci"),
     ]
@@ -80,11 +84,12 @@ def _kvm_boots(kernel: Path) -> bool:
 
 
 def _kernel_arguments(host: Host, gateway: str) -> list[str]:
+    masked = MASKED_UNITS if host.profile else (*NETWORK_UNITS, *MASKED_UNITS)
     return [
         "console=ttyAMA0" if host.is_arm64 else "console=ttyS0",
-        *("quiet", "fstab=no", "systemd.gpt_auto=0", "systemd.ssh_auto=0"),
+        *("quiet", "fstab=no", "systemd.gpt_auto=0", "systemd.ssh_auto=0", "net.ifnames=0"),
         *FAST_KERNEL,
-        *(f"systemd.mask={unit}" for unit in MASKED_UNITS),
+        *(f"systemd.mask={unit}" for unit in masked),
         f"address={host.address}/24",
         *([f"gateway={gateway}"] if gateway else []),
     ]

@@ -24,7 +24,7 @@ INIT = """\
 for module in /modules/*; do /busybox insmod "$module"; done
 /busybox mount -t devtmpfs dev /dev
 /busybox mount -t ext4 /dev/vda /root
-/busybox swapon /dev/vdb
+[ ! -b /dev/vdb ] || /busybox swapon /dev/vdb
 /busybox ip address add "$address" dev eth0
 /busybox ip link set eth0 up
 [ -z "$gateway" ] || /busybox ip route add default via "$gateway"
