@@ -33,6 +33,7 @@ action_groups:
     - warren_mesh_info
     - warren_mesh_keys
     - warren_node
+    - warren_node_check
     - warren_node_info
     - warren_peering
     - warren_peering_info

@@ -41,6 +41,8 @@ POLLING_MODULES = (
     "mesh",
     "plain_mesh",
     "health_checks",
+    "check_program",
+    "node_checks",
     "features",
     "host_ports",
     "proxy_loop",

@@ -43,6 +43,7 @@ FOR_EMULATED_CPUS = {
     "warren_cluster_heartbeat_interval": "5s",
     "warren_preflight_max_clock_skew": 120,
     "warren_cluster_wait_timeout": EMULATED_SECONDS,
+    "warren_cluster_check_timeout": 180,
 }
 
 

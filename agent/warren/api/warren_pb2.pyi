@@ -857,6 +857,73 @@ HOLD_ACTION_HOLD: HoldAction.ValueType  # 4
 HOLD_ACTION_RELEASE: HoldAction.ValueType  # 5
 Global___HoldAction: _TypeAlias = HoldAction  # noqa: Y015
 
+class _NodeCheckStep:
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
+
+class _NodeCheckStepEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_NodeCheckStep.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
+    NODE_CHECK_STEP_UNSPECIFIED: _NodeCheckStep.ValueType  # 0
+    NODE_CHECK_STEP_START: _NodeCheckStep.ValueType  # 1
+    NODE_CHECK_STEP_VOLUME: _NodeCheckStep.ValueType  # 2
+    NODE_CHECK_STEP_DNS: _NodeCheckStep.ValueType  # 3
+    NODE_CHECK_STEP_VIRTUAL_IP: _NodeCheckStep.ValueType  # 4
+    NODE_CHECK_STEP_PUBLISHED_PORT: _NodeCheckStep.ValueType  # 5
+    NODE_CHECK_STEP_OTHER_NODE: _NodeCheckStep.ValueType  # 6
+    NODE_CHECK_STEP_CLEANUP: _NodeCheckStep.ValueType  # 7
+
+class NodeCheckStep(_NodeCheckStep, metaclass=_NodeCheckStepEnumTypeWrapper): ...
+
+NODE_CHECK_STEP_UNSPECIFIED: NodeCheckStep.ValueType  # 0
+NODE_CHECK_STEP_START: NodeCheckStep.ValueType  # 1
+NODE_CHECK_STEP_VOLUME: NodeCheckStep.ValueType  # 2
+NODE_CHECK_STEP_DNS: NodeCheckStep.ValueType  # 3
+NODE_CHECK_STEP_VIRTUAL_IP: NodeCheckStep.ValueType  # 4
+NODE_CHECK_STEP_PUBLISHED_PORT: NodeCheckStep.ValueType  # 5
+NODE_CHECK_STEP_OTHER_NODE: NodeCheckStep.ValueType  # 6
+NODE_CHECK_STEP_CLEANUP: NodeCheckStep.ValueType  # 7
+Global___NodeCheckStep: _TypeAlias = NodeCheckStep  # noqa: Y015
+
+class _NodeCheckOutcome:
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
+
+class _NodeCheckOutcomeEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_NodeCheckOutcome.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
+    NODE_CHECK_OUTCOME_UNSPECIFIED: _NodeCheckOutcome.ValueType  # 0
+    NODE_CHECK_OUTCOME_FAILED: _NodeCheckOutcome.ValueType  # 1
+    NODE_CHECK_OUTCOME_PASSED: _NodeCheckOutcome.ValueType  # 2
+    NODE_CHECK_OUTCOME_SKIPPED: _NodeCheckOutcome.ValueType  # 3
+    NODE_CHECK_OUTCOME_UNSUPPORTED: _NodeCheckOutcome.ValueType  # 4
+
+class NodeCheckOutcome(_NodeCheckOutcome, metaclass=_NodeCheckOutcomeEnumTypeWrapper): ...
+
+NODE_CHECK_OUTCOME_UNSPECIFIED: NodeCheckOutcome.ValueType  # 0
+NODE_CHECK_OUTCOME_FAILED: NodeCheckOutcome.ValueType  # 1
+NODE_CHECK_OUTCOME_PASSED: NodeCheckOutcome.ValueType  # 2
+NODE_CHECK_OUTCOME_SKIPPED: NodeCheckOutcome.ValueType  # 3
+NODE_CHECK_OUTCOME_UNSUPPORTED: NodeCheckOutcome.ValueType  # 4
+Global___NodeCheckOutcome: _TypeAlias = NodeCheckOutcome  # noqa: Y015
+
+class _NodeCheckAction:
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
+
+class _NodeCheckActionEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_NodeCheckAction.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
+    NODE_CHECK_ACTION_UNSPECIFIED: _NodeCheckAction.ValueType  # 0
+    NODE_CHECK_ACTION_START: _NodeCheckAction.ValueType  # 1
+    NODE_CHECK_ACTION_CONNECT: _NodeCheckAction.ValueType  # 2
+    NODE_CHECK_ACTION_END: _NodeCheckAction.ValueType  # 3
+
+class NodeCheckAction(_NodeCheckAction, metaclass=_NodeCheckActionEnumTypeWrapper): ...
+
+NODE_CHECK_ACTION_UNSPECIFIED: NodeCheckAction.ValueType  # 0
+NODE_CHECK_ACTION_START: NodeCheckAction.ValueType  # 1
+NODE_CHECK_ACTION_CONNECT: NodeCheckAction.ValueType  # 2
+NODE_CHECK_ACTION_END: NodeCheckAction.ValueType  # 3
+Global___NodeCheckAction: _TypeAlias = NodeCheckAction  # noqa: Y015
+
 class _DefaultAccess:
     ValueType = _typing.NewType("ValueType", _builtins.int)
     V: _TypeAlias = ValueType  # noqa: Y015
@@ -5851,6 +5918,123 @@ class HoldOrder(_message.Message):
     def WhichOneof(self, oneof_group: _WhichOneofArgType__image) -> _WhichOneofReturnType__image | None: ...
 
 Global___HoldOrder: _TypeAlias = HoldOrder  # noqa: Y015
+
+@_typing.final
+class NodeCheckResult(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    STEP_FIELD_NUMBER: _builtins.int
+    ERROR_FIELD_NUMBER: _builtins.int
+    step: Global___NodeCheckStep.ValueType
+    error: _builtins.str
+    def __init__(
+        self,
+        *,
+        step: Global___NodeCheckStep.ValueType = ...,
+        error: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["error", b"error", "step", b"step"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___NodeCheckResult: _TypeAlias = NodeCheckResult  # noqa: Y015
+
+@_typing.final
+class NodeCheck(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NODE_FIELD_NUMBER: _builtins.int
+    OUTCOME_FIELD_NUMBER: _builtins.int
+    RESULTS_FIELD_NUMBER: _builtins.int
+    MESSAGE_FIELD_NUMBER: _builtins.int
+    DURATION_FIELD_NUMBER: _builtins.int
+    node: _builtins.str
+    outcome: Global___NodeCheckOutcome.ValueType
+    message: _builtins.str
+    @_builtins.property
+    def results(self) -> _containers.RepeatedCompositeFieldContainer[Global___NodeCheckResult]: ...
+    @_builtins.property
+    def duration(self) -> _duration_pb2.Duration: ...
+    def __init__(
+        self,
+        *,
+        node: _builtins.str = ...,
+        outcome: Global___NodeCheckOutcome.ValueType = ...,
+        results: _abc.Iterable[Global___NodeCheckResult] | None = ...,
+        message: _builtins.str = ...,
+        duration: _duration_pb2.Duration | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["duration", b"duration"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["duration", b"duration", "message", b"message", "node", b"node", "outcome", b"outcome", "results", b"results"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___NodeCheck: _TypeAlias = NodeCheck  # noqa: Y015
+
+@_typing.final
+class NodeCheckOrder(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ACTION_FIELD_NUMBER: _builtins.int
+    ID_FIELD_NUMBER: _builtins.int
+    TIMEOUT_FIELD_NUMBER: _builtins.int
+    SKIP_UNCHANGED_FIELD_NUMBER: _builtins.int
+    ENDPOINTS_FIELD_NUMBER: _builtins.int
+    PASSED_FIELD_NUMBER: _builtins.int
+    action: Global___NodeCheckAction.ValueType
+    id: _builtins.str
+    skip_unchanged: _builtins.bool
+    passed: _builtins.bool
+    @_builtins.property
+    def timeout(self) -> _duration_pb2.Duration: ...
+    @_builtins.property
+    def endpoints(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    def __init__(
+        self,
+        *,
+        action: Global___NodeCheckAction.ValueType = ...,
+        id: _builtins.str = ...,
+        timeout: _duration_pb2.Duration | None = ...,
+        skip_unchanged: _builtins.bool = ...,
+        endpoints: _abc.Iterable[_builtins.str] | None = ...,
+        passed: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["timeout", b"timeout"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["action", b"action", "endpoints", b"endpoints", "id", b"id", "passed", b"passed", "skip_unchanged", b"skip_unchanged", "timeout", b"timeout"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___NodeCheckOrder: _TypeAlias = NodeCheckOrder  # noqa: Y015
+
+@_typing.final
+class NodeCheckReport(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    RESULTS_FIELD_NUMBER: _builtins.int
+    ADDRESS_FIELD_NUMBER: _builtins.int
+    PORT_FIELD_NUMBER: _builtins.int
+    address: _builtins.str
+    port: _builtins.int
+    @_builtins.property
+    def results(self) -> _containers.RepeatedCompositeFieldContainer[Global___NodeCheckResult]: ...
+    def __init__(
+        self,
+        *,
+        results: _abc.Iterable[Global___NodeCheckResult] | None = ...,
+        address: _builtins.str = ...,
+        port: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["address", b"address", "port", b"port", "results", b"results"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___NodeCheckReport: _TypeAlias = NodeCheckReport  # noqa: Y015
 
 @_typing.final
 class ImagePruning(_message.Message):
@@ -17866,6 +18050,41 @@ class PruneImagesRequest(_message.Message):
 Global___PruneImagesRequest: _TypeAlias = PruneImagesRequest  # noqa: Y015
 
 @_typing.final
+class CheckNodesRequest(_message.Message):
+    """Runs a throwaway task on the nodes (default: all). With `dry_run`, it starts none."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NODES_FIELD_NUMBER: _builtins.int
+    STEP_TIMEOUT_FIELD_NUMBER: _builtins.int
+    SKIP_UNCHANGED_FIELD_NUMBER: _builtins.int
+    DRY_RUN_FIELD_NUMBER: _builtins.int
+    skip_unchanged: _builtins.bool
+    """Skips a host that is unchanged since it passed."""
+    dry_run: _builtins.bool
+    @_builtins.property
+    def nodes(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def step_timeout(self) -> _duration_pb2.Duration:
+        """The default is 20 seconds."""
+
+    def __init__(
+        self,
+        *,
+        nodes: _abc.Iterable[_builtins.str] | None = ...,
+        step_timeout: _duration_pb2.Duration | None = ...,
+        skip_unchanged: _builtins.bool = ...,
+        dry_run: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["step_timeout", b"step_timeout"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "nodes", b"nodes", "skip_unchanged", b"skip_unchanged", "step_timeout", b"step_timeout"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___CheckNodesRequest: _TypeAlias = CheckNodesRequest  # noqa: Y015
+
+@_typing.final
 class PushImageRequest(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -22111,6 +22330,7 @@ class Hello(_message.Message):
     COPIES_FILES_FIELD_NUMBER: _builtins.int
     MEASURES_USAGE_FIELD_NUMBER: _builtins.int
     KEEPS_USAGE_HISTORY_FIELD_NUMBER: _builtins.int
+    CHECKS_NODE_FIELD_NUMBER: _builtins.int
     CONDITIONS_FIELD_NUMBER: _builtins.int
     INCREMENTAL_FIELD_NUMBER: _builtins.int
     RESUME_INDEX_FIELD_NUMBER: _builtins.int
@@ -22137,6 +22357,8 @@ class Hello(_message.Message):
     """The worker supports UsageCommand."""
     keeps_usage_history: _builtins.bool
     """The worker supports SamplesCommand."""
+    checks_node: _builtins.bool
+    """The worker supports CheckCommand."""
     incremental: _builtins.bool
     """The worker supports `endpoint_changes` and `settings` in a delta, and `Heard.interval`."""
     resume_index: _builtins.int
@@ -22166,6 +22388,7 @@ class Hello(_message.Message):
         copies_files: _builtins.bool = ...,
         measures_usage: _builtins.bool = ...,
         keeps_usage_history: _builtins.bool = ...,
+        checks_node: _builtins.bool = ...,
         conditions: _abc.Iterable[Global___NodeCondition] | None = ...,
         incremental: _builtins.bool = ...,
         resume_index: _builtins.int = ...,
@@ -22173,7 +22396,7 @@ class Hello(_message.Message):
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["description", b"description"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["conditions", b"conditions", "copies_files", b"copies_files", "description", b"description", "endpoint", b"endpoint", "examines_images", b"examines_images", "follows_ca", b"follows_ca", "guards", b"guards", "incremental", b"incremental", "keeps_usage_history", b"keeps_usage_history", "measures_usage", b"measures_usage", "next_public_key", b"next_public_key", "public_key", b"public_key", "resume_index", b"resume_index", "resume_token", b"resume_token", "samples_mesh", b"samples_mesh", "serves_images", b"serves_images", "takes_streams", b"takes_streams"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["checks_node", b"checks_node", "conditions", b"conditions", "copies_files", b"copies_files", "description", b"description", "endpoint", b"endpoint", "examines_images", b"examines_images", "follows_ca", b"follows_ca", "guards", b"guards", "incremental", b"incremental", "keeps_usage_history", b"keeps_usage_history", "measures_usage", b"measures_usage", "next_public_key", b"next_public_key", "public_key", b"public_key", "resume_index", b"resume_index", "resume_token", b"resume_token", "samples_mesh", b"samples_mesh", "serves_images", b"serves_images", "takes_streams", b"takes_streams"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -22438,6 +22661,32 @@ class CallsAnswer(_message.Message):
 Global___CallsAnswer: _TypeAlias = CallsAnswer  # noqa: Y015
 
 @_typing.final
+class CheckAnswer(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    REQUEST_ID_FIELD_NUMBER: _builtins.int
+    REPORT_FIELD_NUMBER: _builtins.int
+    ERROR_FIELD_NUMBER: _builtins.int
+    request_id: _builtins.int
+    error: _builtins.str
+    @_builtins.property
+    def report(self) -> Global___NodeCheckReport: ...
+    def __init__(
+        self,
+        *,
+        request_id: _builtins.int = ...,
+        report: Global___NodeCheckReport | None = ...,
+        error: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["report", b"report"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["error", b"error", "report", b"report", "request_id", b"request_id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___CheckAnswer: _TypeAlias = CheckAnswer  # noqa: Y015
+
+@_typing.final
 class SamplesAnswer(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -22622,6 +22871,7 @@ class WorkerMessage(_message.Message):
     USAGE_FIELD_NUMBER: _builtins.int
     CALLS_FIELD_NUMBER: _builtins.int
     SAMPLES_FIELD_NUMBER: _builtins.int
+    CHECK_FIELD_NUMBER: _builtins.int
     CONDITIONS_FIELD_NUMBER: _builtins.int
     HOST_RUNTIME_FIELD_NUMBER: _builtins.int
     DEVICES_FIELD_NUMBER: _builtins.int
@@ -22683,6 +22933,8 @@ class WorkerMessage(_message.Message):
     @_builtins.property
     def samples(self) -> Global___SamplesAnswer: ...
     @_builtins.property
+    def check(self) -> Global___CheckAnswer: ...
+    @_builtins.property
     def conditions(self) -> Global___NodeConditions: ...
     @_builtins.property
     def host_runtime(self) -> Global___HostRuntime:
@@ -22738,6 +22990,7 @@ class WorkerMessage(_message.Message):
         usage: Global___UsageAnswer | None = ...,
         calls: Global___CallsAnswer | None = ...,
         samples: Global___SamplesAnswer | None = ...,
+        check: Global___CheckAnswer | None = ...,
         conditions: Global___NodeConditions | None = ...,
         host_runtime: Global___HostRuntime | None = ...,
         devices: Global___NodeDevices | None = ...,
@@ -22747,11 +23000,11 @@ class WorkerMessage(_message.Message):
         volume_report: Global___VolumeReport | None = ...,
         border: Global___BorderReport | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["away", b"away", "border", b"border", "ca_followed", b"ca_followed", "calls", b"calls", "carried", b"carried", "conditions", b"conditions", "devices", b"devices", "edge", b"edge", "exec", b"exec", "features", b"features", "heartbeat", b"heartbeat", "held_ports", b"held_ports", "hello", b"hello", "hold", b"hold", "host_runtime", b"host_runtime", "identity_report", b"identity_report", "identity_requests", b"identity_requests", "image_examined", b"image_examined", "image_fetched", b"image_fetched", "images", b"images", "logs", b"logs", "measured", b"measured", "mesh_keys", b"mesh_keys", "message", b"message", "reserved_ports", b"reserved_ports", "samples", b"samples", "status", b"status", "transfer", b"transfer", "usage", b"usage", "volume_drivers", b"volume_drivers", "volume_report", b"volume_report", "volumes", b"volumes"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["away", b"away", "border", b"border", "ca_followed", b"ca_followed", "calls", b"calls", "carried", b"carried", "check", b"check", "conditions", b"conditions", "devices", b"devices", "edge", b"edge", "exec", b"exec", "features", b"features", "heartbeat", b"heartbeat", "held_ports", b"held_ports", "hello", b"hello", "hold", b"hold", "host_runtime", b"host_runtime", "identity_report", b"identity_report", "identity_requests", b"identity_requests", "image_examined", b"image_examined", "image_fetched", b"image_fetched", "images", b"images", "logs", b"logs", "measured", b"measured", "mesh_keys", b"mesh_keys", "message", b"message", "reserved_ports", b"reserved_ports", "samples", b"samples", "status", b"status", "transfer", b"transfer", "usage", b"usage", "volume_drivers", b"volume_drivers", "volume_report", b"volume_report", "volumes", b"volumes"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["away", b"away", "border", b"border", "ca_followed", b"ca_followed", "calls", b"calls", "carried", b"carried", "conditions", b"conditions", "devices", b"devices", "edge", b"edge", "exec", b"exec", "features", b"features", "heartbeat", b"heartbeat", "held_ports", b"held_ports", "hello", b"hello", "hold", b"hold", "host_runtime", b"host_runtime", "identity_report", b"identity_report", "identity_requests", b"identity_requests", "image_examined", b"image_examined", "image_fetched", b"image_fetched", "images", b"images", "logs", b"logs", "measured", b"measured", "mesh_keys", b"mesh_keys", "message", b"message", "reserved_ports", b"reserved_ports", "samples", b"samples", "status", b"status", "transfer", b"transfer", "usage", b"usage", "volume_drivers", b"volume_drivers", "volume_report", b"volume_report", "volumes", b"volumes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["away", b"away", "border", b"border", "ca_followed", b"ca_followed", "calls", b"calls", "carried", b"carried", "check", b"check", "conditions", b"conditions", "devices", b"devices", "edge", b"edge", "exec", b"exec", "features", b"features", "heartbeat", b"heartbeat", "held_ports", b"held_ports", "hello", b"hello", "hold", b"hold", "host_runtime", b"host_runtime", "identity_report", b"identity_report", "identity_requests", b"identity_requests", "image_examined", b"image_examined", "image_fetched", b"image_fetched", "images", b"images", "logs", b"logs", "measured", b"measured", "mesh_keys", b"mesh_keys", "message", b"message", "reserved_ports", b"reserved_ports", "samples", b"samples", "status", b"status", "transfer", b"transfer", "usage", b"usage", "volume_drivers", b"volume_drivers", "volume_report", b"volume_report", "volumes", b"volumes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    _WhichOneofReturnType_message: _TypeAlias = _typing.Literal["hello", "heartbeat", "status", "logs", "exec", "carried", "mesh_keys", "measured", "held_ports", "away", "volumes", "transfer", "hold", "images", "ca_followed", "identity_requests", "identity_report", "image_examined", "image_fetched", "edge", "usage", "calls", "samples", "conditions", "host_runtime", "devices", "features", "reserved_ports", "volume_drivers", "volume_report", "border"]  # noqa: Y015
+    _WhichOneofReturnType_message: _TypeAlias = _typing.Literal["hello", "heartbeat", "status", "logs", "exec", "carried", "mesh_keys", "measured", "held_ports", "away", "volumes", "transfer", "hold", "images", "ca_followed", "identity_requests", "identity_report", "image_examined", "image_fetched", "edge", "usage", "calls", "samples", "check", "conditions", "host_runtime", "devices", "features", "reserved_ports", "volume_drivers", "volume_report", "border"]  # noqa: Y015
     _WhichOneofArgType_message: _TypeAlias = _typing.Literal["message", b"message"]  # noqa: Y015
     def WhichOneof(self, oneof_group: _WhichOneofArgType_message) -> _WhichOneofReturnType_message | None: ...
 
@@ -23562,6 +23815,31 @@ class HoldCommand(_message.Message):
 Global___HoldCommand: _TypeAlias = HoldCommand  # noqa: Y015
 
 @_typing.final
+class CheckCommand(_message.Message):
+    """Performs a part of a node check. The response is CheckAnswer."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    REQUEST_ID_FIELD_NUMBER: _builtins.int
+    ORDER_FIELD_NUMBER: _builtins.int
+    request_id: _builtins.int
+    @_builtins.property
+    def order(self) -> Global___NodeCheckOrder: ...
+    def __init__(
+        self,
+        *,
+        request_id: _builtins.int = ...,
+        order: Global___NodeCheckOrder | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["order", b"order"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["order", b"order", "request_id", b"request_id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___CheckCommand: _TypeAlias = CheckCommand  # noqa: Y015
+
+@_typing.final
 class ExecStreamCommand(_message.Message):
     """Asks the worker to call Dispatcher.ExecStream with this ID in the metadata."""
 
@@ -23678,6 +23956,7 @@ class ManagerMessage(_message.Message):
     MEASURE_USAGE_FIELD_NUMBER: _builtins.int
     MEASURE_CALLS_FIELD_NUMBER: _builtins.int
     READ_SAMPLES_FIELD_NUMBER: _builtins.int
+    CHECK_FIELD_NUMBER: _builtins.int
     RESUME_TOKEN_FIELD_NUMBER: _builtins.int
     resume_token: _builtins.bytes
     """If set, identifies the state for which the worker's assignment is current after this message."""
@@ -23737,6 +24016,8 @@ class ManagerMessage(_message.Message):
     def measure_calls(self) -> Global___CallsCommand: ...
     @_builtins.property
     def read_samples(self) -> Global___SamplesCommand: ...
+    @_builtins.property
+    def check(self) -> Global___CheckCommand: ...
     def __init__(
         self,
         *,
@@ -23762,13 +24043,14 @@ class ManagerMessage(_message.Message):
         measure_usage: Global___UsageCommand | None = ...,
         measure_calls: Global___CallsCommand | None = ...,
         read_samples: Global___SamplesCommand | None = ...,
+        check: Global___CheckCommand | None = ...,
         resume_token: _builtins.bytes = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["assignment", b"assignment", "ca_trust", b"ca_trust", "cancel", b"cancel", "delete_volume", b"delete_volume", "delta", b"delta", "examine_image", b"examine_image", "exec", b"exec", "exec_stream", b"exec_stream", "fetch_image", b"fetch_image", "files", b"files", "heard", b"heard", "hold", b"hold", "identities", b"identities", "identity_trust", b"identity_trust", "images", b"images", "logs", b"logs", "measure", b"measure", "measure_calls", b"measure_calls", "measure_usage", b"measure_usage", "measure_volumes", b"measure_volumes", "message", b"message", "read_samples", b"read_samples", "transfer", b"transfer"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["assignment", b"assignment", "ca_trust", b"ca_trust", "cancel", b"cancel", "check", b"check", "delete_volume", b"delete_volume", "delta", b"delta", "examine_image", b"examine_image", "exec", b"exec", "exec_stream", b"exec_stream", "fetch_image", b"fetch_image", "files", b"files", "heard", b"heard", "hold", b"hold", "identities", b"identities", "identity_trust", b"identity_trust", "images", b"images", "logs", b"logs", "measure", b"measure", "measure_calls", b"measure_calls", "measure_usage", b"measure_usage", "measure_volumes", b"measure_volumes", "message", b"message", "read_samples", b"read_samples", "transfer", b"transfer"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["assignment", b"assignment", "ca_trust", b"ca_trust", "cancel", b"cancel", "delete_volume", b"delete_volume", "delta", b"delta", "examine_image", b"examine_image", "exec", b"exec", "exec_stream", b"exec_stream", "fetch_image", b"fetch_image", "files", b"files", "heard", b"heard", "hold", b"hold", "identities", b"identities", "identity_trust", b"identity_trust", "images", b"images", "logs", b"logs", "measure", b"measure", "measure_calls", b"measure_calls", "measure_usage", b"measure_usage", "measure_volumes", b"measure_volumes", "message", b"message", "read_samples", b"read_samples", "resume_token", b"resume_token", "transfer", b"transfer"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["assignment", b"assignment", "ca_trust", b"ca_trust", "cancel", b"cancel", "check", b"check", "delete_volume", b"delete_volume", "delta", b"delta", "examine_image", b"examine_image", "exec", b"exec", "exec_stream", b"exec_stream", "fetch_image", b"fetch_image", "files", b"files", "heard", b"heard", "hold", b"hold", "identities", b"identities", "identity_trust", b"identity_trust", "images", b"images", "logs", b"logs", "measure", b"measure", "measure_calls", b"measure_calls", "measure_usage", b"measure_usage", "measure_volumes", b"measure_volumes", "message", b"message", "read_samples", b"read_samples", "resume_token", b"resume_token", "transfer", b"transfer"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    _WhichOneofReturnType_message: _TypeAlias = _typing.Literal["assignment", "heard", "logs", "exec", "cancel", "delta", "measure", "files", "measure_volumes", "delete_volume", "transfer", "hold", "images", "exec_stream", "ca_trust", "identities", "identity_trust", "examine_image", "fetch_image", "measure_usage", "measure_calls", "read_samples"]  # noqa: Y015
+    _WhichOneofReturnType_message: _TypeAlias = _typing.Literal["assignment", "heard", "logs", "exec", "cancel", "delta", "measure", "files", "measure_volumes", "delete_volume", "transfer", "hold", "images", "exec_stream", "ca_trust", "identities", "identity_trust", "examine_image", "fetch_image", "measure_usage", "measure_calls", "read_samples", "check"]  # noqa: Y015
     _WhichOneofArgType_message: _TypeAlias = _typing.Literal["message", b"message"]  # noqa: Y015
     def WhichOneof(self, oneof_group: _WhichOneofArgType_message) -> _WhichOneofReturnType_message | None: ...
 

@@ -434,6 +434,11 @@ class ControlStub:
                 request_serializer=warren_dot_api_dot_warren__pb2.DeleteNodeRequest.SerializeToString,
                 response_deserializer=warren_dot_api_dot_warren__pb2.DeleteNodeResponse.FromString,
                 _registered_method=True)
+        self.CheckNodes = channel.unary_stream(
+                '/warren.v1.Control/CheckNodes',
+                request_serializer=warren_dot_api_dot_warren__pb2.CheckNodesRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.NodeCheck.FromString,
+                _registered_method=True)
         self.ListImages = channel.unary_stream(
                 '/warren.v1.Control/ListImages',
                 request_serializer=warren_dot_api_dot_warren__pb2.ListImagesRequest.SerializeToString,
@@ -1175,6 +1180,12 @@ class ControlServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def CheckNodes(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def ListImages(self, request, context):
         """Missing associated documentation comment in .proto file."""
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
@@ -1889,6 +1900,11 @@ def add_ControlServicer_to_server(servicer, server):
                     servicer.DeleteNode,
                     request_deserializer=warren_dot_api_dot_warren__pb2.DeleteNodeRequest.FromString,
                     response_serializer=warren_dot_api_dot_warren__pb2.DeleteNodeResponse.SerializeToString,
+            ),
+            'CheckNodes': grpc.unary_stream_rpc_method_handler(
+                    servicer.CheckNodes,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.CheckNodesRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.NodeCheck.SerializeToString,
             ),
             'ListImages': grpc.unary_stream_rpc_method_handler(
                     servicer.ListImages,
@@ -4301,6 +4317,33 @@ class Control:
             '/warren.v1.Control/DeleteNode',
             warren_dot_api_dot_warren__pb2.DeleteNodeRequest.SerializeToString,
             warren_dot_api_dot_warren__pb2.DeleteNodeResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def CheckNodes(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_stream(
+            request,
+            target,
+            '/warren.v1.Control/CheckNodes',
+            warren_dot_api_dot_warren__pb2.CheckNodesRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.NodeCheck.FromString,
             options,
             channel_credentials,
             insecure,

@@ -121,6 +121,7 @@ class ControlStub:
     GetNode: _grpc.UnaryUnaryMultiCallable[_warren_pb2.GetNodeRequest, _warren_pb2.NodeView]
     ListNodes: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ListNodesRequest, _warren_pb2.ListNodesResponse]
     DeleteNode: _grpc.UnaryUnaryMultiCallable[_warren_pb2.DeleteNodeRequest, _warren_pb2.DeleteNodeResponse]
+    CheckNodes: _grpc.UnaryStreamMultiCallable[_warren_pb2.CheckNodesRequest, _warren_pb2.NodeCheck]
     ListImages: _grpc.UnaryStreamMultiCallable[_warren_pb2.ListImagesRequest, _warren_pb2.NodeImages]
     PruneImages: _grpc.UnaryStreamMultiCallable[_warren_pb2.PruneImagesRequest, _warren_pb2.NodeImages]
     PushImage: _grpc.UnaryUnaryMultiCallable[_warren_pb2.PushImageRequest, _warren_pb2.PushImageResponse]
@@ -277,6 +278,7 @@ class ControlAsyncStub(ControlStub):
     GetNode: _aio.UnaryUnaryMultiCallable[_warren_pb2.GetNodeRequest, _warren_pb2.NodeView]  # type: ignore[assignment]
     ListNodes: _aio.UnaryUnaryMultiCallable[_warren_pb2.ListNodesRequest, _warren_pb2.ListNodesResponse]  # type: ignore[assignment]
     DeleteNode: _aio.UnaryUnaryMultiCallable[_warren_pb2.DeleteNodeRequest, _warren_pb2.DeleteNodeResponse]  # type: ignore[assignment]
+    CheckNodes: _aio.UnaryStreamMultiCallable[_warren_pb2.CheckNodesRequest, _warren_pb2.NodeCheck]  # type: ignore[assignment]
     ListImages: _aio.UnaryStreamMultiCallable[_warren_pb2.ListImagesRequest, _warren_pb2.NodeImages]  # type: ignore[assignment]
     PruneImages: _aio.UnaryStreamMultiCallable[_warren_pb2.PruneImagesRequest, _warren_pb2.NodeImages]  # type: ignore[assignment]
     PushImage: _aio.UnaryUnaryMultiCallable[_warren_pb2.PushImageRequest, _warren_pb2.PushImageResponse]  # type: ignore[assignment]
@@ -910,6 +912,13 @@ class ControlServicer(metaclass=_abc_1.ABCMeta):
         request: _warren_pb2.DeleteNodeRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_warren_pb2.DeleteNodeResponse, _abc.Awaitable[_warren_pb2.DeleteNodeResponse]]: ...
+
+    @_abc_1.abstractmethod
+    def CheckNodes(
+        self,
+        request: _warren_pb2.CheckNodesRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_abc.Iterator[_warren_pb2.NodeCheck], _abc.AsyncIterator[_warren_pb2.NodeCheck]]: ...
 
     @_abc_1.abstractmethod
     def ListImages(

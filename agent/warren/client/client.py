@@ -31,6 +31,7 @@ from warren.client.import_calls import ImportCalls
 from warren.client.job_calls import JobCalls
 from warren.client.lease_calls import LeaseCalls
 from warren.client.node_calls import NodeCalls
+from warren.client.node_check_calls import NodeCheckCalls
 from warren.client.peering_calls import PeeringCalls
 from warren.client.pushed_image_calls import PushedImageCalls
 from warren.client.ranking_calls import RankingCalls
@@ -105,6 +106,7 @@ class Client(
     AdmissionCalls,
     VolumeCalls,
     ImageCalls,
+    NodeCheckCalls,
     PushedImageCalls,
     AccessCalls,
     IdentityCalls,

@@ -38,21 +38,26 @@ def find(runtime_dir: str, root: Path = Path("/")) -> ProxyPrograms | None:
     haproxy = _first_program(root, f"{runtime_dir}/bin/haproxy" if runtime_dir else _HAPROXY)
     if not (shell and nft and haproxy):
         return None
-    # A reload executes HAProxy's path again, possibly after an upgrade has deleted the runtime that
-    # the proxy started from. So the container gets the link with all runtimes next to it.
-    directories = (*_DIRECTORIES, str(Path(runtime_dir).parent)) if runtime_dir else _DIRECTORIES
-    sources = {each: root / each.lstrip("/") for each in directories}
     return ProxyPrograms(
         shell=shell,
         nft=nft,
         haproxy=haproxy,
-        mounts=tuple(
-            Mount(source=source.resolve(), target=target)
-            for target, source in sources.items()
-            if source.exists()
-        ),
+        mounts=host_directories(runtime_dir, root),
         # The host's OpenSSL configuration could make the portable HAProxy load a host library.
         env={"OPENSSL_CONF": os.devnull},
+    )
+
+
+def host_directories(runtime_dir: str, root: Path) -> tuple[Mount, ...]:
+    """Returns the mounts with which a container can run the host's programs."""
+    # A reload executes HAProxy's path again, possibly after an upgrade has deleted the runtime that
+    # the proxy started from. So the container gets the link with all runtimes next to it.
+    directories = (*_DIRECTORIES, str(Path(runtime_dir).parent)) if runtime_dir else _DIRECTORIES
+    sources = {each: root / each.lstrip("/") for each in directories}
+    return tuple(
+        Mount(source=source.resolve(), target=target)
+        for target, source in sources.items()
+        if source.exists()
     )
 
 

@@ -36,6 +36,7 @@ from warren.manager.api.leases import LeasesApi
 from warren.manager.api.members import MembersApi, QueryMember, query_unavailable
 from warren.manager.api.membership import MembershipApi
 from warren.manager.api.mesh import MeshApi
+from warren.manager.api.node_checks import NodeChecksApi
 from warren.manager.api.nodes import NodesApi
 from warren.manager.api.peerings import PeeringsApi
 from warren.manager.api.pushed_images import PushedImagesApi
@@ -136,6 +137,7 @@ def api_handlers(
         EventsApi(context, event_log or EventLog(context)),
         IdentitiesApi(context, sessions),
         ImagesApi(context, sessions),
+        NodeChecksApi(context, sessions),
         JobsApi(context),
         LeasesApi(context),
         MembersApi(context),

@@ -96,6 +96,7 @@ def _drivers(config: Config, member: NodeMembership) -> Drivers:
     from warren.drivers.guard import NftablesGuard
     from warren.drivers.host_mounts import SystemMounts
     from warren.drivers.image_peers import MeshImagePeers
+    from warren.drivers.node_checks import CheckHost
     from warren.drivers.ports import MountDrivers
     from warren.drivers.probes import HealthProber
     from warren.drivers.proxy.haproxy import HAProxySidecars
@@ -160,6 +161,7 @@ def _drivers(config: Config, member: NodeMembership) -> Drivers:
             has_key=config.border_key_path.exists(),
             mesh_interface=config.mesh_interface,
         ),
+        check_host=CheckHost(config.runtime_dir),
         files=HostTaskFiles(config.run_dir, config.state_dir),
         mounts=MountDrivers(
             volumes=available_drivers(config.volumes_dir, config.mounts_dir, mounts),

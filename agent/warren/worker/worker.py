@@ -22,6 +22,7 @@ from warren.core.cluster import addresses
 from warren.core.specs.placeholders import NodeFacts
 from warren.core.traffic import dns
 from warren.drivers import systemd
+from warren.drivers.node_checks import CheckHost
 from warren.drivers.ports import (
     Commands,
     ContentStore,
@@ -44,6 +45,7 @@ from warren.model.nodes import HeldPort
 from warren.model.proxy_stats import ProxyStats
 from warren.model.tasks import Task
 from warren.model.views import MeshLink
+from warren.model.volumes import LOCAL
 from warren.worker.conditions import ConditionTracker
 from warren.worker.disk_check import DiskCheck
 from warren.worker.host_runtime import HostRuntimeMonitor
@@ -60,6 +62,7 @@ from warren.worker.network.edge import IngressController
 from warren.worker.network.host_ports import HostPortMonitor
 from warren.worker.network.node_network import NetworkDrivers
 from warren.worker.network.proxies import ProxyController, ProxyDrivers
+from warren.worker.node_checks import CheckContext, NodeChecker
 from warren.worker.notify import LatestValue
 from warren.worker.session import certificates, describe, manager_session, membership, requests
 from warren.worker.session.assignment_store import AssignmentStore
@@ -112,6 +115,8 @@ class Drivers:
     """The drivers for the proxies of tasks. With None, the node gets no such task."""
     border: BorderDrivers | None = None
     """The driver for links to peered clusters. With None, the node cannot be a border node."""
+    check_host: CheckHost | None = None
+    """The host's part of the node check. With None, the node cannot be checked."""
 
 
 class Worker:
@@ -230,6 +235,7 @@ class Worker:
             else None
         )
         self._pruner = self._new_pruner(drivers.images) if drivers.images is not None else None
+        self._checker = self._new_checker(drivers.check_host) if drivers.check_host else None
         self._usages = UsageCollector(
             drivers.runtime,
             running=self._executor.running,
@@ -293,6 +299,7 @@ class Worker:
                         usages=self._usages,
                         calls=CallCollector(self._proxy_stats, self._tasks),
                         history=self._history,
+                        checker=self._checker,
                         begin_stream=self._command_streams.begin,
                     )
                 ),
@@ -342,6 +349,8 @@ class Worker:
                 others.append(group.create_task(self._pruner.run()))
             if self._pushed_images is not None:
                 others.append(group.create_task(self._pushed_images.run()))
+            if self._checker is not None:
+                others.append(group.create_task(self._checker.remove_leftovers()))
             if self._reserve is not None:
                 others.append(group.create_task(self._reserve.run(self._network.ready)))
             await stop.wait()
@@ -377,6 +386,24 @@ class Worker:
             now=_now,
             on_applied=lambda: self._traffic.on_proxy_applied(),
             wait_guarded=lambda task: self._traffic.wait_guarded(task),
+        )
+
+    def _new_checker(self, host: CheckHost) -> NodeChecker:
+        return NodeChecker(
+            CheckContext(
+                node_id=self._member.node_id,
+                node_name=self._member.name,
+                log_dir=self._config.log_dir,
+                host=host,
+                runtime=self._drivers.runtime,
+                local_volumes=self._drivers.mounts.volumes[LOCAL],
+                volumes=self._volumes,
+                executor=self._executor,
+                traffic=self._traffic,
+                assignment=lambda: self._assignment,
+                dns_settings=self._dns_settings,
+                now=_now,
+            )
         )
 
     def _handle_files(self, message: warren_pb2.TaskFiles) -> None:
@@ -510,6 +537,7 @@ class Worker:
             measures_usage=True,
             keeps_usage_history=True,
             samples_mesh=True,
+            checks_node=self._checker is not None,
             conditions=map(convert.to_message, self._conditions.current),
         )
 

@@ -61,6 +61,10 @@ warren_cluster_token_expiry: 30m
 warren_cluster_access_valid: 30d
 # The number of seconds to wait for a node to be ready.
 warren_cluster_wait_timeout: 120
+# Whether to test each new or changed node with a throwaway task.
+warren_cluster_check: true
+# The number of seconds after which a step of that test fails.
+warren_cluster_check_timeout: 30
 # The autolock passphrase, used to unlock locked managers. Keep it in Ansible Vault. If empty, managers are
 # not unlocked.
 warren_cluster_unlock_key: ""

@@ -184,6 +184,14 @@ argument_specs:
         description: The number of seconds to wait for a node to be ready.
         type: int
         default: 120
+      warren_cluster_check:
+        description: Whether to test each new or changed node with a throwaway task.
+        type: bool
+        default: true
+      warren_cluster_check_timeout:
+        description: The number of seconds after which a step of that test fails.
+        type: int
+        default: 30
       warren_cluster_unlock_key:
         description: The autolock passphrase, used to unlock locked managers.
         type: str

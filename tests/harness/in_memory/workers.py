@@ -9,6 +9,7 @@ import asyncio
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
+from ipaddress import IPv4Network
 from typing import Any
 
 import warren
@@ -21,6 +22,13 @@ from warren.model.errors import WarrenError
 from warren.model.identity_ca import IdentityReport, ServedIdentity
 from warren.model.images import ImageFindings
 from warren.model.links import BorderReport, LinkReport
+from warren.model.node_checks import (
+    NodeCheckAction,
+    NodeCheckOrder,
+    NodeCheckReport,
+    NodeCheckResult,
+    NodeCheckStep,
+)
 from warren.model.nodes import Node, NodeMesh
 from warren.model.pushed_images import HoldOrder
 from warren.model.service_graph import NodeCalls, PairCalls
@@ -66,6 +74,10 @@ class Hosts:
     """The calls that every node with a task of the caller reports."""
     cut_links: set[tuple[str, str]] = field(default_factory=set)
     """The pairs of source and target between which the mesh drops all traffic."""
+    check_errors: dict[str, tuple[NodeCheckStep, str]] = field(default_factory=dict)
+    """The step at which a node's check fails, and the error."""
+    check_orders: list[tuple[str, NodeCheckOrder]] = field(default_factory=list)
+    """The node and the order of each request of a node check."""
     border_seed: str = ""
     """The seed of the border nodes' keys, which differ between peered clusters. With a seed, border
     nodes report their key, and report every link as up.
@@ -125,6 +137,7 @@ class SimulatedWorker:
                 keeps_usage_history=True,
                 incremental=True,
                 samples_mesh=True,
+                checks_node=True,
             )
         )
         try:
@@ -194,6 +207,26 @@ class SimulatedWorker:
             answer.error = str(error)
         self._session.say(hold=answer)
 
+    def _check(self, order: NodeCheckOrder) -> NodeCheckReport:
+        name, hosts = self._node.id, self._hosts
+        hosts.check_orders.append((name, order))
+        errors = dict([hosts.check_errors[name]] if name in hosts.check_errors else [])
+        *local, connect, end = NodeCheckStep
+        steps = {NodeCheckAction.CONNECT: [connect], NodeCheckAction.END: [end]}
+        if order.action is NodeCheckAction.CONNECT:
+            (target, _), *_ = (each for each in hosts.check_orders if each[1].id == order.id)
+            errors[connect] = f"{order.endpoints[0]}: timed out" * (
+                (name, target) in hosts.cut_links
+            )
+        return NodeCheckReport(
+            results=tuple(
+                NodeCheckResult(step=step, error=errors.get(step, ""))
+                for step in steps.get(order.action, local)
+            ),
+            address=str(IPv4Network(self.assignment.mesh.subnet)[2]),
+            port=65535,
+        )
+
     def _prepull(self, command: warren_pb2.FetchImageCommand) -> None:
         self._hosts.prepulled.append((self._node.id, command.image))
         error = self._hosts.image_errors.get(command.image, "")
@@ -258,6 +291,9 @@ class SimulatedWorker:
             self._session.say(identity_report=convert.to_message(report))
 
     def _answer(self, kind: str, request: Any) -> tuple[str, Any]:
+        if kind == "check":
+            report = self._check(convert.from_message(request.order, NodeCheckOrder))
+            return kind, warren_pb2.CheckAnswer(report=convert.to_message(report))
         """Returns the name and value of the `WorkerMessage` field that responds to the request."""
         match kind:
             case "logs":

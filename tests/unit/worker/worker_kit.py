@@ -11,6 +11,7 @@ from pathlib import Path
 import grpc
 from warren.api import convert, warren_pb2, warren_pb2_grpc
 from warren.config import Config
+from warren.drivers.node_checks import CheckHost
 from warren.drivers.ports import ImageStore, SandboxReserve
 from warren.model.assignments import Assignment, ManagerAddress
 from warren.model.cdi import CdiSpecs
@@ -254,6 +255,8 @@ class RunningWorker:
         )
         self.host_ends = False
         self.read_cdi_specs: Callable[[], CdiSpecs] | None = None
+        self.mounts = fake_mount_drivers(self.directory)
+        self.check_host: CheckHost | None = None
         self._stop = asyncio.Event()
         write_node_file(self.config.state_dir, self.member)
 
@@ -268,7 +271,8 @@ class RunningWorker:
                 network=node_network.NetworkDrivers(mesh=self.mesh, task_network=self.task_network),
                 traffic=traffic.TrafficDrivers(balancer=self.balancer),
                 files=self.files,
-                mounts=fake_mount_drivers(self.directory),
+                mounts=self.mounts,
+                check_host=self.check_host,
                 images=self.images,
                 reserve=self.reserve,
                 read_cdi_specs=self.read_cdi_specs,

@@ -7,7 +7,7 @@ from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, Any
 
 from warren.cli import common
-from warren.cli.commands import cluster_lease, node_images
+from warren.cli.commands import cluster_lease, node_check, node_images
 from warren.cli.common import Options, Subparsers
 from warren.cli.output import listing
 from warren.model import host_runtimes, units
@@ -148,6 +148,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
         help="how long to wait for all rotations, or 0s to not wait (default: 10m)",
     )
 
+    node_check.register(commands, shared)
     node_images.register(commands, shared)
 
     parser = common.add_command(commands, shared, "rm", "remove nodes from the cluster", rm)

@@ -4,7 +4,9 @@ import asyncio
 from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable, Sequence
 from typing import TypeVar
 
+from warren.model.errors import NotFound
 from warren.model.nodes import Node
+from warren.state.cluster import ClusterState
 
 T = TypeVar("T")
 R = TypeVar("R")
@@ -12,6 +14,17 @@ R = TypeVar("R")
 _CONCURRENCY = 50
 WIDE = 250
 """The concurrency for requests with small responses that may each take seconds."""
+
+
+def nodes_named(state: ClusterState, names: Iterable[str]) -> Sequence[Node]:
+    """Returns the nodes with the given names or IDs, or all nodes if none is given."""
+    found = {}
+    for name in names:
+        node = state.node_named(name) or state.nodes.get(name)
+        if node is None:
+            raise NotFound(f"node {name} not found")
+        found[node.id] = node
+    return sorted((found or state.nodes).values(), key=lambda node: node.spec.name)
 
 
 async def gather(

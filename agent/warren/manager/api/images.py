@@ -14,10 +14,9 @@ from warren.manager.api import fan_out
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
 from warren.manager.workers.sessions import Sessions
-from warren.model.errors import FailedPrecondition, NotFound, WarrenError
+from warren.model.errors import FailedPrecondition, WarrenError
 from warren.model.nodes import ImagePruning, Node
 from warren.model.services import Service
-from warren.state.cluster import ClusterState
 from warren.state.commands import SetImagePruning
 
 logger = logging.getLogger(__name__)
@@ -39,14 +38,14 @@ class ImagesApi:
     async def list_images(
         self, request: warren_pb2.ListImagesRequest, caller: ApiCaller
     ) -> AsyncGenerator[warren_pb2.NodeImages, None]:
-        nodes = await self._nodes(request.nodes)
+        nodes = fan_out.nodes_named(await self._context.read(stale=False), request.nodes)
         async for response in self._query(nodes, warren_pb2.ImagesCommand(), LIST_TIMEOUT):
             yield response
 
     async def prune_images(
         self, request: warren_pb2.PruneImagesRequest, caller: ApiCaller
     ) -> AsyncGenerator[warren_pb2.NodeImages, None]:
-        nodes = await self._nodes(request.nodes)
+        nodes = fan_out.nodes_named(await self._context.read(stale=False), request.nodes)
         if not request.dry_run:
             names = ", ".join(node.spec.name for node in nodes)
             logger.info("%s is pruning unused images on %s", caller.name, names)
@@ -78,13 +77,6 @@ class ImagesApi:
                 logger.info("could not record the image pruning of %s: %s", node.spec.name, error)
         return warren_pb2.ReportImagePruningResponse()
 
-    async def _nodes(self, names: Sequence[str]) -> Sequence[Node]:
-        """Returns the nodes with the given names or IDs, or all nodes if none is given."""
-        state = await self._context.read(stale=False)
-        found = {node.id: node for node in (_find(state, name) for name in names)}
-        nodes = found if names else state.nodes
-        return sorted(nodes.values(), key=lambda node: node.spec.name)
-
     def _query(
         self, nodes: Sequence[Node], command: warren_pb2.ImagesCommand, timeout: timedelta
     ) -> AsyncGenerator[warren_pb2.NodeImages, None]:
@@ -111,10 +103,3 @@ class ImagesApi:
             if (record := self._context.store.state.images.get(image.id)) and not image.names:
                 image.names.extend(record.names)
         return response
-
-
-def _find(state: ClusterState, name: str) -> Node:
-    node = state.node_named(name) or state.nodes.get(name)
-    if node is None:
-        raise NotFound(f"node {name} not found")
-    return node

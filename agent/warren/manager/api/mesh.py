@@ -80,7 +80,7 @@ class MeshApi:
         state = await writes.state_for(self._context, options)
         cluster_of(state)
         older_than, now = request.older_than.ToTimedelta(), self._context.now()
-        nodes = [_find(state, name) for name in request.names] or list(state.nodes.values())
+        nodes = fan_out.nodes_named(state, request.names)
         chosen = [node for node in nodes if mesh.needs_rotation(node, older_than, now)]
         commands = tuple(
             RequestKeyRotation(node_id=node.id) for node in chosen if not node.mesh.rotating
@@ -148,10 +148,3 @@ def _node_view(node: Node, error: str) -> MeshNodeView:
         mtu=node.description.mtu,
         trouble=error,
     )
-
-
-def _find(state: ClusterState, name: str) -> Node:
-    node = state.node_named(name) or state.nodes.get(name)
-    if node is None:
-        raise NotFound(f"node {name} not found")
-    return node

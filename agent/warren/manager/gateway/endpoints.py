@@ -163,6 +163,7 @@ ENDPOINTS: tuple[RestEndpoint, ...] = (
     RestEndpoint(verb="PATCH", path="/cluster", method="ApplyCluster", noun="cluster"),
     _get("/store", "GetStore"),
     _post("/store/move", "MoveStore"),
+    _post("/nodes/check", "CheckNodes"),
     _get("/images", "ListImages"),
     _post("/images/prune", "PruneImages"),
     _get("/pushed-images", "ListPushedImages"),

@@ -92,6 +92,7 @@ _RESPONSE_KINDS = frozenset(
         "usage",
         "calls",
         "samples",
+        "check",
     }
 )
 """The worker messages that are responses to a session's requests."""
@@ -141,7 +142,7 @@ class Dispatcher:
         node = await self._register(hello, caller.name, peer)
         session = Session(node.id, node.spec.name, takes_streams=hello.takes_streams)
         session.serves_images, session.follows_ca = hello.serves_images, hello.follows_ca
-        session.samples_mesh = hello.samples_mesh
+        session.samples_mesh, session.checks_node = hello.samples_mesh, hello.checks_node
         session.examines_images = hello.examines_images
         session.measures_usage = hello.measures_usage
         session.keeps_usage_history = hello.keeps_usage_history

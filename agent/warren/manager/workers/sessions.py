@@ -19,6 +19,7 @@ from warren.model.errors import DeadlineExceeded, FailedPrecondition, Unavailabl
 from warren.model.identity_ca import IdentityReport
 from warren.model.images import ImageFindings
 from warren.model.links import LinkReport
+from warren.model.node_checks import NodeCheckOrder, NodeCheckReport
 from warren.model.nodes import NodeDescription
 from warren.model.peerings import LinkReports, Peering
 from warren.model.pushed_images import HoldAction, HoldOrder, ImageSource
@@ -42,6 +43,10 @@ EXEC_SLACK = timedelta(seconds=5)
 HOLD_TIMEOUT = timedelta(seconds=30)
 COPY_TIMEOUT = timedelta(minutes=30)
 """The timeout for copying a pushed image from one node to another."""
+CHECK_TIMEOUTS = 6
+"""The timeout for a request of a node check, as a multiple of that for a step. A start may have to
+wait for another check to end.
+"""
 
 Message = (
     warren_pb2.LogChunk
@@ -56,6 +61,7 @@ Message = (
     | warren_pb2.UsageAnswer
     | warren_pb2.CallsAnswer
     | warren_pb2.SamplesAnswer
+    | warren_pb2.CheckAnswer
 )
 Response = Message | WarrenError
 Outgoing = warren_pb2.ManagerMessage | bytes
@@ -72,6 +78,8 @@ class Session:
         """True if the worker can list and prune its images."""
         self.samples_mesh = False
         """True if the worker can probe a subset of its mesh peers."""
+        self.checks_node = False
+        """True if the worker can take part in a node check."""
         self.examines_images = False
         """True if the worker can inspect and pre-pull images."""
         self.measures_usage = False
@@ -338,6 +346,17 @@ class Session:
             result = await request.single_response(COPY_TIMEOUT if may_copy else HOLD_TIMEOUT)
             assert isinstance(result, warren_pb2.HoldAnswer)
             return result.digests
+
+    async def check(self, order: NodeCheckOrder) -> NodeCheckReport:
+        """Performs a part of a node check on this node."""
+        with _Request(self) as request:
+            command = warren_pb2.CheckCommand(
+                request_id=request.id, order=convert.to_message(order)
+            )
+            self.send(warren_pb2.ManagerMessage(check=command))
+            result = await request.single_response(CHECK_TIMEOUTS * order.timeout)
+            assert isinstance(result, warren_pb2.CheckAnswer)
+            return convert.from_message(result.report, NodeCheckReport)
 
     async def request_images(
         self, command: warren_pb2.ImagesCommand, timeout: timedelta

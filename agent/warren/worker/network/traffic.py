@@ -8,7 +8,8 @@ agent. After a restart, they are left alone until the agent knows the status of 
 
 import asyncio
 import logging
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import dataclass, replace
 
 from warren.core.federation import border_reach, export_frontends, import_callers
@@ -32,6 +33,7 @@ from warren.model.nodes import HeldPort
 from warren.model.proxies import MtlsMode
 from warren.model.reserved_ports import ReservedPort
 from warren.model.tasks import Task
+from warren.state import maps
 from warren.worker.conditions import CheckFactory, ignore, unchecked
 from warren.worker.network.border_probe import BorderProbe
 from warren.worker.network.edge import IngressController
@@ -132,6 +134,7 @@ class TrafficController:
         self._host_ports = host_ports
         self._assignment: Assignment | None = None
         self._services: Mapping[str, ServiceTraffic] = {}
+        self._own_service: ServiceTraffic | None = None
         self._changed = asyncio.Event()
         self._in_kernel: Mapping[str, ServiceTraffic] | None = None
         """The services in the kernel rules, or None while a previous agent's rules are in place."""
@@ -180,6 +183,17 @@ class TrafficController:
     def resync(self) -> None:
         """Reapplies the rules now, because the network that they depend on was recreated."""
         self._balancer.resync()
+
+    @contextmanager
+    def serving(self, service: ServiceTraffic) -> Iterator[None]:
+        """Adds a service that only this node knows to its rules and DNS server, but to no proxy."""
+        self._own_service = service
+        self.refresh()
+        try:
+            yield
+        finally:
+            self._own_service = None
+            self.refresh()
 
     async def wait_withdrawn(self, task: Task) -> None:
         """Waits, with a timeout, until this host sends no new connections to the task."""
@@ -238,7 +252,7 @@ class TrafficController:
         self._exports = export_frontends.update(self._exports, assignment.border, self._services)
         desired = _DesiredTraffic(
             assignment=assignment,
-            services=self._exports.balanced,
+            services=self._with_own_service(self._exports.balanced),
             reserved_ports=reserved_ports.of_node(assignment, self._host_ports()),
         )
         self._balancer.set_desired(desired)
@@ -247,12 +261,21 @@ class TrafficController:
         if self._drivers.resolver is not None:
             self._resolver.set_desired(self._desired_dns(assignment))
 
+    def _with_own_service(
+        self, services: Mapping[str, ServiceTraffic]
+    ) -> Mapping[str, ServiceTraffic]:
+        own = self._own_service
+        return services if own is None else maps.put(services, own.name, own)
+
     def _desired_firewall(self, assignment: Assignment) -> _DesiredFirewall:
         spec, statuses = assignment.spec, self._reporter.latest
         self._source_filters = network_policy.update_source_filters(
             self._source_filters, self._services
         )
         callers = network_policy.for_node(assignment, self._node_id, statuses, self._source_filters)
+        if self._own_service is not None and callers.guarded:
+            own = {each.address for each in self._own_service.endpoints}
+            callers = replace(callers, open=callers.open | own)
         links = import_callers.for_node(assignment, statuses, self._imports)
         return _DesiredFirewall(
             config=GuardConfig(
@@ -341,7 +364,7 @@ class TrafficController:
                 forwarders=spec.dns_forwarders,
                 other_networks=(spec.vip_network,),
             ),
-            names=self._names.of(spec.dns_domain, self._services),
+            names=self._names.of(spec.dns_domain, self._with_own_service(self._services)),
         )
 
     async def _apply_dns(self, desired: _DesiredDns) -> None:

@@ -13,6 +13,7 @@ from typing import Any, Protocol
 from warren.api import convert, warren_pb2
 from warren.drivers.ports import ExecOutput, ImageStore
 from warren.model.errors import FailedPrecondition
+from warren.model.node_checks import NodeCheckOrder
 from warren.model.pushed_images import HoldOrder, ImageSource
 from warren.model.services import PullPolicy, RegistryAuth
 from warren.model.views import MeshLink
@@ -24,6 +25,7 @@ from warren.worker.logs.reader import LogFileReader
 from warren.worker.metrics.calls import CallCollector
 from warren.worker.metrics.history import HistoryRecorder
 from warren.worker.metrics.usages import UsageCollector
+from warren.worker.node_checks import NodeChecker
 from warren.worker.tasks.images import ImagePuller
 from warren.worker.tasks.pruner import Pruner
 from warren.worker.tasks.pushed_images import PushedImages
@@ -66,6 +68,7 @@ class RequestContext:
     usages: UsageCollector
     calls: CallCollector
     history: HistoryRecorder
+    checker: NodeChecker | None
     begin_stream: Callable[[str], None]
     """Opens an exec stream, which has its own connection."""
 
@@ -103,6 +106,7 @@ class SessionRequests:
             "measure_usage": ("usage", self._measure_usage),
             "measure_calls": ("calls", self._measure_calls),
             "read_samples": ("samples", self._read_samples),
+            "check": ("check", self._check_node),
         }
         """Maps each `ManagerMessage` field to its `WorkerMessage` response field and handler."""
 
@@ -253,6 +257,14 @@ class SessionRequests:
     ) -> None:
         samples = self._context.history.samples(frozenset(command.keys))
         response.samples.CopyFrom(convert.to_message(samples))
+
+    async def _check_node(
+        self, command: warren_pb2.CheckCommand, response: warren_pb2.CheckAnswer
+    ) -> None:
+        if self._context.checker is None:
+            raise FailedPrecondition("this agent does not support the node check")
+        order = convert.from_message(command.order, NodeCheckOrder)
+        response.report.CopyFrom(convert.to_message(await self._context.checker.perform(order)))
 
 
 def _auth_of(

@@ -9,7 +9,8 @@ executor does not affect any container.
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from pathlib import Path
@@ -119,6 +120,7 @@ class Executor:
         self._services: Mapping[str, ServiceTraffic] = {}
         self._is_stale = True
         self._runners: dict[str, TaskRunner] = {}
+        self._ignored: set[str] = set()
         self._assigned = asyncio.Event()
         self._group: asyncio.TaskGroup | None = None
 
@@ -160,6 +162,17 @@ class Executor:
     def starts(self) -> StartLimiter:
         """The start limiter that all tasks share."""
         return self._context.starts
+
+    @contextmanager
+    def ignoring(self, task_id: str) -> Iterator[None]:
+        """Lets the caller run a task of its own. Whatever remains afterward is an orphan."""
+        self._ignored.add(task_id)
+        try:
+            yield
+        finally:
+            self._ignored.remove(task_id)
+            self._observer.forget(task_id)
+            self._observer.request_poll()
 
     def running(self) -> Sequence[Instance]:
         """Returns every instance that is known to be running, including sidecars."""
@@ -212,7 +225,7 @@ class Executor:
             self._ensure_runner(task_id)
 
     def _ensure_runner(self, task_id: str) -> None:
-        if task_id in self._runners:
+        if task_id in self._runners or task_id in self._ignored:
             return
         assert self._group is not None
         task = self._tasks.get(task_id)
