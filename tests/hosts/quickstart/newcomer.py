@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import shutil
 import subprocess
 from collections.abc import Iterator
@@ -13,11 +14,16 @@ import pexpect
 import yaml
 
 from tests.contract.support import self_signed
+from tests.harness import documented
+from tests.harness.cluster import FOR_EMULATED_CPUS, Cluster
+from tests.harness.fleet import fleets
 from tests.harness.fleet.fleets import Fleet
+from tests.harness.waiting import EMULATED_SECONDS
 from tools import release
 
 REPOSITORY = "https://github.com/cuemby/warren-ansible.git"
 ALIASES = {"server.example.com": "m1", "second.example.com": "m2"}
+TRUST = {r"\(yes/no/\[fingerprint\]\)\? ": "yes\n"}
 ACME, MANAGEMENT, DNS, DNS_API = 5400, 5401, 5402, 5403
 """Hosts can reach only the ports 5000 to 5999 of this machine."""
 
@@ -27,6 +33,8 @@ class Newcomer:
     """Runs commands in a terminal, in the directory of an application."""
 
     home: Path
+    timeout_s: int
+    """How long a command may print nothing."""
 
     @property
     def project(self) -> Path:
@@ -54,7 +62,7 @@ class Newcomer:
             cwd=self.project,
             env=self.environment(),
             events=answers,
-            timeout=900,
+            timeout=self.timeout_s,
             withexitstatus=True,
             encoding="utf-8",
         )
@@ -68,7 +76,38 @@ class Newcomer:
         return output
 
 
-def set_up(home: Path, fleet: Fleet) -> Newcomer:
+@contextmanager
+def of(hosts: Cluster, home: Path) -> Iterator[Newcomer]:
+    """Provides a user who has the application of docs/quickstart.md, and access to the hosts."""
+    fleet = fleets.existing(hosts.name)
+    user = Newcomer(home, timeout_s=3600 if hosts.has_vms else 900)
+    _set_up(home, fleet)
+    with _certificate_authority(home / "pebble", fleet) as variables:
+        variables |= FOR_EMULATED_CPUS if hosts.has_vms else {}
+        (user.inventory / "group_vars").mkdir(parents=True)
+        (user.inventory / "group_vars/all.yml").write_text(yaml.safe_dump(variables))
+        yield user
+
+
+def commands(page: Path, heading: str) -> list[str]:
+    """Returns the lines of the first shell block under a heading."""
+    section = page.read_text().partition(f"\n## {heading}\n")[2]
+    return re.findall(r"```sh\n(.*?)```", section, re.DOTALL)[0].splitlines()
+
+
+def page_from(user: Newcomer, hosts: Cluster, name: str) -> str:
+    """Requests the application from a node, and trusts only the CA's root certificate."""
+    curl = "curl --silent --show-error --fail --noproxy '*' --max-time 5"
+    roots = f"https://{hosts.gateway}:{MANAGEMENT}/roots/0"
+    user.run(f"{curl} --cacert ~/pebble/certificate.pem --output ~/root.pem {roots}")
+    retries = EMULATED_SECONDS if hosts.has_vms else 20
+    return user.run(
+        f"{curl} --retry {retries} --retry-delay 1 --retry-all-errors --cacert ~/root.pem "
+        f"--resolve app.example.com:443:{hosts.address(name)} https://app.example.com/"
+    ).splitlines()[-1]
+
+
+def _set_up(home: Path, fleet: Fleet) -> None:
     """Redirects Git to a copy of the sources, and ssh to the fleet, whose keys are unknown."""
     sources = home / "repository"
     release.copy_sources(sources)
@@ -76,7 +115,8 @@ def set_up(home: Path, fleet: Fleet) -> Newcomer:
     commit = f"git init -q && git add . && git {author} commit -qm Sources"
     subprocess.run(commit, shell=True, cwd=sources, check=True)
     aliases = "".join(
-        f"Host {alias}\n  HostName {fleet.host(name).address}\n" for alias, name in ALIASES.items()
+        f"Host {alias}\n  HostName {fleets.address_of(name, fleet.subnet)}\n"
+        for alias, name in ALIASES.items()
     )
     files = {
         ".gitconfig": f'[url "file://{sources}"]\n  insteadOf = {REPOSITORY}\n',
@@ -90,6 +130,7 @@ def set_up(home: Path, fleet: Fleet) -> Newcomer:
         f'runroot = "{home}/run"\n',
         "shop/Dockerfile": "FROM scratch\nCOPY busybox index.html /\n"
         'CMD ["/busybox", "httpd", "-f", "-p", "8080"]\n',
+        "shop/compose.yaml": documented.blocks_in("quickstart.md")[0],
         "shop/index.html": "Hello from the shop\n",
     }
     for name, text in files.items():
@@ -97,13 +138,11 @@ def set_up(home: Path, fleet: Fleet) -> Newcomer:
         (home / name).write_text(text)
         (home / name).chmod(0o755 if name.startswith("bin/") else 0o644)
     shutil.copy(shutil.which("busybox"), home / "shop")
-    return Newcomer(home)
 
 
 @contextmanager
-def certificate_authority(user: Newcomer, fleet: Fleet) -> Iterator[None]:
-    """Runs Pebble, for which every name resolves to m1, and makes it the inventory's CA."""
-    place = user.home / "pebble"
+def _certificate_authority(place: Path, fleet: Fleet) -> Iterator[dict[str, object]]:
+    """Runs Pebble, for which every name resolves to m1. Yields the variables that select it."""
     place.mkdir()
     self_signed.write(place, fleet.gateway)
     config = {
@@ -115,12 +154,10 @@ def certificate_authority(user: Newcomer, fleet: Fleet) -> Iterator[None]:
         "tlsPort": 443,
     }
     (place / "pebble.json").write_text(json.dumps({"pebble": config}))
-    variables = {
+    variables: dict[str, object] = {
         "warren_acme_directory": f"https://{fleet.gateway}:{ACME}/dir",
         "warren_acme_ca": (place / "certificate.pem").read_text(),
     }
-    (user.inventory / "group_vars").mkdir(parents=True)
-    (user.inventory / "group_vars/all.yml").write_text(yaml.safe_dump(variables))
     dns = ["pebble-challtestsrv", "-defaultIPv4", fleet.host("m1").address, "-defaultIPv6", ""]
     dns += ["-dns01", f"{fleet.gateway}:{DNS}", "-management", f"{fleet.gateway}:{DNS_API}"]
     dns += ["-http01", "", "-https01", "", "-tlsalpn01", ""]
@@ -132,7 +169,7 @@ def certificate_authority(user: Newcomer, fleet: Fleet) -> Iterator[None]:
             for each in (dns, pebble)
         ]
     try:
-        yield
+        yield variables
     finally:
         for server in servers:
             server.kill()

@@ -7,27 +7,18 @@ share one fleet and run in order.
 import json
 import re
 from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
 
 from tests.harness import ROOT, documented
 from tests.harness.cluster import Cluster
-from tests.harness.fleet import fleets
 from tests.hosts.quickstart import newcomer
-from tests.hosts.quickstart.newcomer import Newcomer
+from tests.hosts.quickstart.newcomer import TRUST, Newcomer, commands, page_from
 
 pytestmark = pytest.mark.fleet
 
-TRUST = {r"\(yes/no/\[fingerprint\]\)\? ": "yes\n"}
 SUDO = "echo 'deploy ALL=(ALL) {}' > /etc/sudoers.d/deploy"
 ADD_USER = "useradd --create-home deploy && cp -r /root/.ssh ~deploy && chown -R deploy ~deploy"
-
-
-def commands(page: Path, heading: str) -> list[str]:
-    """Returns the lines of the first shell block under a heading."""
-    section = page.read_text().partition(f"\n## {heading}\n")[2]
-    return re.findall(r"```sh\n(.*?)```", section, re.DOTALL)[0].splitlines()
 
 
 @pytest.fixture(scope="module")
@@ -41,21 +32,8 @@ def hosts() -> Iterator[Cluster]:
 
 @pytest.fixture(scope="module")
 def user(hosts: Cluster, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Newcomer]:
-    user = newcomer.set_up(tmp_path_factory.mktemp("home"), fleets.existing(hosts.name))
-    (user.project / "compose.yaml").write_text(documented.blocks_in("quickstart.md")[0])
-    with newcomer.certificate_authority(user, fleets.existing(hosts.name)):
+    with newcomer.of(hosts, tmp_path_factory.mktemp("home")) as user:
         yield user
-
-
-def page_from(user: Newcomer, hosts: Cluster, name: str) -> str:
-    """Requests the application from a node, and trusts only the CA's root certificate."""
-    curl = "curl --silent --show-error --fail --noproxy '*' --max-time 5"
-    roots = f"https://{hosts.gateway}:{newcomer.MANAGEMENT}/roots/0"
-    user.run(f"{curl} --cacert ~/pebble/certificate.pem --output ~/root.pem {roots}")
-    return user.run(
-        f"{curl} --retry 20 --retry-delay 1 --retry-all-errors --cacert ~/root.pem "
-        f"--resolve app.example.com:443:{hosts.address(name)} https://app.example.com/"
-    ).splitlines()[-1]
 
 
 def test_three_commands_serve_an_application_over_https(user: Newcomer, hosts: Cluster) -> None:
