@@ -38,9 +38,21 @@ def describe(root: Path = Path("/")) -> dict[str, Any]:
         "cgroup": cgroup_version(root),
         # crun does not support cgroup v2 controllers alongside cgroup v1.
         "cgroup_mixed": bool(read(root / "sys/fs/cgroup/unified/cgroup.controllers").strip()),
+        "dbus": has_system_bus(root),
         "cap_sys_resource": has_capability(CAP_SYS_RESOURCE, root),
         "wireguard": wireguard_driver(),
     }
+
+
+def has_system_bus(root: Path) -> bool:
+    """Returns True if D-Bus accepts connections. Its socket file remains after it has stopped."""
+    with socket.socket(socket.AF_UNIX) as bus:
+        bus.settimeout(5)
+        try:
+            bus.connect(str(root / "run/dbus/system_bus_socket"))
+        except OSError:
+            return False
+    return True
 
 
 def problems(host: Mapping[str, Any]) -> list[str]:

@@ -11,6 +11,7 @@
     - name: Gather the facts that the roles need
       warren.core.warren_preflight:
         advertise_address: "{{ ansible_host }}"
+        runtime: "{{ warren_runtime | default('auto') }}"
 
     - name: Run the roles
       ansible.builtin.import_tasks: ../../playbooks/tasks/install.yml

@@ -25,6 +25,7 @@ FACTS = {
     "package_manager": "apt",
     "cgroup": "v2",
     "cgroup_mixed": False,
+    "dbus": True,
     "apparmor": {"enabled": False, "usable": False, "loaded": False},
     "cap_sys_resource": True,
     "wireguard": "kernel",

@@ -89,6 +89,7 @@ def _kernel_arguments(host: Host, gateway: str) -> list[str]:
         "console=ttyAMA0" if host.is_arm64 else "console=ttyS0",
         *("quiet", "fstab=no", "systemd.gpt_auto=0", "systemd.ssh_auto=0", "net.ifnames=0"),
         *FAST_KERNEL,
+        *(["security=selinux"] if (host.root / "etc/selinux/config").exists() else []),
         *(f"systemd.mask={unit}" for unit in masked),
         f"address={host.address}/24",
         *([f"gateway={gateway}"] if gateway else []),
