@@ -39,8 +39,8 @@ def run(name, release):
 
 def copy_tests(directory):
     without_bytecode = shutil.ignore_patterns("__pycache__")
-    for name in ("tests/contract", "tests/hosts/vm"):
-        shutil.copytree(ROOT / name, directory / name, ignore=without_bytecode)
+    shutil.rmtree(directory, ignore_errors=True)
+    shutil.copytree(ROOT / "tests", directory / "tests", ignore=without_bytecode)
     for name in PYTEST_PACKAGES:
         origin = Path(importlib.util.find_spec(name).origin)
         if origin.name == "__init__.py":

@@ -1,10 +1,17 @@
 """Manifests and scripts that the scenarios on virtual machines share."""
 
-from tests.harness import web
+import tempfile
+from pathlib import Path
+
+from tests.harness import commands, web
 from tests.harness.cluster import Cluster
 
 # AppArmor lets signal 0 pass where it denies all others, so this sends real ones.
 SIGNAL = "busybox sleep 60 > /dev/null 2>&1 & kill $! && kill -CONT 1 && echo signalled"
+LIST_MOUNTS = (
+    "busybox ls /bin/busybox; busybox grep -Eo ' /(bin|scratch) ' /proc/mounts | busybox sort"
+)
+MOUNTS_LISTED = "/bin/busybox\n /bin \n /scratch"
 
 
 def hello(cluster, name, node, **fields):
@@ -15,6 +22,35 @@ def hello(cluster, name, node, **fields):
 
 def published(port):
     return [{"name": "http", "target": 8080, "published": port}]
+
+
+def with_mounts(cluster, name, node, **fields):
+    """Returns the example web server with a tmpfs, and with its programs in a new volume."""
+    cluster.warren("volume", "create", name, "--node", node)
+    mounts = [
+        {"source": name, "target": "/bin", "from_image": True},
+        {"type": "tmpfs", "target": "/scratch"},
+    ]
+    defaults = {"image": layered_image(cluster), "mounts": mounts, "ports": published(8080)}
+    return hello(cluster, name, node, **defaults | fields)
+
+
+def layered_image(cluster):
+    """Pushes the example image with a second layer, so that a node must mount it to read it."""
+    image = f"{cluster.registry}/layered:1"
+    with tempfile.TemporaryDirectory() as work:
+        (context := Path(work, "context")).mkdir()
+        (context / "Containerfile").write_text(f"FROM {cluster.registry}/hello:1\nCOPY . /added\n")
+        buildah = (
+            "buildah",
+            f"--root={work}/root",
+            f"--runroot={work}/run",
+            "--storage-driver=vfs",
+        )
+        build = ("build", "--isolation=chroot", "--timestamp=0", "--tls-verify=false")
+        commands.run(*buildah, *build, "--tag", image, context)
+        commands.run(*buildah, "push", "--tls-verify=false", image)
+    return image
 
 
 def postgres(cluster, node):
