@@ -130,7 +130,7 @@ size:
   returned: success with O(state=present)
   type: int
 sent_bytes:
-  description: Bytes that were sent to the cluster. In check mode, the bytes that would be sent.
+  description: Bytes that were sent to the cluster, or would be in check mode, before compression.
   returned: success with O(state=present)
   type: int
 nodes:

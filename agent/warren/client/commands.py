@@ -2,7 +2,7 @@
 
 One thread reads the output, while another may send input, signals and terminal sizes. Input beyond
 a small window is accepted only while the output is being read. Closing the stream stops the
-command.
+command. Data is compressed in transit if the node supports it.
 """
 
 import io
@@ -14,6 +14,7 @@ from typing import Any, BinaryIO
 
 import grpc
 
+from warren import compression
 from warren.api import status, warren_pb2
 from warren.client.answers import Executed
 from warren.model.errors import OutcomeUnknown, WarrenError
@@ -47,7 +48,9 @@ class RunningCommand:
         self._changed = threading.Condition()
         self._closed = False
         self._inputs: queue.SimpleQueue[warren_pb2.ExecInput | None] = queue.SimpleQueue()
-        self._inputs.put(warren_pb2.ExecInput(start=start))
+        opening = warren_pb2.ExecInput(start=start)
+        opening.start.accepts_compressed = True
+        self._inputs.put(opening)
         self._call = call(iter(self._inputs.get, None))
         try:
             first = next(self._call)
@@ -58,16 +61,17 @@ class RunningCommand:
             self.close()
             raise
         self.task_id: str = first.started
+        self._compressor = compression.Compressor(enabled=first.accepts_compressed)
 
     def __iter__(self) -> Iterator[Output]:
         try:
             for message in self._call:
                 _raise_on_failure(message)
                 match message.WhichOneof("output"):
-                    case "stdout":
-                        yield Output(data=message.stdout, stderr=False)
-                    case "stderr":
-                        yield Output(data=message.stderr, stderr=True)
+                    case "stdout" | "stderr" as name:
+                        data = getattr(message, name)
+                        data = compression.decompress(data) if message.compressed else data
+                        yield Output(data=data, stderr=name == "stderr")
                     case "wanted":
                         self._extend_window(message.wanted)
                     case "exit_code":
@@ -89,7 +93,8 @@ class RunningCommand:
                 if self._closed:
                     return False
                 self._window -= len(piece)
-            self._inputs.put(warren_pb2.ExecInput(data=piece))
+            member = self._compressor.compress(piece)
+            self._inputs.put(warren_pb2.ExecInput(data=member or piece, compressed=bool(member)))
         return True
 
     def end_input(self) -> None:

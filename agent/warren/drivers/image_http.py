@@ -4,24 +4,28 @@
     GET or HEAD /v2/<name>/manifests/<digest>
     GET or HEAD /v2/<name>/blobs/<digest>
 
-A digest identifies its content, so the name is ignored. There are no tags and no listings.
+A digest identifies its content, so the name is ignored. There are no tags and no listings. A blob
+that is not compressed is sent with `Content-Encoding: gzip` to a reader that asks for it.
 """
 
 import asyncio
 import re
-from collections.abc import AsyncGenerator
+from collections.abc import AsyncGenerator, AsyncIterator
 from contextlib import aclosing
 from http import HTTPStatus
 
 import h11
 
+from warren import compression
 from warren.drivers.ports import ContentStore
 from warren.model import image_trees
 from warren.model.errors import ImageUnavailable, InvalidInput, Unavailable
 
 _PATH = re.compile(rf"/v2/.+/(manifests|blobs)/({image_trees.DIGEST.pattern})(\?.*)?")
 _STEP_BYTES = 2**18
-"""The amount of data that must move within the timeout."""
+"""The amount of a blob that must move within the timeout."""
+_ACCEPTS_GZIP = (b"accept-encoding", b"gzip")
+_IS_GZIP = (b"content-encoding", b"gzip")
 
 
 class Connection:
@@ -38,7 +42,7 @@ class Connection:
         """Requests a blob and yields it."""
         http = h11.Connection(h11.CLIENT)
         target = f"/v2/warren/{'manifests' if manifest else 'blobs'}/{digest}"
-        headers = [("Host", host), ("Connection", "close")]
+        headers = [(b"host", host.encode()), (b"connection", b"close"), _ACCEPTS_GZIP]
         await self._send(http, h11.Request(method="GET", target=target, headers=headers))
         await self._send(http, h11.EndOfMessage())
         async with asyncio.timeout(self._timeout):
@@ -50,8 +54,9 @@ class Connection:
             raise ImageUnavailable("does not have it")
         if status != HTTPStatus.OK:
             raise ImageUnavailable(f"returned HTTP {status}")
-        while http.their_state is h11.SEND_BODY:
-            if chunk := await self._receive_step(http):
+        assert isinstance(response, h11.Response)
+        async with aclosing(self._receive_body(http, response)) as pieces:
+            while chunk := await self._receive_step(pieces):
                 yield chunk
 
     async def respond(self, store: ContentStore, transfers: asyncio.Semaphore) -> None:
@@ -71,13 +76,19 @@ class Connection:
             await self._send_head(http, HTTPStatus.TOO_MANY_REQUESTS)
         else:
             async with transfers:
-                is_manifest, has_body = found[1] == "manifests", request.method == b"GET"
-                await self._send_blob(http, store, found[2], manifest=is_manifest, body=has_body)
+                is_manifest = found[1] == "manifests"
+                await self._send_blob(http, request, store, found[2], manifest=is_manifest)
         async with asyncio.timeout(self._timeout):
             await self._reader.read(1)
 
     async def _send_blob(
-        self, http: h11.Connection, store: ContentStore, digest: str, *, manifest: bool, body: bool
+        self,
+        http: h11.Connection,
+        request: h11.Request,
+        store: ContentStore,
+        digest: str,
+        *,
+        manifest: bool,
     ) -> None:
         size = await store.size(digest)
         media_type = "application/octet-stream"
@@ -87,19 +98,25 @@ class Connection:
             await self._send_head(http, HTTPStatus.NOT_FOUND)
             return
         headers = (("Content-Type", media_type), ("Docker-Content-Digest", digest))
-        await self._send_head(http, HTTPStatus.OK, size, *headers)
-        if not body:
+        if request.method == b"HEAD":
+            await self._send_head(http, HTTPStatus.OK, size, *headers)
             return
-        async with aclosing(store.read(digest)) as chunks:
-            async for chunk in chunks:
-                for start in range(0, len(chunk), _STEP_BYTES):
-                    await self._send(http, h11.Data(data=chunk[start : start + _STEP_BYTES]))
+        async with aclosing(_steps(store, digest)) as steps:
+            step, compressor = await anext(steps, b""), compression.Compressor()
+            is_gzip = _ACCEPTS_GZIP in request.headers and not compression.is_compressed(step)
+            await self._send_head(http, HTTPStatus.OK, None if is_gzip else size, *headers)
+            while step:
+                data = await asyncio.to_thread(compressor.member, step) if is_gzip else step
+                await self._send(http, h11.Data(data=data))
+                step = await anext(steps, b"")
         await self._send(http, h11.EndOfMessage())
 
     async def _send_head(
-        self, http: h11.Connection, status: int, size: int = 0, *headers: tuple[str, str]
+        self, http: h11.Connection, status: int, size: int | None = 0, *headers: tuple[str, str]
     ) -> None:
-        fields = [("Content-Length", str(size)), ("Connection", "close"), *headers]
+        """Announces a body of `size` bytes, or a compressed one, whose size is not known yet."""
+        body = ("Content-Encoding", "gzip") if size is None else ("Content-Length", str(size))
+        fields = [body, ("Connection", "close"), *headers]
         await self._send(http, h11.Response(status_code=status, headers=fields))
 
     async def _send(self, http: h11.Connection, event: h11.Event) -> None:
@@ -110,13 +127,19 @@ class Connection:
         async with asyncio.timeout(self._timeout):
             await self._writer.drain()
 
-    async def _receive_step(self, http: h11.Connection) -> bytes:
+    async def _receive_body(
+        self, http: h11.Connection, response: h11.Response
+    ) -> AsyncGenerator[bytes, None]:
+        decompressor = compression.Decompressor() if _IS_GZIP in response.headers else None
+        while isinstance(event := await self._receive(http), h11.Data):
+            for piece in decompressor.feed(event.data) if decompressor else (event.data,):
+                yield piece
+
+    async def _receive_step(self, pieces: AsyncIterator[bytes]) -> bytes:
         chunk = bytearray()
         async with asyncio.timeout(self._timeout):
-            while len(chunk) < _STEP_BYTES and isinstance(
-                event := await self._receive(http), h11.Data
-            ):
-                chunk += event.data
+            while len(chunk) < _STEP_BYTES and (piece := await anext(pieces, None)) is not None:
+                chunk += piece
         return bytes(chunk)
 
     async def _receive(self, http: h11.Connection) -> object:
@@ -126,6 +149,13 @@ class Connection:
         except h11.ProtocolError as error:
             raise ConnectionAbortedError(str(error)) from error
         return event
+
+
+async def _steps(store: ContentStore, digest: str) -> AsyncGenerator[bytes, None]:
+    async with aclosing(store.read(digest)) as chunks:
+        async for chunk in chunks:
+            for start in range(0, len(chunk), _STEP_BYTES):
+                yield chunk[start : start + _STEP_BYTES]
 
 
 async def _manifest_type(store: ContentStore, digest: str, size: int) -> str:

@@ -13,7 +13,8 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from warren.images.archives import CHUNK_BYTES, GZIP_MAGIC, ZSTD_MAGIC, Extent, damaged
+from warren.compression import GZIP_MAGIC, ZSTD_MAGIC
+from warren.images.archives import CHUNK_BYTES, Extent, damaged
 from warren.model.errors import InvalidInput
 from warren.model.image_trees import DIGEST
 

@@ -108,7 +108,7 @@ class ImagePush:
     """The digest that the name referred to before, or empty if the name is new."""
     size: int = 0
     sent_bytes: int = 0
-    """The bytes that the client has sent."""
+    """The size of the blobs that the client has sent, before they were compressed in transit."""
     nodes: tuple[str, ...] = ()
     """The names of the nodes that hold the image."""
     warnings: tuple[str, ...] = ()

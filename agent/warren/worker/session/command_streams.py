@@ -14,6 +14,7 @@ from typing import Any
 
 import grpc
 
+from warren import compression
 from warren.api import convert, status, warren_pb2, warren_pb2_grpc
 from warren.drivers.ports import CommandRequest, Commands, Instance, RunningCommand
 from warren.model import containers, signals
@@ -137,6 +138,7 @@ class _Stream:
         self._input: asyncio.Queue[bytes | None] = asyncio.Queue()
         self._window = 0
         self._interrupted = False
+        self._may_compress = False
 
     async def serve(self, begin: _StartCommand) -> None:
         """Serves the stream from its first message to its last."""
@@ -163,12 +165,14 @@ class _Stream:
 
     async def _run(self, start: warren_pb2.ExecStart, begin: _StartCommand) -> int:
         timeout = start.timeout.ToTimedelta()
+        self._may_compress = start.accepts_compressed
         try:
             async with (
                 asyncio.timeout(timeout.total_seconds() or None),
                 begin(start) as command,
             ):
-                await self._send(warren_pb2.ExecOutput(started=containers.split(start.task)[0]))
+                task_id = containers.split(start.task)[0]
+                await self._send(warren_pb2.ExecOutput(started=task_id, accepts_compressed=True))
                 if start.input:
                     await self._grant_window(WINDOW)
                 return await self._relay(command)
@@ -201,12 +205,14 @@ class _Stream:
             message = await self._next()
             match message.WhichOneof("input"):
                 case "data":
-                    self._window -= len(message.data)
+                    data = message.data
+                    data = compression.decompress(data) if message.compressed else data
+                    self._window -= len(data)
                     if self._window < 0:
                         raise InvalidInput(
                             "the client sent more input than the flow-control window allows"
                         )
-                    self._input.put_nowait(message.data)
+                    self._input.put_nowait(data)
                 case "end":
                     self._input.put_nowait(b"")
                 case "signal":
@@ -265,7 +271,7 @@ class _Stream:
         After the command exits, reading is bounded. The pipe may still hold its output, but a
         background process may also write to it forever.
         """
-        drained = 0
+        drained, compressor = 0, compression.Compressor(enabled=self._may_compress)
         while drained < _DRAIN_BYTES_MAX:
             reading = asyncio.create_task(command.read(stderr=stderr))
             try:
@@ -278,9 +284,9 @@ class _Stream:
             if not data:
                 return
             drained += len(data) if exit_.done() else 0
-            output = (
-                warren_pb2.ExecOutput(stderr=data) if stderr else warren_pb2.ExecOutput(stdout=data)
-            )
+            member = compressor.compress(data)
+            output = warren_pb2.ExecOutput(compressed=bool(member))
+            setattr(output, "stderr" if stderr else "stdout", member or data)
             await self._send(output)
 
     async def _read(self) -> None:

@@ -1,6 +1,7 @@
 """Tests the `ImagePeers` contract against the fake and the real driver, over loopback."""
 
 import asyncio
+import gzip
 import random
 import subprocess
 from collections.abc import AsyncGenerator, AsyncIterator
@@ -82,6 +83,25 @@ async def test_a_node_reads_a_blob(nodes: Nodes, size: int) -> None:
     data = random.Random(size).randbytes(size)
 
     assert await fetch(nodes.reader, await nodes.add(data)) == data
+
+
+@REAL_ONLY
+@pytest.mark.parametrize("is_gzipped", [False, True])
+async def test_a_blob_travels_compressed_once(
+    nodes: Nodes, monkeypatch: pytest.MonkeyPatch, is_gzipped: bool
+) -> None:
+    text = "".join(f"line {number} of the file\n" for number in range(100_000)).encode()
+    data = gzip.compress(text, 0) if is_gzipped else text
+    digest, sizes, write = await nodes.add(data), [], asyncio.StreamWriter.write
+
+    def counted(writer: asyncio.StreamWriter, sent: bytes) -> None:
+        sizes.append(len(sent))
+        write(writer, sent)
+
+    monkeypatch.setattr(asyncio.StreamWriter, "write", counted)
+
+    assert await fetch(nodes.reader, digest) == data
+    assert sum(sizes) > len(text) if is_gzipped else sum(sizes) < len(text) / 5
 
 
 async def test_an_unknown_blob_is_an_error(nodes: Nodes) -> None:
