@@ -16,6 +16,7 @@ from typing import Any
 
 import yaml
 
+from warren.drivers import fallbacks
 from warren.model.cdi import CdiDevice, CdiSpecs, ContainerEdits, DeviceMount, DeviceNode, Hook
 from warren.model.devices import KIND
 from warren.model.errors import InvalidInput
@@ -63,11 +64,9 @@ def read_specs(directories: Sequence[Path] = SPEC_DIRS) -> CdiSpecs:
 
 def _spec_files(directories: Sequence[Path]) -> Iterator[Path]:
     for directory in directories:
-        try:
+        with fallbacks.on_os_error(f"the CDI specs in {directory} are ignored"):
             paths = sorted(directory.iterdir())
-        except OSError:
-            continue
-        yield from (path for path in paths if path.suffix in (".json", ".yaml"))
+            yield from (path for path in paths if path.suffix in (".json", ".yaml"))
 
 
 def _read_file(path: Path) -> Iterator[CdiDevice | str]:

@@ -21,6 +21,7 @@ from collections.abc import Collection
 from datetime import datetime
 from pathlib import Path
 
+from warren.drivers import fallbacks
 from warren.files import write_atomic
 from warren.model.identities import KeyAccess, StoredIdentity, TaskIdentity
 
@@ -113,7 +114,9 @@ def add_readers(key: Path, uids: Collection[int]) -> None:
         # In a user namespace, an unmapped user causes EINVAL.
         if error.errno not in (errno.ENOTSUP, errno.EINVAL):
             raise
-        log.warning("only root can read %s, unless identity.uid is set: %s", key, error.strerror)
+        fallbacks.report(
+            "only root can read a task's key, unless identity.uid is set", os.strerror(error.errno)
+        )
 
 
 def _publish(mounted: Path, identity: TaskIdentity) -> None:

@@ -6,7 +6,7 @@ import asyncio
 import os
 import socket
 
-from warren.drivers import commands
+from warren.drivers import commands, fallbacks
 from warren.model.errors import DriverError
 
 _QUERY_TIMEOUT = 1.0
@@ -27,7 +27,9 @@ async def is_shutting_down() -> bool:
     """Returns True if the host is shutting down or rebooting, or if its state is unknown."""
     try:
         async with asyncio.timeout(_QUERY_TIMEOUT):
-            _, stdout, _ = await commands.run(("systemctl", "is-system-running"))
-    except (TimeoutError, DriverError):
-        return True
+            _, stdout, cause = await commands.run(("systemctl", "is-system-running"))
+    except (TimeoutError, DriverError) as error:
+        stdout, cause = "", str(error) or "systemd did not respond in time"
+    if not stdout.strip():
+        fallbacks.report("the host is assumed to be shutting down", cause)
     return stdout.strip() in ("", "stopping")

@@ -10,10 +10,10 @@ point without its disk.
 import json
 import logging
 import os
-from contextlib import suppress
 from enum import IntEnum
 from pathlib import Path
 
+from warren.drivers import fallbacks
 from warren.files import write_atomic
 
 log = logging.getLogger(__name__)
@@ -43,7 +43,9 @@ class VolumeRecords:
         try:
             stored = json.loads(path.read_text()).items()
             self._entries = {directory: Evidence(number) for directory, number in stored}
-        except (OSError, ValueError, AttributeError):
+        except (OSError, ValueError, AttributeError) as error:
+            if not self.is_new:
+                fallbacks.report(f"the record of used volumes in {path} is ignored", error)
             self._entries = {}
         self._saved = dict(self._entries)
 
@@ -81,7 +83,7 @@ class VolumeRecords:
 def mark(directory: Path) -> bool:
     """Marks a directory as a volume's own. Returns False if the file system does not allow it."""
     if not _is_marked(directory):
-        with suppress(OSError):
+        with fallbacks.on_os_error("an empty volume cannot be told from a missing disk"):
             os.setxattr(directory, _MARK, b"")
     return _is_marked(directory)
 

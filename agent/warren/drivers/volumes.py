@@ -13,7 +13,7 @@ import shutil
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 
-from warren.drivers import threads, volume_files, volume_fills
+from warren.drivers import fallbacks, threads, volume_files, volume_fills
 from warren.drivers.host_errors import as_driver_error
 from warren.drivers.moving import places
 from warren.drivers.ports import HostMounts, VolumeDriver
@@ -150,16 +150,16 @@ def _sizes(directory: Path) -> Iterator[int]:
     device, seen = directory.stat().st_dev, set[int]()
     waiting = [str(directory)]
     while waiting:
-        try:
-            with os.scandir(waiting.pop()) as entries:
-                for entry in entries:
-                    found = entry.stat(follow_symlinks=False)
-                    if found.st_dev != device or found.st_ino in seen:
-                        continue
-                    if found.st_nlink > 1:
-                        seen.add(found.st_ino)
-                    yield found.st_blocks * _BLOCK
-                    if entry.is_dir(follow_symlinks=False):
-                        waiting.append(entry.path)
-        except OSError:
-            continue
+        with (
+            fallbacks.on_os_error("volume sizes omit some files"),
+            os.scandir(waiting.pop()) as entries,
+        ):
+            for entry in entries:
+                found = entry.stat(follow_symlinks=False)
+                if found.st_dev != device or found.st_ino in seen:
+                    continue
+                if found.st_nlink > 1:
+                    seen.add(found.st_ino)
+                yield found.st_blocks * _BLOCK
+                if entry.is_dir(follow_symlinks=False):
+                    waiting.append(entry.path)

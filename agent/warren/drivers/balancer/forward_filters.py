@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
+from warren.drivers import fallbacks
 from warren.drivers.commands import run
 from warren.model.errors import DriverError
 
@@ -33,7 +34,8 @@ async def _has_legacy_filter() -> bool:
         return False
     try:
         _, stdout, _ = await run(("iptables-legacy", "--wait", "2", "-S", "FORWARD"))
-    except DriverError:  # Another program created the table, and its rules are unknown.
+    except DriverError as error:  # Another program created the table.
+        fallbacks.report("iptables-legacy is assumed to filter forwarded packets", error)
         return True
     return stdout.strip() != "-P FORWARD ACCEPT"
 

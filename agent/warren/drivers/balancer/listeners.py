@@ -6,7 +6,6 @@ on loopback, or on addresses where ports are not published (such as the DNS serv
 """
 
 import asyncio
-import contextlib
 import itertools
 import re
 import socket
@@ -17,6 +16,7 @@ from ipaddress import IPv6Address
 from pathlib import Path
 from typing import NamedTuple
 
+from warren.drivers import fallbacks
 from warren.drivers.commands import run
 from warren.model.errors import DriverError
 from warren.model.services import Protocol
@@ -108,14 +108,18 @@ async def _ipv6_only_inodes() -> set[str]:
     """
     try:
         _, stdout, _ = await run(("ss", "-6", "--listening", "--tcp", "--udp", "-n", "--extended"))
-    except DriverError:
+    except DriverError as error:
+        fallbacks.report("all sockets on [::] are assumed to accept IPv4", error)
         return set()
     return set(re.findall(r"\bino:(\d+) .*\bv6only:1", stdout))
 
 
 def _listening(table: Path, protocol: Protocol) -> Iterator[tuple[str, int, str]]:
     """Yields the address, port and inode of each listener. The kernel lists listeners first."""
-    with contextlib.suppress(OSError), table.open(encoding="ascii") as lines:
+    with (
+        fallbacks.on_os_error(f"{table} is not checked for ports in use"),
+        table.open(encoding="ascii") as lines,
+    ):
         next(lines, None)
         for line in lines:
             columns = line.split()
@@ -165,7 +169,7 @@ def _owners(inodes: Set[str], root: Path) -> Mapping[str, str]:
     requested = {f"socket:[{inode}]": inode for inode in inodes}
     found: dict[str, str] = {}
     for process in root.glob("[0-9]*"):
-        with contextlib.suppress(OSError):
+        with fallbacks.on_os_error("some processes are not checked for ports in use"):
             for descriptor in (process / "fd").iterdir():
                 inode = requested.get(str(descriptor.readlink()))
                 if inode is not None and inode not in found:

@@ -22,6 +22,7 @@ import zlib
 from collections.abc import Mapping, Sequence
 from ipaddress import IPv6Address
 
+from warren.drivers import fallbacks
 from warren.drivers.balancer import nftables_text, selftest
 from warren.drivers.balancer import plan as balancer_plan
 from warren.drivers.balancer.conntrack import Conntrack
@@ -142,7 +143,7 @@ class Nftables:
                 log.info("balancer: using layout %s", name)
                 self._layout = layout()
                 return self._layout
-            log.warning("balancer: layout %s does not work on this host: %s", name, message)
+            fallbacks.report(f"the balancer cannot use the layout {name} on this host", message)
             errors.append(f"layout {name}: {message}")
         raise DriverError(
             f"no load balancer layout works with nftables on this host: {'; '.join(errors)}"

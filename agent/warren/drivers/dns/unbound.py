@@ -30,7 +30,7 @@ from pathlib import Path
 
 from warren import files
 from warren.config import DNS_DIR
-from warren.drivers import commands
+from warren.drivers import commands, fallbacks
 from warren.drivers.dns import unbound_plan, unbound_settings
 from warren.drivers.ports import ResolverConfig
 from warren.model.constraints import NameServer
@@ -324,10 +324,9 @@ class Unbound:
 
 
 def _read_dns_servers(resolv_conf: Path) -> tuple[str, ...]:
-    try:
+    with fallbacks.on_os_error(f"the DNS servers in {resolv_conf} are not used"):
         return unbound_settings.dns_servers(resolv_conf.read_text(errors="replace"))
-    except OSError:
-        return ()
+    return ()
 
 
 def _shard(service: str) -> int:

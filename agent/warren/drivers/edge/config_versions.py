@@ -17,6 +17,7 @@ from datetime import datetime
 from pathlib import Path
 
 from warren import files as whole_files
+from warren.drivers import fallbacks
 from warren.drivers.edge import changes, files, tls, well_known
 from warren.drivers.host_errors import as_driver_error
 from warren.model.ingress import (
@@ -81,7 +82,10 @@ class ConfigVersions:
                     for secret in secrets.get("ca_bundles", ())
                 },
             )
-        except (OSError, ValueError, KeyError):
+        except FileNotFoundError:
+            return StoredConfig()
+        except (OSError, ValueError, KeyError) as error:
+            fallbacks.report("the stored configuration of the ingress is ignored", error)
             return StoredConfig()
         return StoredConfig(served=config, texts=texts)
 

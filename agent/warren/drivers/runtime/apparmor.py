@@ -5,6 +5,8 @@ The role `containerd` loads Warren's profile. `cri_requests.py` chooses one for 
 
 from pathlib import Path
 
+from warren.drivers import fallbacks
+
 DEFAULT_PROFILE = "warren-default"
 """The profile that roles/containerd/files/warren-default.apparmor defines."""
 
@@ -16,8 +18,7 @@ def loaded_profiles(root: Path = Path("/")) -> frozenset[str]:
     """
     if not (root / "sbin/apparmor_parser").exists():
         return frozenset()
-    try:
+    with fallbacks.on_os_error("Warren's AppArmor profile is not used"):
         listing = (root / "sys/kernel/security/apparmor/profiles").read_text(errors="replace")
-    except OSError:
-        return frozenset()
-    return frozenset(line.rpartition(" (")[0] for line in listing.splitlines())
+        return frozenset(line.rpartition(" (")[0] for line in listing.splitlines())
+    return frozenset()

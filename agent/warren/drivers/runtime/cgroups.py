@@ -17,6 +17,7 @@ from dataclasses import dataclass
 from enum import Enum
 from pathlib import Path
 
+from warren.drivers import fallbacks
 from warren.model.errors import DriverError
 from warren.model.services import Resources
 
@@ -111,7 +112,7 @@ class TaskCgroups:
         """Returns the container's cgroup path, relative to the root (in v1, to each controller)."""
         name = self.name(task_id).lstrip("/")
         controller = "memory" if detect(self.root) is Hierarchy.V1 else ""
-        with suppress(OSError):
+        with fallbacks.on_os_error("the cgroups of containers are not found"):
             for path in (self.root / controller / name).iterdir() if container_id else ():
                 if container_id in path.name:
                     return f"{name}/{path.name}"

@@ -15,6 +15,7 @@ from contextlib import contextmanager
 
 import grpc
 
+from warren.drivers import fallbacks
 from warren.drivers.runtime import containerd_pb2 as own
 from warren.drivers.runtime import cri_errors, cri_instances
 from warren.drivers.runtime.containerd_calls import invoke
@@ -92,6 +93,9 @@ async def has_containerd_api(channel: grpc.aio.Channel) -> bool:
         await invoke(channel, f"{_CONTAINERS}/Get", own.GetContainerRequest(id="none"))
     except grpc.aio.AioRpcError as error:
         if error.code() is grpc.StatusCode.UNIMPLEMENTED:
+            fallbacks.report(
+                "no sandboxes are kept in reserve", "the runtime lacks containerd's API"
+            )
             return False
         if not cri_errors.is_not_found(error):
             raise

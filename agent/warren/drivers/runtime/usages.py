@@ -9,6 +9,7 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 from threading import Lock
 
+from warren.drivers import fallbacks
 from warren.drivers.ports import Instance
 from warren.drivers.runtime.cgroups import Hierarchy, TaskCgroups, detect
 from warren.model.usages import Usage
@@ -163,10 +164,9 @@ _BYTES_MAX = 65536
 
 
 def _open(path: str) -> int:
-    try:
+    with fallbacks.on_os_error("some metrics of tasks are missing"):
         return os.open(path, os.O_RDONLY | os.O_CLOEXEC)
-    except OSError:
-        return _MISSING
+    return _MISSING
 
 
 def _text(handle: int) -> str:

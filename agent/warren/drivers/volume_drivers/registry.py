@@ -9,11 +9,12 @@ not make the node lose them.
 import asyncio
 import logging
 from collections.abc import Callable, Iterable
-from contextlib import closing, suppress
+from contextlib import closing
 from datetime import timedelta
 from importlib.metadata import EntryPoint, entry_points
 from pathlib import Path
 
+from warren.drivers import fallbacks
 from warren.drivers.ports import VolumeDriver
 from warren.drivers.volume_drivers import programs
 from warren.drivers.volume_drivers.entry_points import GROUP, EntryPointVolumes
@@ -96,7 +97,7 @@ class DriverRegistry:
     def _scan(self) -> dict[str, _Signature]:
         """Returns the programs by name. Hidden files are those that are still being written."""
         found: dict[str, _Signature] = {}
-        with suppress(OSError):
+        with fallbacks.on_os_error(f"the programs in {self._directory} are ignored"):
             for path in self._directory.iterdir():
                 if not path.name.startswith(".") and path.name.isprintable():
                     found[path.name] = _signature(path)

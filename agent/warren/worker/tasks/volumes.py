@@ -327,7 +327,7 @@ class VolumeManager:
         try:
             os.statvfs(real)  # Unlike stat, this is never served from a cache.
         except OSError as error:
-            hidden = "or is hidden from the agent, as /home, /root and /tmp are"
+            hidden = "or is hidden from the agent, as /home, /root, /tmp and /var/tmp are"
             message = f"{path} does not exist on {self._node_name}, {hidden}"
             raise FailedPrecondition(message) from error
         return Path(real)

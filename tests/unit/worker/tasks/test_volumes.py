@@ -205,8 +205,8 @@ async def test_a_missing_path_is_not_created(tmp_path: Path) -> None:
     mount = MountSpec(type=MountKind.BIND, source=f"{tmp_path}/none", target="/web")
 
     assert await refusal(volumes, mount) == (
-        f"{tmp_path}/none does not exist on w1, or is hidden from the agent, as /home, /root and "
-        "/tmp are"
+        f"{tmp_path}/none does not exist on w1, or is hidden from the agent, as /home, /root, "
+        "/tmp and /var/tmp are"
     )
 
 
