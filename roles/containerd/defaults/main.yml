@@ -7,7 +7,7 @@
 #   ca: /etc/ssl/registry-ca.pem       the path of the CA certificate on the host
 #   ca_certificate: "{{ lookup('file', 'registry-ca.pem') }}"     or the CA certificate itself
 warren_containerd_registries: []
-# The OCI runtime: crun, runc or auto. With auto, Debian 13 and later use crun, which is faster.
+# The OCI runtime: crun, runc or auto. With auto, Debian 13 and later use crun, which is faster, if D-Bus runs.
 warren_containerd_oci_runtime: auto
 # A sandbox (pause) image to pull instead of Warren's own. It is ignored with a bundle or the portable runtime.
 warren_containerd_sandbox_image: ""

@@ -36,7 +36,8 @@ argument_specs:
             type: str
       warren_containerd_oci_runtime:
         description: >-
-          The OCI runtime. V(auto) selects crun, which is faster, on Debian 13 and later, and runc otherwise.
+          The OCI runtime. V(auto) selects crun, which is faster, on Debian 13 and later if D-Bus runs, and runc
+          otherwise.
         type: str
         choices: [auto, crun, runc]
         default: auto

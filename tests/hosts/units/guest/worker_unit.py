@@ -8,8 +8,13 @@ from datetime import timedelta
 import pytest
 from warren.drivers import transient_units
 from warren.drivers.balancer import selftest
+from warren.drivers.host_mounts import SystemMounts
+from warren.drivers.ports import Mount
+from warren.drivers.runtime.image_files import VolumePopulator
 from warren.drivers.transient_units import Program
 from warren.model.errors import DriverError
+
+from tests.unit.drivers.runtime.test_image_files import Channel
 
 OWN_UNIT = "$(basename $(grep -m1 -o '/warren-run-.*service' /proc/self/cgroup))"
 
@@ -56,6 +61,17 @@ async def test_a_unit_for_volumes_writes_only_in_its_directory(tmp_path):
     assert [(each.parent, each.stat().st_mode) for each in tmp_path.rglob("new")] == [
         (writable, 0o42755)
     ]
+
+
+async def test_a_volume_is_filled_from_a_layer_that_the_unit_hides(tmp_path):
+    layer = Path("/home/containerd/layer")
+    await transient_units.run(Program(command=("mkdir", "-p", str(layer / "www/pages"))))
+    (volume := tmp_path / "volume").mkdir()
+    mounts = [Mount(source=volume, target="/www", from_image=True)]
+
+    await VolumePopulator(SystemMounts(), tmp_path / "image").fill(Channel(layer), "c1", mounts)
+
+    assert list(volume.iterdir()) == [volume / "pages"]
 
 
 async def test_a_unit_that_cannot_start_is_an_error(tmp_path):
