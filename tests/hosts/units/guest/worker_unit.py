@@ -4,6 +4,7 @@ import os
 import socket
 import subprocess
 from datetime import timedelta
+from pathlib import Path
 
 import pytest
 from warren.drivers import transient_units
