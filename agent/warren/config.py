@@ -10,11 +10,18 @@ import re
 import tomllib
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, fields
+from ipaddress import ip_network
 from pathlib import Path
-from typing import Any
+from typing import Any, get_origin
 
 from warren.model import capabilities, devices, sysctls
 from warren.model.errors import InvalidInput
+from warren.model.protection import (
+    DEFAULT_NETWORKS,
+    ProtectionMode,
+    ProtectionPolicy,
+    open_networks,
+)
 from warren.model.reserved_ports import METRICS_PORT
 from warren.model.security import APPARMOR_PROFILE, UNCONFINED, Allowances
 
@@ -75,6 +82,14 @@ class Config:
     """The sysctls that tasks may set in addition to the safe ones."""
     allow_apparmor_profiles: tuple[str, ...] = ()
     """The AppArmor profiles, such as `unconfined`, that tasks may use besides the default."""
+    protect_node: bool | None = None
+    """True to keep tasks from `protected_networks` and from this host's private ports. By default,
+    the cluster's `protect_nodes` decides.
+    """
+    protected_networks: tuple[str, ...] = DEFAULT_NETWORKS
+    """The IPv4 and IPv6 networks that the tasks of a protected node cannot reach."""
+    allow_node_ports: tuple[int, ...] = ()
+    """The private TCP ports of a protected node that tasks may reach."""
     advertise_address: str = ""
     """The underlay address at which other nodes reach this one. Required to create or join."""
     listen_address: str = "0.0.0.0"
@@ -151,6 +166,16 @@ class Config:
         )
 
     @property
+    def protection(self) -> ProtectionPolicy:
+        """The ways in which node protection differs from the default on this host."""
+        modes = {True: ProtectionMode.ALWAYS, False: ProtectionMode.NEVER}
+        return ProtectionPolicy(
+            mode=ProtectionMode.CLUSTER if self.protect_node is None else modes[self.protect_node],
+            open_ports=self.allow_node_ports,
+            open_networks=open_networks(self.protected_networks),
+        )
+
+    @property
     def device_kinds(self) -> tuple[str, ...]:
         """The CDI kinds, such as `nvidia.com/gpu`, whose devices tasks may reserve."""
         return tuple(each for each in self.allow_devices if not each.startswith("/"))
@@ -204,7 +229,7 @@ def _convert(path: Path, key: str, value: object) -> Any:
     known = {f.name: f.type for f in fields(Config)}
     if key not in known:
         raise InvalidInput(f"unknown key; valid keys are {', '.join(known)}", path=f"{path}: {key}")
-    if known[key] is bool:
+    if known[key] in (bool, bool | None):
         if not isinstance(value, bool):
             raise InvalidInput("must be true or false", path=f"{path}: {key}")
         return value
@@ -212,8 +237,8 @@ def _convert(path: Path, key: str, value: object) -> Any:
         return _count(path, key, value)
     if known[key] is int:
         return _percentage(path, key, value)
-    if known[key] == tuple[str, ...]:
-        return _strings(path, key, value)
+    if get_origin(known[key]) is tuple:
+        return (_ports if known[key] == tuple[int, ...] else _strings)(path, key, value)
     if not isinstance(value, str):
         raise InvalidInput("must be a string", path=f"{path}: {key}")
     refusal = _string_error(key, value)
@@ -257,6 +282,12 @@ def _count(path: Path, key: str, value: object) -> int:
     return value
 
 
+def _ports(path: Path, key: str, value: object) -> tuple[int, ...]:
+    if isinstance(value, list) and all(type(each) is int and 0 < each < 65536 for each in value):
+        return tuple(value)
+    raise InvalidInput("must be a list of ports from 1 to 65535", path=f"{path}: {key}")
+
+
 def _strings(path: Path, key: str, value: object) -> tuple[str, ...]:
     what, refusal = _LISTS[key]
     if not isinstance(value, list) or not all(isinstance(each, str) for each in value):
@@ -279,6 +310,14 @@ def _device_error(text: str) -> str | None:
     return _path_error(text) if below else f"{text!r} is not a path under /dev"
 
 
+def _network_error(text: str) -> str | None:
+    try:
+        ip_network(text.replace("%", " "))  # Python accepts a zone, which nft does not.
+    except ValueError:
+        return f"{text!r} is not an address or a network such as 192.0.2.0/24"
+    return None
+
+
 def _name_error(text: str) -> str | None:
     return None if _HOST_NAME.fullmatch(text) else f"{text!r} is not a valid host name"
 
@@ -286,6 +325,7 @@ def _name_error(text: str) -> str | None:
 _LISTS: Mapping[str, tuple[str, Callable[[str], str | None]]] = {
     "bind_paths": ("paths", _path_error),
     "gateway_names": ("names", _name_error),
+    "protected_networks": ("networks", _network_error),
     "allow_capabilities": ("capabilities", capabilities.refusal),
     "allow_devices": ("paths", _device_error),
     "allow_sysctls": ("sysctls", sysctls.refusal),

@@ -42,6 +42,13 @@ def test_the_file_overrides_the_defaults(tmp_path: Path) -> None:
             "allow_sysctls: vm.swappiness affects the whole host; tasks can set only net.*, "
             "fs.mqueue.*, kernel.shm*, kernel.msg* and kernel.sem",
         ),
+        ('protect_node = "no"', "protect_node: must be true or false"),
+        ("allow_node_ports = [0]", "allow_node_ports: must be a list of ports from 1 to 65535"),
+        (
+            'protected_networks = ["192.0.2.1/24"]',
+            "protected_networks: '192.0.2.1/24' is not an address or a network such as "
+            "192.0.2.0/24",
+        ),
         ("image_pulls_at_once = 0", "image_pulls_at_once: must be a number from 1 to 100"),
         ('edge_user = ""', "edge_user: must be a user name such as haproxy"),
         ('dns_dir = ""', "dns_dir: '' is not an absolute path without '..'"),

@@ -788,6 +788,25 @@ RUNTIME_NAME_SYSTEM: RuntimeName.ValueType  # 1
 RUNTIME_NAME_PORTABLE: RuntimeName.ValueType  # 2
 Global___RuntimeName: _TypeAlias = RuntimeName  # noqa: Y015
 
+class _ProtectionMode:
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
+
+class _ProtectionModeEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_ProtectionMode.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
+    PROTECTION_MODE_UNSPECIFIED: _ProtectionMode.ValueType  # 0
+    PROTECTION_MODE_CLUSTER: _ProtectionMode.ValueType  # 1
+    PROTECTION_MODE_ALWAYS: _ProtectionMode.ValueType  # 2
+    PROTECTION_MODE_NEVER: _ProtectionMode.ValueType  # 3
+
+class ProtectionMode(_ProtectionMode, metaclass=_ProtectionModeEnumTypeWrapper): ...
+
+PROTECTION_MODE_UNSPECIFIED: ProtectionMode.ValueType  # 0
+PROTECTION_MODE_CLUSTER: ProtectionMode.ValueType  # 1
+PROTECTION_MODE_ALWAYS: ProtectionMode.ValueType  # 2
+PROTECTION_MODE_NEVER: ProtectionMode.ValueType  # 3
+Global___ProtectionMode: _TypeAlias = ProtectionMode  # noqa: Y015
+
 class _Subsystem:
     ValueType = _typing.NewType("ValueType", _builtins.int)
     V: _TypeAlias = ValueType  # noqa: Y015
@@ -5404,6 +5423,7 @@ class NodeDescription(_message.Message):
     BORDER_KEY_FIELD_NUMBER: _builtins.int
     CUSTOM_VOLUME_DRIVERS_FIELD_NUMBER: _builtins.int
     RESERVED_PORTS_FIELD_NUMBER: _builtins.int
+    PROTECTION_FIELD_NUMBER: _builtins.int
     address: _builtins.str
     cpus: _builtins.float
     memory: _builtins.int
@@ -5430,6 +5450,8 @@ class NodeDescription(_message.Message):
     def custom_volume_drivers(self) -> _containers.RepeatedCompositeFieldContainer[Global___DriverStatus]: ...
     @_builtins.property
     def reserved_ports(self) -> _containers.RepeatedCompositeFieldContainer[Global___ReservedPort]: ...
+    @_builtins.property
+    def protection(self) -> Global___ProtectionPolicy: ...
     def __init__(
         self,
         *,
@@ -5451,14 +5473,42 @@ class NodeDescription(_message.Message):
         border_key: _builtins.str = ...,
         custom_volume_drivers: _abc.Iterable[Global___DriverStatus] | None = ...,
         reserved_ports: _abc.Iterable[Global___ReservedPort] | None = ...,
+        protection: Global___ProtectionPolicy | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["allows", b"allows", "devices", b"devices", "host_runtime", b"host_runtime"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["allows", b"allows", "devices", b"devices", "host_runtime", b"host_runtime", "protection", b"protection"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["address", b"address", "allows", b"allows", "architecture", b"architecture", "bind_paths", b"bind_paths", "border_key", b"border_key", "cpus", b"cpus", "custom_volume_drivers", b"custom_volume_drivers", "devices", b"devices", "features", b"features", "host_runtime", b"host_runtime", "kernel", b"kernel", "memory", b"memory", "mtu", b"mtu", "os", b"os", "reserved_ports", b"reserved_ports", "runtime", b"runtime", "volume_drivers", b"volume_drivers", "warren", b"warren"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["address", b"address", "allows", b"allows", "architecture", b"architecture", "bind_paths", b"bind_paths", "border_key", b"border_key", "cpus", b"cpus", "custom_volume_drivers", b"custom_volume_drivers", "devices", b"devices", "features", b"features", "host_runtime", b"host_runtime", "kernel", b"kernel", "memory", b"memory", "mtu", b"mtu", "os", b"os", "protection", b"protection", "reserved_ports", b"reserved_ports", "runtime", b"runtime", "volume_drivers", b"volume_drivers", "warren", b"warren"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___NodeDescription: _TypeAlias = NodeDescription  # noqa: Y015
+
+@_typing.final
+class ProtectionPolicy(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    MODE_FIELD_NUMBER: _builtins.int
+    OPEN_PORTS_FIELD_NUMBER: _builtins.int
+    OPEN_NETWORKS_FIELD_NUMBER: _builtins.int
+    mode: Global___ProtectionMode.ValueType
+    @_builtins.property
+    def open_ports(self) -> _containers.RepeatedScalarFieldContainer[_builtins.int]: ...
+    @_builtins.property
+    def open_networks(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    def __init__(
+        self,
+        *,
+        mode: Global___ProtectionMode.ValueType = ...,
+        open_ports: _abc.Iterable[_builtins.int] | None = ...,
+        open_networks: _abc.Iterable[_builtins.str] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["mode", b"mode", "open_networks", b"open_networks", "open_ports", b"open_ports"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ProtectionPolicy: _TypeAlias = ProtectionPolicy  # noqa: Y015
 
 @_typing.final
 class ReservedPort(_message.Message):
@@ -6181,6 +6231,7 @@ class ClusterSpec(_message.Message):
     IDENTITY_LIFETIME_FIELD_NUMBER: _builtins.int
     LINK_NETWORK_FIELD_NUMBER: _builtins.int
     BORDER_PORT_FIELD_NUMBER: _builtins.int
+    PROTECT_NODES_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     mesh_network: _builtins.str
     task_network: _builtins.str
@@ -6197,6 +6248,7 @@ class ClusterSpec(_message.Message):
     gateway_port: _builtins.int
     link_network: _builtins.str
     border_port: _builtins.int
+    protect_nodes: _builtins.bool
     @_builtins.property
     def heartbeat_interval(self) -> _duration_pb2.Duration: ...
     @_builtins.property
@@ -6243,10 +6295,11 @@ class ClusterSpec(_message.Message):
         identity_lifetime: _duration_pb2.Duration | None = ...,
         link_network: _builtins.str = ...,
         border_port: _builtins.int = ...,
+        protect_nodes: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["acme", b"acme", "drain_timeout", b"drain_timeout", "heartbeat_interval", b"heartbeat_interval", "identity_lifetime", b"identity_lifetime", "ingress", b"ingress", "node_down_after", b"node_down_after"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["acme", b"acme", "api_port", b"api_port", "border_port", b"border_port", "default_access", b"default_access", "dns_domain", b"dns_domain", "dns_forwarders", b"dns_forwarders", "drain_timeout", b"drain_timeout", "extra_task_networks", b"extra_task_networks", "gateway_port", b"gateway_port", "heartbeat_interval", b"heartbeat_interval", "identity_lifetime", b"identity_lifetime", "ingress", b"ingress", "join_port", b"join_port", "link_network", b"link_network", "mesh_mtu", b"mesh_mtu", "mesh_network", b"mesh_network", "mesh_port", b"mesh_port", "name", b"name", "node_down_after", b"node_down_after", "raft_port", b"raft_port", "task_history", b"task_history", "task_network", b"task_network", "task_subnet_prefix", b"task_subnet_prefix", "trusted_proxies", b"trusted_proxies", "vip_network", b"vip_network"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["acme", b"acme", "api_port", b"api_port", "border_port", b"border_port", "default_access", b"default_access", "dns_domain", b"dns_domain", "dns_forwarders", b"dns_forwarders", "drain_timeout", b"drain_timeout", "extra_task_networks", b"extra_task_networks", "gateway_port", b"gateway_port", "heartbeat_interval", b"heartbeat_interval", "identity_lifetime", b"identity_lifetime", "ingress", b"ingress", "join_port", b"join_port", "link_network", b"link_network", "mesh_mtu", b"mesh_mtu", "mesh_network", b"mesh_network", "mesh_port", b"mesh_port", "name", b"name", "node_down_after", b"node_down_after", "protect_nodes", b"protect_nodes", "raft_port", b"raft_port", "task_history", b"task_history", "task_network", b"task_network", "task_subnet_prefix", b"task_subnet_prefix", "trusted_proxies", b"trusted_proxies", "vip_network", b"vip_network"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -16,6 +16,7 @@ LENGTH_MIN = 8
 _SHOWN = """
 component reserved_ports disposable_paths image_volumes keep_image_volumes
 per_slot placeholders slot_order stateful
+open_networks protect_nodes protection
 checksum copied_bytes leftover_nodes move move_volumes stopped_at volume
 acme action add address affinity aliases allow_from allows analyses answered apart_from api_port
 apparmor apparmor_profiles applied_index architecture architectures at autolock availability

@@ -25,6 +25,7 @@ from collections.abc import Sequence
 from ipaddress import IPv4Address, IPv4Network
 from typing import Any
 
+from warren.drivers import protection
 from warren.drivers.balancer.set_table import Contents, SetTable
 from warren.drivers.commands import run
 from warren.drivers.ports import DropCounts, GuardConfig
@@ -48,6 +49,7 @@ class NftablesGuard:
 
     async def dropped(self) -> DropCounts:
         counters = await self._list_objects("counter", "list", "counters", "table", *_TABLE)
+        counters += await self._list_objects("counter", "list", "counters", "table", *_PROTECTION)
         sets = await self._list_objects("set", "list", "set", *_TABLE, "kept_from")
         elements = (each["elem"] for found in sets for each in found.get("elem", ()))
         return DropCounts(
@@ -114,7 +116,7 @@ def _rules(config: GuardConfig, links: LinkCallers | None) -> str:
     )
 
 
-_TABLE = tuple(TABLE.split())
+_TABLE, _PROTECTION = tuple(TABLE.split()), tuple(protection.TABLE.split())
 
 # The counters are named for the reason of the drop:
 # - outside: an external source sent to a cluster address.

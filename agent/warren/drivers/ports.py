@@ -34,6 +34,7 @@ from warren.model.ingress import ProxyConfig
 from warren.model.instances import Instance as Instance
 from warren.model.instances import InstanceState as InstanceState
 from warren.model.nodes import HeldPort as HeldPort
+from warren.model.protection import ProtectionRules
 from warren.model.proxy_plans import DesiredProxy
 from warren.model.proxy_stats import ProxyStats
 from warren.model.pushed_images import ImageBlob
@@ -555,6 +556,16 @@ class Guard(Protocol):
 
     async def dropped(self) -> DropCounts:
         """Returns the drop counters, which are empty while no rules are loaded."""
+
+
+class NodeFirewall(Protocol):
+    """The firewall that keeps tasks from certain networks and from this host's private ports."""
+
+    async def apply(self, rules: ProtectionRules | None) -> None:
+        """Applies the rules in one transaction, or removes them. Open connections continue.
+
+        Call this every few seconds as well, to restore rules that another program removed.
+        """
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

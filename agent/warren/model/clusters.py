@@ -93,6 +93,11 @@ class ClusterSpec:
     """The network for the links to peered clusters, or empty for 10.94.0.0/15."""
     border_port: Annotated[int, Range(0, 65535)] = 0
     """The UDP port for links on border nodes, or 0 for 51821."""
+    protect_nodes: bool = False
+    """True if tasks are kept from link-local services and from the nodes' private ports.
+
+    `warren_cluster` sets it for a new cluster. Those of earlier releases lack it.
+    """
 
     @property
     def effective_link_network(self) -> str:

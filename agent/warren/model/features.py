@@ -34,6 +34,7 @@ class Feature(Enum):
     PEERING = "cluster peering"
     IMAGE_VOLUMES = "reporting image volumes"
     OPTIONAL_SIDECARS = "optional sidecars"
+    NODE_PROTECTION = "node protection"
 
 
 ALL_FEATURES = tuple(sorted(each.value for each in Feature))

@@ -18,6 +18,7 @@ from warren.model.constraints import (
 )
 from warren.model.devices import NodeDevices
 from warren.model.host_runtimes import HostRuntime
+from warren.model.protection import ProtectionPolicy
 from warren.model.provenance import Provenance
 from warren.model.reserved_ports import ReservedPort
 from warren.model.security import Allowances
@@ -114,6 +115,8 @@ class NodeDescription:
     """The ports of Warren's components that only the host's configuration knows, such as etcd's.
     The worker also reports changes during a session.
     """
+    protection: ProtectionPolicy = ProtectionPolicy()
+    """The host's own settings for node protection."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

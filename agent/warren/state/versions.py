@@ -262,6 +262,8 @@ FIELDS_SINCE: dict[tuple[type, str], int] = {
     (TaskStatus, "image_volumes"): 7,
     (Task, "nomination"): 7,
     (NodeDescription, "reserved_ports"): 7,
+    (NodeDescription, "protection"): 7,
+    (ClusterSpec, "protect_nodes"): 7,
 }
 """The version of each field added after its type. It applies only to non-default values."""
 VALUES_SINCE: Mapping[Enum, int] = {

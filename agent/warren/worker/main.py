@@ -24,6 +24,7 @@ from warren.drivers import systemd
 from warren.model.errors import WarrenError
 from warren.worker.network import node_network, traffic
 from warren.worker.network.border_role import BorderDrivers
+from warren.worker.network.protection import ProtectionDrivers
 from warren.worker.network.proxies import ProxyDrivers
 from warren.worker.session import certificates, membership
 from warren.worker.session.membership import NodeMembership
@@ -99,12 +100,14 @@ def _drivers(config: Config, member: NodeMembership) -> Drivers:
     from warren.drivers.node_checks import CheckHost
     from warren.drivers.ports import MountDrivers
     from warren.drivers.probes import HealthProber
+    from warren.drivers.protection import NftablesNodeFirewall
     from warren.drivers.proxy.haproxy import HAProxySidecars
     from warren.drivers.runtime.cni import CniNetwork
     from warren.drivers.runtime.containerd import Containerd
     from warren.drivers.runtime.containerd_commands import ContainerdCommands
     from warren.drivers.runtime.content_store import ContainerdContent
     from warren.drivers.runtime.cri_images import CriImages
+    from warren.drivers.ssh_ports import SshPorts
     from warren.drivers.task_files import HostTaskFiles
     from warren.drivers.volume_drivers.programs import ProgramHost
     from warren.drivers.volume_drivers.registry import DriverRegistry
@@ -162,6 +165,9 @@ def _drivers(config: Config, member: NodeMembership) -> Drivers:
             mesh_interface=config.mesh_interface,
         ),
         check_host=CheckHost(config.runtime_dir),
+        protection=ProtectionDrivers(
+            firewall=NftablesNodeFirewall(), read_ssh_ports=SshPorts().read
+        ),
         files=HostTaskFiles(config.run_dir, config.state_dir),
         mounts=MountDrivers(
             volumes=available_drivers(config.volumes_dir, config.mounts_dir, mounts),

@@ -61,6 +61,7 @@ from warren.worker.network.border_role import BorderDrivers, BorderRole
 from warren.worker.network.edge import IngressController
 from warren.worker.network.host_ports import HostPortMonitor
 from warren.worker.network.node_network import NetworkDrivers
+from warren.worker.network.protection import ProtectionController, ProtectionDrivers
 from warren.worker.network.proxies import ProxyController, ProxyDrivers
 from warren.worker.node_checks import CheckContext, NodeChecker
 from warren.worker.notify import LatestValue
@@ -115,6 +116,8 @@ class Drivers:
     """The drivers for the proxies of tasks. With None, the node gets no such task."""
     border: BorderDrivers | None = None
     """The driver for links to peered clusters. With None, the node cannot be a border node."""
+    protection: ProtectionDrivers | None = None
+    """The drivers that keep tasks from the node. With None, it is never protected."""
     check_host: CheckHost | None = None
     """The host's part of the node check. With None, the node cannot be checked."""
 
@@ -155,10 +158,15 @@ class Worker:
             drivers.images,
             self._conditions.new_check(Subsystem.DISK),
         )
+        self._host_ports = HostPortMonitor(config, lambda: self._traffic.refresh())
+        self._protection = ProtectionController(
+            drivers.protection, config, lambda: self._host_ports.ports, self._conditions.new_check
+        )
         self._network = node_network.NodeNetwork(
             drivers.network,
             mesh_interface=config.mesh_interface,
             keepalive_to_all=config.mesh_keepalive_peers == "all",
+            is_protected=self._protection.ready,
             on_mesh_created=lambda: self._traffic.resync(),
             tasks_changed=drivers.reserve.discard if drivers.reserve else lambda: None,
             new_check=self._conditions.new_check,
@@ -173,7 +181,6 @@ class Worker:
         self._edge = self._new_edge(drivers.traffic.ingress)
         self._proxies = self._new_proxies(drivers.proxies) if drivers.proxies else None
         self._features = FeatureMonitor(self._proxies.can_run if self._proxies else lambda: False)
-        self._host_ports = HostPortMonitor(config, lambda: self._traffic.refresh())
         self._traffic = traffic.TrafficController(
             drivers.traffic,
             node_id=member.node_id,
@@ -330,6 +337,7 @@ class Worker:
                 group.create_task(self._executor.run()),
                 group.create_task(self._network.run()),
                 group.create_task(self._traffic.run()),
+                group.create_task(self._protection.run()),
                 group.create_task(self._border.run()),
                 group.create_task(self._save_assignments()),
                 group.create_task(self._renewer.run()),
@@ -456,6 +464,7 @@ class Worker:
             self._pushed_images.assign(assignment)
         self._executor.assign(assignment.tasks, assignment.services, stale=stale)
         self._traffic.assign(assignment)
+        self._protection.assign(assignment)
         self._network.assign(assignment)
         self._border.assign(assignment, stale=stale)
         if self._reserve is not None:
@@ -521,6 +530,7 @@ class Worker:
             devices=await self._devices.scan(),
             features=self._features.read(),
             reserved_ports=self._host_ports.ports,
+            protection=self._config.protection,
         )
         keys = await self._network.mesh.keys()
         return warren_pb2.Hello(

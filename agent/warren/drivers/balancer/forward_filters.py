@@ -14,7 +14,14 @@ from warren.drivers import fallbacks
 from warren.drivers.commands import run
 from warren.model.errors import DriverError
 
-_OWN_TABLES = ("warren", "warren_border", "warren_guard", "warren_ipv6", "warren_ports")
+_OWN_TABLES = (
+    "warren",
+    "warren_border",
+    "warren_guard",
+    "warren_ipv6",
+    "warren_ports",
+    "warren_protection",
+)
 _LEGACY_TABLES = Path("/proc/net/ip_tables_names")
 
 

@@ -79,8 +79,14 @@ class Listeners:
     async def _holders(self, sockets: Iterable[_Socket]) -> dict[ProtocolPort, str]:
         inodes = {each.port: each.inode for each in sorted(sockets, key=lambda each: each.inode)}
         if not set(inodes.values()) <= self._owners.keys():
-            self._owners = await asyncio.to_thread(_owners, set(inodes.values()), self._root)
+            self._owners = await asyncio.to_thread(owners, set(inodes.values()), self._root)
         return {port: self._owners[inode] for port, inode in inodes.items()}
+
+
+def tcp_ports(root: Path) -> dict[str, int]:
+    """Returns the port of each listening TCP socket, by inode."""
+    tables = (root / "net" / name for name in ("tcp", "tcp6"))
+    return {inode: port for each in tables for _, port, inode in _listening(each, Protocol.TCP)}
 
 
 def _sockets(
@@ -164,7 +170,7 @@ def _ephemeral_ports(root: Path) -> range:
     return range(low, high + 1)
 
 
-def _owners(inodes: Set[str], root: Path) -> Mapping[str, str]:
+def owners(inodes: Set[str], root: Path) -> Mapping[str, str]:
     """Returns the process that owns each socket. Kernel sockets, such as WireGuard's, have none."""
     requested = {f"socket:[{inode}]": inode for inode in inodes}
     found: dict[str, str] = {}

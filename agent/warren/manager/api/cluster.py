@@ -49,6 +49,7 @@ MUTABLE_FIELDS = (
     "identity_lifetime",
     "link_network",
     "border_port",
+    "protect_nodes",
 )
 """The fields of `ClusterSpec` that can change, including everything nested in them. The others are
 part of every node's files and network, so they are fixed when the cluster is created.

@@ -40,6 +40,7 @@ from warren.model.host_runtimes import HostRuntime
 from warren.model.identity_ca import IdentityReport
 from warren.model.links import BorderReport
 from warren.model.nodes import HeldPort, Node, NodeDescription, NodeState
+from warren.model.protection import ProtectionPolicy
 from warren.model.reserved_ports import ReservedPort
 from warren.model.security import Allowances
 from warren.model.tasks import TaskStatus
@@ -58,7 +59,7 @@ logger = logging.getLogger(__name__)
 
 HELLO_TIMEOUT = timedelta(seconds=10)
 _DOWNGRADES: tuple[Callable[[NodeDescription], NodeDescription], ...] = (
-    lambda node: replace(node, reserved_ports=()),
+    lambda node: replace(node, reserved_ports=(), protection=ProtectionPolicy()),
     lambda node: replace(
         node,
         allows=replace(node.allows, apparmor_profiles=(), host_network=False),

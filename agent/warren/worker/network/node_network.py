@@ -34,14 +34,17 @@ class NodeNetwork:
         keepalive_to_all: bool = True,
         on_mesh_created: Callable[[], None] = lambda: None,
         tasks_changed: Callable[[], None] = lambda: None,
+        is_protected: asyncio.Event | None = None,
         new_check: CheckFactory = unchecked,
     ) -> None:
         """Creates the controller.
 
         `on_mesh_created` is called after the mesh interface was created and configured.
         `tasks_changed` is called when the network configuration for new tasks changes.
+        The network is not ready for tasks before `is_protected` is set.
         """
         self._tasks_changed = tasks_changed
+        self._is_protected = is_protected
         self._configured: tuple[str, int] | None = None
         self._drivers = drivers
         self.mesh = MeshController(
@@ -77,4 +80,6 @@ class NodeNetwork:
         if network != self._configured:
             self._configured = network
             self._tasks_changed()
+        if self._is_protected is not None:
+            await self._is_protected.wait()
         self.ready.set()
