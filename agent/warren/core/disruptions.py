@@ -12,8 +12,8 @@ Tasks on silent nodes may be dead or alive, and the minimum must hold in both ca
 successor is promised here is kept by `placement/reservations.py` once the task is stopping.
 """
 
-from collections.abc import Collection, Container, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Collection, Container, Iterator, Sequence
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from functools import cached_property
 from typing import assert_never
@@ -24,13 +24,14 @@ from warren.core.placement import (
     capacity,
     desired_revisions,
     eligibility,
+    filters,
     pinning,
     reservations,
     slots,
 )
 from warren.core.placement.headroom import Headroom
 from warren.core.placement.slots import Slot
-from warren.model.nodes import Availability
+from warren.model.nodes import Availability, Node
 from warren.model.rollouts import UpdatePolicy
 from warren.model.services import Service, TaskTemplate
 from warren.model.tasks import Health, Nomination, Task, TaskState
@@ -110,6 +111,8 @@ class DisruptionBudget:
     unreported: Collection[str] = ()
     pulled: PullResults | None = None
     """None assumes that all pulls succeed."""
+    can_nominate: bool = True
+    """False while a manager is too old to store a successor's node."""
     pulls: list[ImagePull] = field(default_factory=list)
     """The pulls that the refusals so far wait for."""
     has_promised: bool = False
@@ -139,7 +142,7 @@ class DisruptionBudget:
         """Counts a task that is being stopped, for later refusals.
 
         The disruption must have been allowed. None means that the task is not needed. Returns the
-        successor's node, unless its reservation would find the same one anyway.
+        successor's node if it can be stored, unless its reservation would find the same one anyway.
         """
         is_gap = disruption is not None and task.node_id and not self._is_taken_over(disruption)
         if is_gap and _serves(task):
@@ -149,7 +152,7 @@ class DisruptionBudget:
             return None
         claim = self._claim(task, disruption.revision)
         node_id, self.has_promised = self.room.hand_over(task, claim), True
-        if claim.is_pinned or (claim.stays and node_id == claim.node_id):
+        if _is_implied(claim, node_id) or not self.can_nominate:
             return None
         return Nomination(node_id=node_id, revision=disruption.revision)
 
@@ -239,12 +242,41 @@ class DisruptionBudget:
         node = self.room.successor_node(old, claim)
         if isinstance(node, str):
             return NoNode(node)
-        pull = pull_for(old, claim.task, node)
-        result = "" if pull is None or self.pulled is None else self.pulled.get(pull.key)
-        if pull is None or result == "":
+        results = self.pulled or {}
+        wanted = () if self.pulled is None else self._pulls_for(old, claim, node, results)
+        pulls = [each for each in wanted if results.get(each.key) != ""]
+        if not pulls:
             return next(iter(self._postponed.values()), None)
-        self.pulls.append(pull)
-        return NoImage(node=node.spec.name, image=claim.task.template.image, error=result or "")
+        self.pulls += pulls
+        pull = next((each for each in pulls if each.key in results), pulls[0])
+        return NoImage(
+            node=self.state.nodes[pull.node_id].spec.name,
+            image=claim.task.template.image,
+            error=results.get(pull.key, ""),
+        )
+
+    def _pulls_for(
+        self, old: Task, claim: reservations.Claim, node: Node, results: PullResults
+    ) -> Iterator[ImagePull]:
+        """Yields the pulls of the nodes that may get the successor, starting with the chosen one.
+
+        A choice that cannot be stored is made again after the stop, so any eligible node may get
+        it. Those pulls have keys of their own, which lets a status report their errors without
+        knowing the managers' versions.
+        """
+        if pull := pull_for(old, claim.task, node):
+            yield pull
+        if _is_implied(claim, node.id) or (self.can_nominate and not any(results.values())):
+            return
+        needs = filters.node_filters(claim.task.template, self.state)
+        for _, other in sorted(self.state.nodes.items()):
+            is_eligible = other.id != node.id and filters.passes_all(
+                needs, filters.NodeInfo(node=other)
+            )
+            if is_eligible and (pull := pull_for(old, claim.task, other)):
+                pull = replace(pull, key=f"{pull.key} as an alternative")
+                if not self.can_nominate or results.get(pull.key):
+                    yield pull
 
     def _claim(self, old: Task, revision: int) -> reservations.Claim:
         successor = reservations.stand_in(old, revision, self.template(revision) or old.template)
@@ -277,6 +309,11 @@ def is_degraded(task: Task) -> bool:
     status, template = task.status, task.template
     is_unhealthy = status.state is TaskState.RUNNING and status.health is Health.UNHEALTHY
     return is_unhealthy and template.stateful and bool(template.sidecars)
+
+
+def _is_implied(claim: reservations.Claim, node_id: str) -> bool:
+    """Returns whether the successor's reservation finds this node without a nomination."""
+    return claim.is_pinned or (claim.stays and node_id == claim.node_id)
 
 
 def _serves(task: Task) -> bool:

@@ -122,7 +122,13 @@ def decide_slots(
     leaving = eligibility.leaving_nodes(state)
     all_slots = [_unsettle_if_leaving(slot, leaving) for slot in within] if leaving else within
     budget = DisruptionBudget(
-        state=state, service=service, slots=all_slots, now=now, unreported=unreported, pulled=pulled
+        state=state,
+        service=service,
+        slots=all_slots,
+        now=now,
+        unreported=unreported,
+        pulled=pulled,
+        can_nominate=commands_version >= versions.SINCE[Nomination],
     )
     reconciler = _SlotReconciler(
         state=state,
@@ -133,7 +139,6 @@ def decide_slots(
         new_id=new_id,
         unreported=unreported,
         waiting=slot_order.waiting_slots(state, service, within, unreported),
-        can_nominate=commands_version >= versions.SINCE[Nomination],
     )
     for task in slot_order.stoppable(service, beyond):
         # A rollout ignores these tasks, so they must all stop in the entry that may end it.
@@ -198,8 +203,6 @@ class _SlotReconciler:
     unreported: Collection[str]
     waiting: Container[int]
     """The numbers of the slots that wait for a lower slot to become ready."""
-    can_nominate: bool
-    """False while a manager is too old to store a successor's node."""
     commands: list[Command] = field(default_factory=list)
     wake_ups: list[datetime | None] = field(default_factory=list)
     initial_status: TaskStatus = field(init=False)
@@ -417,8 +420,7 @@ class _SlotReconciler:
     def stop(self, task: Task, disruption: Disruption | None = None) -> None:
         """Stops the task. Without a disruption, it is not needed, or a user has asked for that."""
         nomination = self.budget.spend(task, disruption)
-        stored = nomination if self.can_nominate else None
-        self.commands += drain.stop(self.service, task, self.now, stored)
+        self.commands += drain.stop(self.service, task, self.now, nomination)
 
 
 @dataclass(slots=True, kw_only=True)

@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from warren.core import orchestrator
+from warren.core import disruptions, orchestrator
 from warren.core.placement import reservations
 from warren.model.rollouts import UpdateOrder, UpdatePolicy
 from warren.model.services import Placement, template_of
@@ -100,3 +100,37 @@ def test_older_managers_can_apply_the_stop():
 
     assert stopped(stop) == [a_task(1, "n1").id]
     assert versions.version_of(stop.commands) <= older
+
+
+def test_with_an_older_manager_every_node_that_may_get_the_successor_pulls_first():
+    state = a_move_south(1)
+    pulls = decide(state, pulled={}, commands_version=6).pulls
+
+    def stopped_after(done):
+        return stopped(decide(state, pulled={each.key: "" for each in done}, commands_version=6))
+
+    assert sorted(each.node_id for each in pulls) == ["s2", "s3"]
+    assert stopped_after(pulls[:1]) == stopped_after(pulls[1:]) == []
+    assert stopped_after(pulls) == [a_task(1, "n1").id]
+
+
+def test_a_status_has_the_error_of_any_node_that_may_get_the_successor():
+    state, old = a_move_south(1), a_task(1, "n1")
+    chosen, other = decide(state, pulled={}, commands_version=6).pulls
+    budget = disruptions.budget_of(state, state.services["web"], NOON)
+    budget.pulled = {chosen.key: "", other.key: "s3: no space left"}
+
+    refusal = budget.refusal([old], disruptions.Replacement(2))
+
+    assert str(refusal).endswith("failed: s3: no space left")
+    assert stopped(decide(state, pulled=budget.pulled, commands_version=6)) == []
+
+
+def test_with_an_older_manager_a_successor_that_stays_pulls_only_on_its_node():
+    service = an_update(update=POLICY, replicas=1)
+    rollout = replace(service.rollouts[-1], batch=(1,), batches=1)
+    state = a_state(
+        nodes=NORTH, services=[replace(service, rollouts=(rollout,))], tasks=[a_task(1, "n1")]
+    )
+
+    assert [each.node_id for each in decide(state, pulled={}, commands_version=6).pulls] == ["n1"]
