@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Any, get_origin
 
 from warren.model import capabilities, devices, sysctls
+from warren.model.constraints import Address
 from warren.model.errors import InvalidInput
 from warren.model.protection import (
     DEFAULT_NETWORKS,
@@ -92,6 +93,8 @@ class Config:
     """The private TCP ports of a protected node that tasks may reach."""
     advertise_address: str = ""
     """The underlay address at which other nodes reach this one. Required to create or join."""
+    public_address: str = ""
+    """The address at which clients and nodes in other networks reach this one, if it differs."""
     listen_address: str = "0.0.0.0"
     """The address on which managers listen for API and join requests."""
     mesh_interface: str = "warren0"
@@ -255,6 +258,8 @@ def _string_error(key: str, value: str) -> str:
         found = _METRICS.fullmatch(value)
         if found is None or int(found[1] or 0) > 65535:
             return "must be unix, mesh:PORT or off"
+    if key == "public_address" and value:
+        return Address().check(value) or ""
     if key == "log_level" and value.upper() not in logging.getLevelNamesMapping():
         return "must be debug, info, warning or error"
     if key == "traces_endpoint" and not re.fullmatch(r"(https?://[^\s/]\S*)?", value):

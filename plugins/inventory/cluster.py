@@ -12,7 +12,7 @@ version_added: 0.2.0
 author:
   - The Warren authors (@warren)
 description:
-  - Adds a host for every node, with its address as C(ansible_host).
+  - Adds a host for every node, with its public address as C(ansible_host).
   - Creates the groups that C(site.yml) uses, which are C(warren_managers), C(warren_workers) and
     C(warren_edges). The C(warren_leader) group contains the leader.
   - Also creates groups by state, label and service, such as C(warren_state_ready),
@@ -133,7 +133,7 @@ def nodes(connection: dict[str, Any]) -> list[dict[str, Any]]:
                 services_on.setdefault(node, set()).add(view.service.spec.name)
     return [
         {
-            "ansible_host": reports.address(view),
+            "ansible_host": reports.public_address(view),
             "warren_node": reports.node(view),
             "warren_services": sorted(services_on.get(view.node.spec.name, ())),
         }

@@ -5,6 +5,7 @@ connection if none is acknowledged. Managers ping their peers in the same way. P
 the environment are disabled: they are meant for external traffic, and gRPC would use them silently.
 """
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import timedelta
 from typing import Any
@@ -57,6 +58,14 @@ The estimation sends a ping for almost every heartbeat, which adds 40% to an idl
 """
 
 
+def any_of(addresses: Sequence[str]) -> str:
+    """Returns the target for whichever `address:port` first completes a TLS handshake.
+
+    Earlier ones get a head start. A stranger at one of the addresses fails the handshake.
+    """
+    return addresses[0] if len(addresses) == 1 else f"ipv4:{','.join(addresses)}"
+
+
 def for_user(endpoint: str, credentials: grpc.ChannelCredentials | None) -> grpc.Channel:
     """Opens a client's channel. Without credentials, the endpoint is root's Unix socket."""
     # The minimum reconnect backoff is also the timeout of the handshake.
@@ -83,6 +92,9 @@ def for_redeemer(
 def for_manager(address: str, credentials: grpc.ChannelCredentials) -> grpc.aio.Channel:
     """Opens a channel from one manager to another."""
     options = _options(*MANAGERS.options, ("grpc.max_reconnect_backoff_ms", 1_000))
+    if "," in address:
+        # gRPC retries the first address only once the second, which may be silent, has timed out.
+        options += (("grpc.min_reconnect_backoff_ms", 2_000),)
     return grpc.aio.secure_channel(address, credentials, options)
 
 

@@ -5414,6 +5414,8 @@ class NodeDescription(_message.Message):
     RUNTIME_FIELD_NUMBER: _builtins.int
     WARREN_FIELD_NUMBER: _builtins.int
     MTU_FIELD_NUMBER: _builtins.int
+    PUBLIC_ADDRESS_FIELD_NUMBER: _builtins.int
+    KEEPALIVE_PEERS_FIELD_NUMBER: _builtins.int
     VOLUME_DRIVERS_FIELD_NUMBER: _builtins.int
     BIND_PATHS_FIELD_NUMBER: _builtins.int
     ALLOWS_FIELD_NUMBER: _builtins.int
@@ -5433,6 +5435,8 @@ class NodeDescription(_message.Message):
     runtime: _builtins.str
     warren: _builtins.str
     mtu: _builtins.int
+    public_address: _builtins.str
+    keepalive_peers: _builtins.str
     border_key: _builtins.str
     @_builtins.property
     def volume_drivers(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
@@ -5464,6 +5468,8 @@ class NodeDescription(_message.Message):
         runtime: _builtins.str = ...,
         warren: _builtins.str = ...,
         mtu: _builtins.int = ...,
+        public_address: _builtins.str = ...,
+        keepalive_peers: _builtins.str = ...,
         volume_drivers: _abc.Iterable[_builtins.str] | None = ...,
         bind_paths: _abc.Iterable[_builtins.str] | None = ...,
         allows: Global___Allowances | None = ...,
@@ -5477,7 +5483,7 @@ class NodeDescription(_message.Message):
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["allows", b"allows", "devices", b"devices", "host_runtime", b"host_runtime", "protection", b"protection"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["address", b"address", "allows", b"allows", "architecture", b"architecture", "bind_paths", b"bind_paths", "border_key", b"border_key", "cpus", b"cpus", "custom_volume_drivers", b"custom_volume_drivers", "devices", b"devices", "features", b"features", "host_runtime", b"host_runtime", "kernel", b"kernel", "memory", b"memory", "mtu", b"mtu", "os", b"os", "protection", b"protection", "reserved_ports", b"reserved_ports", "runtime", b"runtime", "volume_drivers", b"volume_drivers", "warren", b"warren"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["address", b"address", "allows", b"allows", "architecture", b"architecture", "bind_paths", b"bind_paths", "border_key", b"border_key", "cpus", b"cpus", "custom_volume_drivers", b"custom_volume_drivers", "devices", b"devices", "features", b"features", "host_runtime", b"host_runtime", "keepalive_peers", b"keepalive_peers", "kernel", b"kernel", "memory", b"memory", "mtu", b"mtu", "os", b"os", "protection", b"protection", "public_address", b"public_address", "reserved_ports", b"reserved_ports", "runtime", b"runtime", "volume_drivers", b"volume_drivers", "warren", b"warren"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -20916,12 +20922,14 @@ class ManagerAddress(_message.Message):
     NAME_FIELD_NUMBER: _builtins.int
     API_FIELD_NUMBER: _builtins.int
     RAFT_FIELD_NUMBER: _builtins.int
+    PUBLIC_API_FIELD_NUMBER: _builtins.int
     node_id: _builtins.str
     name: _builtins.str
     api: _builtins.str
     """The underlay `address:port` of the Control, Dispatcher and Managers services."""
     raft: _builtins.str
     """The mesh `address:port`."""
+    public_api: _builtins.str
     def __init__(
         self,
         *,
@@ -20929,10 +20937,11 @@ class ManagerAddress(_message.Message):
         name: _builtins.str = ...,
         api: _builtins.str = ...,
         raft: _builtins.str = ...,
+        public_api: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["api", b"api", "name", b"name", "node_id", b"node_id", "raft", b"raft"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["api", b"api", "name", b"name", "node_id", b"node_id", "public_api", b"public_api", "raft", b"raft"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -21422,6 +21431,7 @@ class Peer(_message.Message):
     SWITCHING_FIELD_NUMBER: _builtins.int
     SEEN_ENDPOINT_FIELD_NUMBER: _builtins.int
     NETWORKS_FIELD_NUMBER: _builtins.int
+    PUBLIC_ENDPOINT_FIELD_NUMBER: _builtins.int
     node_id: _builtins.str
     name: _builtins.str
     public_key: _builtins.str
@@ -21431,6 +21441,7 @@ class Peer(_message.Message):
     next_public_key: _builtins.str
     switching: _builtins.bool
     seen_endpoint: _builtins.str
+    public_endpoint: _builtins.str
     @_builtins.property
     def networks(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
@@ -21446,10 +21457,11 @@ class Peer(_message.Message):
         switching: _builtins.bool = ...,
         seen_endpoint: _builtins.str = ...,
         networks: _abc.Iterable[_builtins.str] | None = ...,
+        public_endpoint: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["address", b"address", "endpoint", b"endpoint", "name", b"name", "networks", b"networks", "next_public_key", b"next_public_key", "node_id", b"node_id", "public_key", b"public_key", "seen_endpoint", b"seen_endpoint", "subnet", b"subnet", "switching", b"switching"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["address", b"address", "endpoint", b"endpoint", "name", b"name", "networks", b"networks", "next_public_key", b"next_public_key", "node_id", b"node_id", "public_endpoint", b"public_endpoint", "public_key", b"public_key", "seen_endpoint", b"seen_endpoint", "subnet", b"subnet", "switching", b"switching"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

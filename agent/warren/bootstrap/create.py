@@ -100,7 +100,9 @@ def _first_node(
     return Node(
         id=node_id,
         spec=node,
-        description=NodeDescription(address=config.advertise_address),
+        description=NodeDescription(
+            address=config.advertise_address, public_address=config.public_address
+        ),
         mesh=NodeMesh(
             public_key=public_key,
             endpoint=f"{config.advertise_address}:{spec.mesh_port}",

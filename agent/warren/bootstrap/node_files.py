@@ -100,6 +100,7 @@ def write_membership(config: Config, membership: Membership) -> None:
     """Writes node.json atomically."""
     values = asdict(membership)
     values["roles"] = [role.value for role in membership.roles]
+    values["managers"] = [manager.as_stored() for manager in membership.managers]
     write_atomic(membership_path(config), (json.dumps(values, indent=2) + "\n").encode())
 
 

@@ -58,6 +58,7 @@ class Host:
     """The host's WireGuard public key."""
     address: str
     """The host's underlay address."""
+    public_address: str = ""
 
 
 def restore_cluster(
@@ -83,6 +84,11 @@ def restore_cluster(
         )
     now = datetime.now(UTC)
     backed_up = volume_data.with_records(_with_ca(backed_up, now))
+    # The first context is issued before any worker has described its host.
+    hosts = [
+        replace(each, public_address=config.public_address) if each.name == founder else each
+        for each in hosts
+    ]
     state = restored_state(backed_up, hosts, now, lambda: new_id(NODE_ID_DIGITS))
     cluster, node = _cluster(state), state.node_named(founder)
     if node is None or NodeRole.MANAGER not in node.spec.roles:
@@ -110,7 +116,8 @@ def responding_managers(state: ClusterState, addresses: Sequence[str] = ()) -> t
     its ID, because the CA may have been rotated since the backup.
     """
     cluster = _cluster(state)
-    known = (node.description.address for node in state.managers())
+    hosts = [node.description for node in state.managers()]
+    known = (address for each in hosts for address in (each.address, each.public_address))
     candidates = tuple(dict.fromkeys(each for each in (*known, *addresses) if each))
 
     def responds(address: str) -> bool:
@@ -157,7 +164,7 @@ def restored_state(
             id=new_node_id(),
             version=index,
             spec=replace(spec, roles=host.roles),
-            description=NodeDescription(address=host.address),
+            description=NodeDescription(address=host.address, public_address=host.public_address),
             mesh=mesh,
             status=NodeStatus(since=now),
             joined_at=now,

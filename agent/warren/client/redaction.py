@@ -59,6 +59,7 @@ mtls proxy retry_budget_percent signal threads traffic_policy
 image_warnings pushed
 identity_lifetime identity_warnings
 border border_port link_network
+keepalive_peers public_address
 autoscale cpu_percent from_replicas last_step max memory_percent metrics min problem recommended
 requests_per_second scale_down_window scale_up_window to_replicas tolerance
 export_to fails_over_to from has_local_service heard_at local_tasks peer_percent peering served_by

@@ -570,6 +570,7 @@ def cluster(view: ClusterView) -> dict[str, Any]:
                 "name": each.node.spec.name,
                 "id": each.node.id,
                 "address": address(each),
+                "public_address": public_address(each),
                 "mesh_address": each.node.mesh.address,
                 "state": each.node.status.state.value,
                 "leader": each.leader,
@@ -735,13 +736,20 @@ def endpoints(view: ServiceView, nodes: tuple[NodeView, ...]) -> list[str]:
         is_everywhere = port.mode is PortMode.MESH and not is_on_host
         ready = (each for each in nodes if each.node.status.state is NodeState.READY)
         serving = (each for each in ready if number and (is_everywhere or each.node.id in running))
-        found += dict.fromkeys(f"{port.address or address(each)}:{number}" for each in serving)
+        found += dict.fromkeys(
+            f"{port.address or public_address(each)}:{number}" for each in serving
+        )
     return found
 
 
 def address(view: NodeView) -> str:
-    """Returns the address at which the node's host is reachable."""
+    """Returns the address at which other nodes reach the node's host."""
     return view.node.description.address or view.node.mesh.endpoint.rpartition(":")[0]
+
+
+def public_address(view: NodeView) -> str:
+    """Returns the address at which clients reach the node's host."""
+    return view.node.description.public_address or address(view)
 
 
 def time_text(value: datetime) -> str:

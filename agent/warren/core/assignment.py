@@ -377,11 +377,13 @@ def _underlay_mtu(node: Node | None) -> int:
 
 def manager_address(spec: ClusterSpec, node: Node) -> ManagerAddress:
     """Returns a manager's API and Raft addresses, from its node and the cluster's ports."""
+    public = node.description.public_address
     return ManagerAddress(
         node_id=node.id,
         name=node.spec.name,
         api=f"{node.description.address}:{spec.api_port}",
         raft=f"{node.mesh.address}:{spec.raft_port}",
+        public_api=f"{public}:{spec.api_port}" if public else "",
     )
 
 

@@ -474,6 +474,12 @@ class BalancerConfig:
     """The link network, if this host has links. Its addresses are virtual IPs for the packets that
     arrive from a link. Changing it disturbs no traffic.
     """
+    own_addresses: tuple[str, ...] = ()
+    """The addresses under which others know this host. NAT may translate them, and a router without
+    hairpin NAT would drop the host's own packets to them. Changing them disturbs no traffic.
+    """
+    own_ports: tuple[int, ...] = ()
+    """The TCP ports besides published ones that this host serves at `own_addresses`."""
     reserved_ports: tuple[ReservedPort, ...] = field(default=(), compare=False)
     """The ports that are never published, even if they were before or nothing listens on them.
     They are not compared, because they affect only the frontends, which every call updates.

@@ -10,11 +10,14 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 
+from warren.api import channels
 from warren.bootstrap.create import new_id
 from warren.bootstrap.node_files import Membership
 from warren.config import Config
 from warren.core import assignment
+from warren.core.cluster import addresses
 from warren.core.cluster.managers import ManagerSet
+from warren.drivers import own_addresses
 from warren.manager.admission import AdmissionCounts
 from warren.manager.federation.peers import PeerClusters
 from warren.manager.planning import PlanExecutor
@@ -79,6 +82,20 @@ class ManagerContext:
             return self.membership.managers
         spec = state.cluster.spec
         return tuple(assignment.manager_address(spec, node) for node in state.managers())
+
+    def client_endpoints(self) -> tuple[str, ...]:
+        """Returns the endpoints for contexts. Managers behind one router have the same."""
+        return tuple(dict.fromkeys(manager.for_clients for manager in self.managers()))
+
+    def target(self, manager: ManagerAddress) -> str:
+        """Returns the gRPC target at which this manager reaches `manager`."""
+        found = addresses.of_manager(
+            manager,
+            node_id=self.membership.node_id,
+            listen_address=self.config.listen_address,
+            is_local=own_addresses.is_local,
+        )
+        return channels.any_of(found)
 
     def leader(self) -> ManagerAddress | None:
         """Returns the leader, if this manager knows one."""

@@ -126,7 +126,7 @@ async def _request_membership(
     """Calls AddMember on a manager. Returns the error, or None if this manager is now a member."""
     membership = context.membership
     request = warren_pb2.AddMemberRequest(node_id=membership.node_id, raft=membership.raft_address)
-    async with open_channel(manager.api, credentials) as channel:
+    async with open_channel(context.target(manager), credentials) as channel:
         stub = warren_pb2_grpc.ManagersStub(channel)
         try:
             await stub.AddMember(request, timeout=CALL_TIMEOUT.total_seconds())

@@ -5,7 +5,7 @@ on disk.
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import asdict, dataclass, field
 from datetime import timedelta
 
 from warren.model.catalogs import ExportedPort
@@ -30,6 +30,17 @@ class ManagerAddress:
     """The `address:port` on the underlay network."""
     raft: str
     """The `address:port` in the mesh."""
+    public_api: str = ""
+    """The `address:port` outside the manager's private network, if it differs from `api`."""
+
+    @property
+    def for_clients(self) -> str:
+        """The `address:port` that contexts hold."""
+        return self.public_api or self.api
+
+    def as_stored(self) -> dict[str, str]:
+        """Returns the entry for node.json, in which older agents reject keys that they lack."""
+        return {key: value for key, value in asdict(self).items() if value or key != "public_api"}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -52,6 +63,8 @@ class Peer:
     """
     networks: tuple[str, ...] = ()
     """The blocks of the links of a border node, which are routed to it as well."""
+    public_endpoint: str = ""
+    """The endpoint for nodes outside the peer's private network, if it differs from `endpoint`."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -117,6 +117,15 @@ class NodeDescription:
     """
     protection: ProtectionPolicy = ProtectionPolicy()
     """The host's own settings for node protection."""
+    public_address: Annotated[str, OrNothing(Address())] = ""
+    """The address for clients and for nodes in other networks, if it differs from `address`."""
+    keepalive_peers: str = ""
+    """The host's `mesh_keepalive_peers`, for its successor. Older agents report none."""
+
+    @property
+    def client_address(self) -> str:
+        """The address at which clients and peered clusters reach the node."""
+        return self.public_address or self.address
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

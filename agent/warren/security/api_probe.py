@@ -27,7 +27,8 @@ def run(connection: Connection, cluster: ClusterView) -> Iterator[Result]:
     keys = connection.credentials
     endpoints = {each.rpartition(":")[0].strip("[]"): each for each in connection.endpoints}
     for node in (view.node for view in cluster.managers):
-        subject, endpoint = f"node {node.spec.name}", endpoints.get(node.description.address)
+        subject, host = f"node {node.spec.name}", node.description
+        endpoint = endpoints.get(host.public_address) or endpoints.get(host.address)
         if keys is None or endpoint is None:
             reason = "the context does not connect to the address that the manager reports"
             yield NotRun(checks=_CHECKS, object=subject, reason=reason)

@@ -21,7 +21,7 @@ from warren.config import Config
 from warren.core.cluster import addresses
 from warren.core.specs.placeholders import NodeFacts
 from warren.core.traffic import dns
-from warren.drivers import systemd
+from warren.drivers import own_addresses, systemd
 from warren.drivers.node_checks import CheckHost
 from warren.drivers.ports import (
     Commands,
@@ -185,6 +185,8 @@ class Worker:
             drivers.traffic,
             node_id=member.node_id,
             mesh_interface=config.mesh_interface,
+            own_addresses=tuple(filter(None, (config.advertise_address, config.public_address))),
+            listen_address=config.listen_address,
             reporter=self._reporter,
             on_applied=self._applied_index.put,
             held=self._held_ports.put,
@@ -522,6 +524,8 @@ class Worker:
         found = await describe.describe(drivers.runtime, drivers.network.mesh, address)
         description = replace(
             found,
+            public_address=self._config.public_address,
+            keepalive_peers=self._config.mesh_keepalive_peers,
             volume_drivers=self._volumes.drivers,
             custom_volume_drivers=self._volumes.custom_drivers,
             bind_paths=self._volumes.bind_paths,
@@ -636,13 +640,17 @@ class Worker:
         return node_metrics.of_ingress(await ingress.figures())
 
     def _connect_with_certificate(self, address: str) -> grpc.aio.Channel:
-        target = addresses.from_worker(
-            address,
-            (self._assignment or self._member).managers,
-            node_id=self._member.node_id,
-            listen_address=self._config.listen_address,
-        )
-        return channels.for_worker(target, self._identity.channel_credentials())
+        managers = self._session.managers or self._member.managers
+        manager = next((each for each in managers if each.api == address), None)
+        if manager is not None:
+            found = addresses.of_manager(
+                manager,
+                node_id=self._member.node_id,
+                listen_address=self._config.listen_address,
+                is_local=own_addresses.is_local,
+            )
+            address = channels.any_of(found)
+        return channels.for_worker(address, self._identity.channel_credentials())
 
     async def _close_drivers(self) -> None:
         await self._drivers.prober.close()

@@ -47,7 +47,7 @@ def peer(node: Node, networks: tuple[str, ...] = ()) -> Peer:
     """Returns the node as a mesh peer of the other nodes. `networks` are its links' blocks."""
     mesh = node.mesh
     host, _, port = mesh.endpoint.rpartition(":")
-    seen = mesh.seen_address
+    seen, public = mesh.seen_address, node.description.public_address
     return Peer(
         node_id=node.id,
         name=node.spec.name,
@@ -59,6 +59,7 @@ def peer(node: Node, networks: tuple[str, ...] = ()) -> Peer:
         switching=mesh.switching,
         seen_endpoint=f"{seen}:{port}" if seen and seen != host else "",
         networks=networks,
+        public_endpoint=f"{public}:{port}" if public else "",
     )
 
 

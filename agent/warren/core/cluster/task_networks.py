@@ -50,7 +50,9 @@ def _check_no_host_inside(state: ClusterState, network: IPv4Network) -> None:
     """Rejects a network whose route would cut the nodes off from one of the hosts."""
     for node in state.nodes.values():
         endpoint = node.mesh.endpoint.partition(":")[0]
-        for address in filter(None, {node.description.address, endpoint, node.mesh.seen_address}):
+        host = node.description
+        known = (host.address, host.public_address, endpoint, node.mesh.seen_address)
+        for address in filter(None, known):
             if IPv4Address(address) in network:
                 message = f"{network} contains the address {address} of node {node.spec.name}"
                 raise InvalidInput(message, path=PATH)

@@ -78,7 +78,7 @@ def restored(state: ClusterState) -> Mapping[str, Peering]:
 
 
 def _addresses(state: ClusterState, spec: PeeringSpec, port: int) -> tuple[str, ...]:
-    hosts = spec.manager_addresses or (node.description.address for node in state.managers())
+    hosts = spec.manager_addresses or (node.description.client_address for node in state.managers())
     return tuple(sorted({f"{host}:{port}" for host in hosts if host}))
 
 

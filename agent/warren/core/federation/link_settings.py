@@ -141,7 +141,13 @@ def _overlap(spec: ClusterSpec) -> str:
 def _host_inside(state: ClusterState, spec: ClusterSpec) -> str:
     network = IPv4Network(spec.effective_link_network)
     for node in state.nodes.values():
-        known = (node.description.address, node.mesh.seen_address, node.spec.border_address)
+        host = node.description
+        known = (
+            host.address,
+            host.public_address,
+            node.mesh.seen_address,
+            node.spec.border_address,
+        )
         for address in filter(None, known):
             if IPv4Address(address) in network:
                 return f"{network} contains the address {address} of node {node.spec.name}"

@@ -85,7 +85,7 @@ def border_nodes(state: ClusterState) -> tuple[BorderNode, ...]:
             node_id=node.id,
             name=node.spec.name,
             public_key=node.description.border_key,
-            endpoint=f"{node.spec.border_address or node.description.address}:{port}",
+            endpoint=f"{node.spec.border_address or node.description.client_address}:{port}",
         )
         for node in state.border_nodes()
         if node.description.border_key

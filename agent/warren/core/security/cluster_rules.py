@@ -63,8 +63,8 @@ def _quorum(cluster: ClusterView) -> Iterator[Finding]:
 def _endpoints(cluster: ClusterView) -> Iterator[Finding]:
     port = cluster.spec.gateway_port
     for node in (view.node for view in cluster.managers):
-        if port and _is_public(node.description.address):
-            message = f"serves it at {node.description.address}, port {port}"
+        if port and _is_public(node.description.client_address):
+            message = f"serves it at {node.description.client_address}, port {port}"
             fix = (
                 "Set `warren_gateway_port: 0` and run site.yml, or restrict the port in a firewall "
                 "and accept this finding."

@@ -64,7 +64,7 @@ class Rules:
 
 def rules(config: BalancerConfig, layout: Layout) -> Rules:
     """Renders the rules for the layout and the fixed part of the configuration."""
-    chains = _task_chains(config, (config.task_network,))
+    chains = _changing_chains(fixed_part(config))
     text = _TABLE.format(
         declarations=layout.declarations(),
         vips=config.vip_network,
@@ -76,19 +76,21 @@ def rules(config: BalancerConfig, layout: Layout) -> Rules:
 
 
 def fixed_part(config: BalancerConfig) -> BalancerConfig:
-    """Returns the configuration without the networks that `network_rules` can change."""
-    return replace(config, extra_task_networks=(), export_network="")
+    """Returns the configuration without the parts that `network_rules` can change."""
+    return replace(
+        config, extra_task_networks=(), export_network="", own_addresses=(), own_ports=()
+    )
 
 
 def network_rules(config: BalancerConfig) -> str:
-    """Renders commands that rewrite the rules for the task networks and for exports.
+    """Renders commands that rewrite the rules for task networks, exports and own addresses.
 
     The chains stay attached to their hooks, so every packet sees either the old or the new rules.
     """
     return _export_rules(config) + "".join(
         f"flush chain {TABLE} {name}\n"
         + "".join(f"add rule {TABLE} {name} {rule}\n" for rule in each)
-        for name, each in _task_chains(config, config.task_networks).items()
+        for name, each in _changing_chains(config).items()
     )
 
 
@@ -164,6 +166,22 @@ def _export_rules(config: BalancerConfig) -> str:
             f"add rule {chain} {match} goto {target}" if match else f"delete chain {chain}",
         ]
     return "".join(f"{command}\n" for command in commands)
+
+
+def _changing_chains(config: BalancerConfig) -> dict[str, tuple[str, ...]]:
+    return {**_task_chains(config, config.task_networks), "translated": tuple(_translated(config))}
+
+
+def _translated(config: BalancerConfig) -> Iterator[str]:
+    """Yields the rules for packets from this host and its tasks to its translated addresses.
+
+    Other ports are left to the router, which may forward them to other hosts.
+    """
+    ports = ", ".join(map(str, config.own_ports))
+    for address in config.own_addresses:
+        if ports and config.gateway:
+            yield f"ip daddr {address} tcp dport {{ {ports} }} dnat to {config.gateway}"
+        yield f"ip daddr {address} goto published"
 
 
 def _task_chains(config: BalancerConfig, networks: tuple[str, ...]) -> dict[str, tuple[str, ...]]:
@@ -257,12 +275,17 @@ table ip warren {{
     ip daddr {vips} goto virtual
     ip daddr {{ {others} }} return
     fib daddr type local goto published
+    goto translated
   }}
   chain output {{
     type nat hook output priority -100; policy accept;
     ip daddr {vips} goto virtual
     ip daddr {{ {others} }} return
     fib daddr type local goto published
+    goto translated
+  }}
+  chain translated {{
+{translated}
   }}
   chain postrouting {{
     type nat hook postrouting priority srcnat; policy accept;

@@ -42,7 +42,11 @@ def rules(config: BalancerConfig, frontends: Sequence[ScopedFrontend]) -> str:
         for name, rule in _dispatch(config, frontend, chain_name(number)):
             lists[name].append(rule)
     exports = export_match(config)
+    own = f"ip daddr {_set(config.own_addresses)}"
+    destinations = ["fib daddr type local", *([own] if config.own_addresses else [])]
     hooks = _HOOKS.format(
+        clients="\n    ".join(f"{each} jump clients" for each in destinations),
+        published="\n    ".join(f"{each} goto published" for each in destinations),
         exports=f"{exports} goto virtual\n    " if exports else "",
         vips=config.vip_network,
         loopback=_LOOPBACK,
@@ -118,15 +122,15 @@ _HOOKS = """\
     type nat hook prerouting priority -101; policy accept;
     {exports}ip daddr {vips} goto virtual
     ip daddr {others} return
-    fib daddr type local jump clients
-    fib daddr type local goto published
+    {clients}
+    {published}
   }}
   chain output {{
     type nat hook output priority -101; policy accept;
     ip daddr {vips} goto virtual
     ip saddr {loopback} ip daddr {loopback} goto loopback
     ip daddr {others} return
-    fib daddr type local goto published
+    {published}
   }}
   chain input {{
     type filter hook input priority 0; policy accept;

@@ -1,10 +1,10 @@
 """Chooses which of a peer's endpoints to send to.
 
-There are up to three candidates: the endpoint that the peer advertises, the one that the managers
-observe, and the one that the device learns from incoming packets. A working endpoint is never
-changed. An endpoint is replaced by the next candidate if it has no first handshake within 15 s, or
-no new handshake within 275 s (a session lasts 180 s, the device tries to renew it for 90 s, and the
-next attempt is overdue after another 5 s).
+There are up to four candidates: the endpoint that the peer advertises, its public one, the one that
+the managers observe, and the one that the device learns from incoming packets. A working endpoint
+is never changed. An endpoint is replaced by the next candidate if it has no first handshake within
+15 s, or no new handshake within 275 s (a session lasts 180 s, the device tries to renew it for
+90 s, and the next attempt is overdue after another 5 s).
 """
 
 from collections.abc import Iterable, Mapping
@@ -43,7 +43,7 @@ class EndpointAttempt:
 
 def announced(peer: Peer) -> tuple[str, ...]:
     """Returns the peer's announced endpoints, in the format that devices report."""
-    return _announced(peer.endpoint, peer.seen_endpoint, peer.name)
+    return _announced(peer.name, peer.endpoint, peer.public_endpoint, peer.seen_endpoint)
 
 
 def observe(
@@ -101,8 +101,8 @@ def join(host: str, port: int) -> str:
 
 
 @lru_cache(maxsize=CACHED_PEERS)
-def _announced(endpoint: str, seen_endpoint: str, name: str) -> tuple[str, ...]:
-    texts = (endpoint, seen_endpoint) if seen_endpoint else (endpoint,)
+def _announced(name: str, endpoint: str, *others: str) -> tuple[str, ...]:
+    texts = (endpoint, *filter(None, others))
     return tuple(dict.fromkeys(join(*split(text, name)) for text in texts))
 
 

@@ -28,7 +28,8 @@ def crosses_nat(config: MeshConfig, peer: Peer, attempt: EndpointAttempt) -> boo
     """
     if peer.seen_endpoint or attempt.learned or attempt.endpoint not in endpoints.announced(peer):
         return True
-    return bool(config.endpoint) and not _is_public(config.endpoint) and _is_public(peer.endpoint)
+    is_private = bool(config.endpoint) and not _is_public(config.endpoint)
+    return is_private and _is_public(attempt.endpoint)
 
 
 def is_unanswered(

@@ -81,7 +81,8 @@ def _is_simple(old: Peer | None, new: Peer | None, config: MeshConfig) -> bool:
 
 
 def _location(peer: Peer) -> tuple[str, ...]:
-    return peer.endpoint, peer.seen_endpoint, peer.address, peer.subnet, *peer.networks
+    endpoints = peer.endpoint, peer.public_endpoint, peer.seen_endpoint
+    return *endpoints, peer.address, peer.subnet, *peer.networks
 
 
 def _additions(old: Peer | None, new: Peer, config: MeshConfig) -> tuple[PeerChange, ...]:

@@ -165,7 +165,7 @@ class AccessesApi:
         return warren_pb2.IssueOperatorCertificateResponse(
             certificate=certificate,
             ca_certificate=authority.certificate,
-            endpoints=[manager.api for manager in self._context.managers()],
+            endpoints=self._context.client_endpoints(),
             cluster=cluster.spec.name,
             access=access.id,
         )

@@ -26,6 +26,7 @@ def names(context: ManagerContext) -> tuple[str, ...]:
     """Returns this manager's host names, with the one to advertise first."""
     own = (
         *context.config.gateway_names,
+        context.config.public_address,
         address(context),
         context.membership.name,
         context.membership.mesh_address,

@@ -30,6 +30,4 @@ class AccessMark:
         if state.cluster is None:
             return ""
         trusted, _ = ca_rotation.user_ca(state.cluster)
-        return context_fingerprint.fingerprint(
-            trusted, (manager.api for manager in self._context.managers())
-        )
+        return context_fingerprint.fingerprint(trusted, self._context.client_endpoints())

@@ -122,7 +122,7 @@ class Forwarder:
         self, manager: ManagerAddress, method: str, request: Any, timeout: float
     ) -> Any:
         """Calls a method of the service `Managers` on any manager, over a new channel."""
-        async with open_channel(manager.api, self._credentials()) as channel:
+        async with open_channel(self._context.target(manager), self._credentials()) as channel:
             try:
                 stub = warren_pb2_grpc.ManagersStub(channel)
                 return await getattr(stub, method)(request, timeout=timeout)
@@ -171,7 +171,7 @@ class _Link:
     def __init__(
         self, context: ManagerContext, leader: ManagerAddress, credentials: NodeCredentials
     ) -> None:
-        self.channel = open_channel(leader.api, credentials)
+        self.channel = open_channel(context.target(leader), credentials)
         self.abandoned = asyncio.create_task(_wait_abandoned(context, leader))
         self.calls = 0
         self._target = leader, credentials

@@ -212,7 +212,7 @@ class Router(grpc.GenericRpcHandler):  # type: ignore[type-arg]
         """
         mark = ((context_fingerprint.KEY, self._mark.newest()),)
         leader = self._context.leader() if method.leader and not self._context.is_leader() else None
-        return mark if leader is None else (*mark, (status.LEADER_KEY, leader.api))
+        return mark if leader is None else (*mark, (status.LEADER_KEY, leader.for_clients))
 
     async def _call_with_retries(self, call: "_Call") -> bytes:
         """Handles or forwards a call, and retries after leader changes within the deadline.

@@ -27,7 +27,7 @@ from warren.manager.workers.liveness import NodeLiveness
 from warren.manager.workers.publisher import AssignmentPublisher
 from warren.manager.workers.reports import StatusBatcher
 from warren.manager.workers.sessions import Session, Sessions
-from warren.model.constraints import MESH_KEY, Address
+from warren.model.constraints import MESH_KEY, Address, OrNothing
 from warren.model.devices import NodeDevices
 from warren.model.edges import EdgeReport
 from warren.model.errors import (
@@ -59,7 +59,13 @@ logger = logging.getLogger(__name__)
 
 HELLO_TIMEOUT = timedelta(seconds=10)
 _DOWNGRADES: tuple[Callable[[NodeDescription], NodeDescription], ...] = (
-    lambda node: replace(node, reserved_ports=(), protection=ProtectionPolicy()),
+    lambda node: replace(
+        node,
+        reserved_ports=(),
+        protection=ProtectionPolicy(),
+        public_address="",
+        keepalive_peers="",
+    ),
     lambda node: replace(
         node,
         allows=replace(node.allows, apparmor_profiles=(), host_network=False),
@@ -224,6 +230,8 @@ class Dispatcher:
             description = replace(description, address=node.description.address)
         elif error := Address().check(description.address):
             raise InvalidInput(error, path="description.address")
+        if error := OrNothing(Address()).check(description.public_address):
+            raise InvalidInput(error, path="description.public_address")
         if description != node.description:
             commands.append(SetNodeDescription(node_id=node.id, description=description))
         return commands + self._key_commands(node, hello, hello.endpoint)

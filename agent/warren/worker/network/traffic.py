@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 
+from warren.core.cluster import addresses
 from warren.core.federation import border_reach, export_frontends, import_callers
 from warren.core.tasks import endpoints
 from warren.core.traffic import dns, ipv6_ports, network_policy, reserved_ports
@@ -70,6 +71,7 @@ class _DesiredTraffic:
     assignment: Assignment
     services: Mapping[str, ServiceTraffic]
     reserved_ports: tuple[ReservedPort, ...]
+    own_ports: tuple[int, ...]
 
     def is_equivalent(self, other: "_DesiredTraffic") -> bool:
         """Returns True if the rules are unaffected. Most assignments change only tasks or peers."""
@@ -78,6 +80,7 @@ class _DesiredTraffic:
             old.spec == new.spec
             and old.mesh == new.mesh
             and self.reserved_ports == other.reserved_ports
+            and self.own_ports == other.own_ports
             and _export_network(old) == _export_network(new)
             and old.tells_draining == new.tells_draining
             and endpoints.are_equal(self.services, other.services)
@@ -113,6 +116,8 @@ class TrafficController:
         *,
         node_id: str,
         mesh_interface: str,
+        own_addresses: tuple[str, ...] = (),
+        listen_address: str = "0.0.0.0",
         reporter: StatusReporter,
         on_applied: Callable[[int], None],
         held: Callable[[tuple[HeldPort, ...]], None],
@@ -128,6 +133,8 @@ class TrafficController:
         self._drivers = drivers
         self._node_id = node_id
         self._mesh_interface = mesh_interface
+        self._own_addresses = own_addresses
+        self._listen_address = listen_address
         self._reporter = reporter
         self._on_applied = on_applied
         self._held = held
@@ -254,6 +261,9 @@ class TrafficController:
             assignment=assignment,
             services=self._with_own_service(self._exports.balanced),
             reserved_ports=reserved_ports.of_node(assignment, self._host_ports()),
+            own_ports=addresses.own_ports(
+                assignment, node_id=self._node_id, listen_address=self._listen_address
+            ),
         )
         self._balancer.set_desired(desired)
         for each in self._followers:
@@ -328,6 +338,8 @@ class TrafficController:
             gateway=dns.gateway(desired.assignment.mesh.subnet),
             ends_connections=desired.assignment.tells_draining,
             export_network=_export_network(desired.assignment),
+            own_addresses=self._own_addresses,
+            own_ports=desired.own_ports,
             reserved_ports=desired.reserved_ports,
         )
         try:

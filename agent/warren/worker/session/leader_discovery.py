@@ -52,6 +52,16 @@ def fail(search: LeaderSearch) -> LeaderSearch:
     return replace(search, target=_next(search), failures=search.failures + 1, redirected=False)
 
 
+def waited(search: LeaderSearch) -> LeaderSearch:
+    """Resets the backoff after an attempt that has itself waited, for a silent address.
+
+    If a manager with two addresses restarts, one refuses connections and the other may drop them.
+    Each attempt then takes its whole timeout, and with a backoff on top, the manager could be back
+    for longer than `node_down_after` before the next one.
+    """
+    return replace(search, failures=0)
+
+
 def update_managers(search: LeaderSearch, managers: tuple[str, ...]) -> LeaderSearch:
     """Updates the list of managers. An empty list is ignored."""
     if not managers:

@@ -21,7 +21,7 @@ import grpc
 from warren.api import convert, duplex, status, warren_pb2, warren_pb2_grpc
 from warren.core.assignment_deltas import apply_delta, reuse_unchanged
 from warren.core.cluster import heartbeats
-from warren.model.assignments import Assignment, AssignmentDelta
+from warren.model.assignments import Assignment, AssignmentDelta, ManagerAddress
 from warren.model.clusters import CaTrust, ClusterSpec
 from warren.model.conditions import NodeCondition
 from warren.model.devices import NodeDevices
@@ -125,6 +125,8 @@ class ManagerSession:
     def __init__(self, context: SessionContext, managers: tuple[str, ...]) -> None:
         self._context = context
         self._search = leader_discovery.begin(managers)
+        self.managers: tuple[ManagerAddress, ...] = ()
+        """The managers in the latest assignment or response. Empty until there has been one."""
         self._heartbeat_interval = ClusterSpec().heartbeat_interval
         """The cluster's `heartbeat_interval`."""
         self._requested_interval = timedelta()
@@ -166,8 +168,7 @@ class ManagerSession:
     def learn(self, assignment: Assignment) -> None:
         """Updates the managers and the heartbeat interval from an assignment."""
         self._known = assignment
-        managers = tuple(manager.api for manager in assignment.managers)
-        self._search = leader_discovery.update_managers(self._search, managers)
+        self._learn_managers(assignment.managers)
         if self._heartbeat_interval != assignment.spec.heartbeat_interval:
             self._heartbeat_interval = assignment.spec.heartbeat_interval
             self._interval_changed.set()
@@ -204,6 +205,11 @@ class ManagerSession:
                 continue
             self._log_failure(target, reason)
             self._search = leader_discovery.fail(self._search)
+
+    def _learn_managers(self, managers: tuple[ManagerAddress, ...]) -> None:
+        self.managers = managers or self.managers
+        addresses = tuple(manager.api for manager in managers)
+        self._search = leader_discovery.update_managers(self._search, addresses)
 
     def _log_failure(self, target: str, reason: str) -> None:
         """Warns once per reason, so that a cluster without managers does not flood the journal."""
@@ -264,10 +270,14 @@ class ManagerSession:
                 warren_pb2.GetLeaderRequest(wait=True), timeout=timeout.total_seconds()
             )
         except grpc.aio.AioRpcError as error:
-            self._timed_out = is_leader and error.code() is grpc.StatusCode.DEADLINE_EXCEEDED
+            is_silent = error.code() is grpc.StatusCode.DEADLINE_EXCEEDED
+            self._timed_out = is_leader and is_silent
+            if is_silent and not is_leader and any(each.public_api for each in self.managers):
+                self._search = leader_discovery.waited(self._search)
             return "", error.details() or error.code().name
-        managers = tuple(manager.api for manager in response.managers)
-        self._search = leader_discovery.update_managers(self._search, managers)
+        self._learn_managers(
+            tuple(convert.from_message(m, ManagerAddress) for m in response.managers)
+        )
         return response.leader.api, "" if response.leader.api else (
             "the manager does not know the leader"
         )

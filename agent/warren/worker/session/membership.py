@@ -8,7 +8,7 @@ that after a restart the node still finds its managers even if all of them have 
 import json
 import logging
 from collections.abc import Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
@@ -56,7 +56,7 @@ def refresh_managers(path: Path, managers: Sequence[ManagerAddress]) -> None:
     """Stores the current manager addresses. An empty list is ignored."""
     try:
         values = json.loads(path.read_text())
-        entries = [asdict(manager) for manager in managers]
+        entries = [manager.as_stored() for manager in managers]
         if entries and values.get("managers") != entries:
             write_atomic(path, json.dumps({**values, "managers": entries}, indent=1).encode())
     except (OSError, ValueError, AttributeError) as error:
@@ -72,5 +72,9 @@ def write_roles(path: Path, roles: Sequence[NodeRole]) -> None:
 
 def _manager(entry: dict[str, Any]) -> ManagerAddress:
     return ManagerAddress(
-        node_id=entry["node_id"], name=entry["name"], api=entry["api"], raft=entry["raft"]
+        node_id=entry["node_id"],
+        name=entry["name"],
+        api=entry["api"],
+        raft=entry["raft"],
+        public_api=entry.get("public_api", ""),
     )

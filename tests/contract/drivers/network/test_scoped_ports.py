@@ -343,3 +343,33 @@ async def test_flushed_rules_are_restored(nftables: Nftables, network: Network) 
     await apply(nftables, with_ports(ON_LOOPBACK, tasks=(FIRST,)))
 
     assert network.connect(80, netns="", address=LOOPBACK)[0].split()[1] == FIRST
+
+
+@pytest.mark.parametrize("is_old", [False, True])
+async def test_the_node_and_its_tasks_reach_it_at_its_translated_address(
+    network: Network, host_server: None, oldest_nft: Path, is_old: bool
+) -> None:
+    public = "203.0.113.10"
+    driver = Nftables((str(oldest_nft),), layout="linear") if is_old else Nftables(layout="ranges")
+    ports = (Port(target=8080, published=80), Port(target=8080, target_end=8081, published=9000))
+    services = {"web": with_ports(*ports, tasks=(REMOTE,))}
+    config = replace(CONFIG, own_addresses=(NODE, public), own_ports=(2222,))
+    run(f"ip route add {public} via {CLIENT}")
+    run(f"ip -n {network.client} address add {public} dev lo")
+
+    def answers(port: int) -> set[str]:
+        heard = (network.connect(port, netns=each, address=public) for each in ("", network.first))
+        return {"refused" if each == "refused" else each.split()[1] for (each,) in heard}
+
+    try:
+        await driver.apply(CONFIG, services)
+        before = {port: answers(port) for port in (80, 9000, 2222)}
+        await driver.apply(config, services)
+        after = {port: answers(port) for port in (80, 9000, 2222, 8080)}
+    finally:
+        run(f"ip route del {public}")
+        run(f"ip -n {network.client} address del {public} dev lo")
+        await driver.close()
+
+    assert before == {port: {"refused"} for port in (80, 9000, 2222)}
+    assert after == {80: {REMOTE}, 9000: {REMOTE}, 2222: {GATEWAY}, 8080: {public}}

@@ -1,26 +1,44 @@
-"""Tests at which address a manager is reached."""
+"""Tests at which addresses a node reaches a manager."""
+
+from dataclasses import replace
 
 import pytest
 from warren.core.cluster import addresses
 from warren.model.assignments import ManagerAddress
 
-M1 = ManagerAddress(node_id="1", name="m1", api="203.0.113.1:7443", raft="10.86.0.1:7445")
-M2 = ManagerAddress(node_id="2", name="m2", api="203.0.113.2:7443", raft="10.86.0.2:7445")
+PRIVATE, PUBLIC = "10.0.0.4:7443", "203.0.113.1:7443"
+PLAIN = ManagerAddress(node_id="m1", name="m1", api=PRIVATE, raft="10.86.0.1:7445")
+TRANSLATED = replace(PLAIN, public_api=PUBLIC)
+
+
+@pytest.mark.parametrize("manager", [PLAIN, TRANSLATED])
+@pytest.mark.parametrize(
+    ("listen_address", "expected"),
+    [("0.0.0.0", "127.0.0.1:7443"), ("[::]", "127.0.0.1:7443"), ("10.0.0.9", "10.0.0.9:7443")],
+)
+def test_a_node_reaches_its_own_manager_without_leaving_the_host(
+    manager: ManagerAddress, listen_address: str, expected: str
+) -> None:
+    found = addresses.of_manager(
+        manager, node_id="m1", listen_address=listen_address, is_local=lambda _: False
+    )
+
+    assert found == (expected,)
 
 
 @pytest.mark.parametrize(
-    ("api", "listen_address", "expected"),
+    ("manager", "own_address", "expected"),
     [
-        (M1.api, "0.0.0.0", "127.0.0.1:7443"),
-        (M1.api, "[::]", "127.0.0.1:7443"),
-        (M1.api, "10.0.0.1", "10.0.0.1:7443"),
-        (M2.api, "0.0.0.0", M2.api),
-        ("203.0.113.3:7443", "0.0.0.0", "203.0.113.3:7443"),
+        (PLAIN, "10.0.0.5", (PRIVATE,)),
+        (TRANSLATED, "10.0.0.5", (PRIVATE, PUBLIC)),
+        (TRANSLATED, "10.0.0.4", (PUBLIC,)),
     ],
 )
-def test_a_worker_reaches_its_own_manager_without_leaving_the_host(
-    api: str, listen_address: str, expected: str
+def test_another_manager_is_tried_at_its_private_address_first_unless_this_host_has_it(
+    manager: ManagerAddress, own_address: str, expected: tuple[str, ...]
 ) -> None:
-    found = addresses.from_worker(api, (M1, M2), node_id="1", listen_address=listen_address)
+    found = addresses.of_manager(
+        manager, node_id="w1", listen_address="0.0.0.0", is_local=own_address.__eq__
+    )
 
     assert found == expected

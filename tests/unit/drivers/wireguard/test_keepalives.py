@@ -94,3 +94,15 @@ def test_an_interval_of_zero_disables_keepalives_through_nat_too() -> None:
     path = Path(replace(a_peer(2), seen_endpoint=PUBLIC), interval=0)
 
     assert path.keepalive_after(5) == 0
+
+
+def test_a_peer_in_another_network_is_tried_and_kept_alive_at_its_public_endpoint() -> None:
+    path = Path(replace(a_peer(2), public_endpoint=PUBLIC))
+    in_the_same_network = path.keepalive_after(5)
+    silent = DevicePeer(status=replace(path.status, latest_handshake=None), keepalive_s=25)
+    history = peers.plan(path.config, (silent,), PeerHistory(), START).history
+
+    (change,) = peers.plan(path.config, (silent,), history, START + timedelta(seconds=16)).changes
+    path.status = replace(path.status, endpoint=PUBLIC)
+
+    assert (in_the_same_network, change.endpoint, path.keepalive_after(5)) == (0, PUBLIC, 25)

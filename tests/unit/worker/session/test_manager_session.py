@@ -9,8 +9,9 @@ from dataclasses import replace
 from datetime import timedelta
 from pathlib import Path
 from types import SimpleNamespace
-from unittest.mock import AsyncMock
+from unittest.mock import AsyncMock, MagicMock
 
+import grpc
 import pytest
 from warren.api import convert, warren_pb2
 from warren.drivers.ports import ExecOutput, Instance, StartRequest
@@ -465,6 +466,32 @@ async def test_sessions_that_end_immediately_are_retried_with_backoff(
     await running
 
     assert len(begun) == 34  # The backoff is 0.1 s, 0.2 s, … 2 s.
+
+
+@in_virtual_time
+@pytest.mark.parametrize(("public_api", "interval"), [("", 5.0), ("203.0.113.1:7443", 3.1)])
+async def test_a_restarting_manager_with_two_addresses_is_retried_within_node_down_after(
+    monkeypatch: pytest.MonkeyPatch, public_api: str, interval: float
+) -> None:
+    begun: list[float] = []
+
+    async def time_out(_: object, timeout: float) -> None:
+        begun.append(asyncio.get_running_loop().time())
+        await asyncio.sleep(timeout)
+        raise grpc.aio.AioRpcError(grpc.StatusCode.DEADLINE_EXCEEDED, None, None)
+
+    channel = MagicMock(unary_unary=lambda *_, **__: time_out)
+    context = SimpleNamespace(hello=AsyncMock(), connect=lambda _: channel)
+    monkeypatch.setattr(random, "random", lambda: 1.0)
+    session = ManagerSession(context, ())
+    (manager,) = an_assignment(managers=("10.0.0.4:7443",)).managers
+    session.learn(replace(an_assignment(), managers=(replace(manager, public_api=public_api),)))
+    running = asyncio.create_task(session.run())
+    await asyncio.sleep(60)
+    session.close()
+    await running
+
+    assert begun[-1] - begun[-2] == pytest.approx(interval)
 
 
 async def test_a_write_that_fails_after_its_session_has_ended_logs_no_traceback() -> None:

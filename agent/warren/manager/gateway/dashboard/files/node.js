@@ -72,6 +72,7 @@ function Host({node}) {
     ["Containers", description.runtime],
     ["Runtime", html`<${Runtime} runtime=${description.host_runtime} />`],
     ["Address", description.address],
+    ["Public address", description.public_address],
     ["Mesh address", mesh.address],
     ["Mesh endpoint", mesh.endpoint],
     ["Task subnet", mesh.subnet],
