@@ -177,6 +177,11 @@
         name: warren.core.cluster
         tasks_from: conditions
 
+    - name: Check that the node can run services
+      ansible.builtin.include_role:
+        name: warren.core.cluster
+        tasks_from: check
+
     - name: Show the volumes whose data is missing, and the ways to supply it
       ansible.builtin.debug:
         msg: "{{ replace_missing }}"

@@ -97,6 +97,12 @@
         tasks_from: conditions
       tags: [cluster]
 
+    - name: Check that the node can run services
+      ansible.builtin.import_role:
+        name: warren.core.cluster
+        tasks_from: check
+      tags: [cluster]
+
     - name: Report unreachable and failed hosts
       ansible.builtin.debug:
         msg: >-

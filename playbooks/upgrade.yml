@@ -63,6 +63,22 @@
     - name: Upgrade the manager
       ansible.builtin.import_tasks: tasks/upgrade_node.yml
 
+# The check needs an upgraded leader.
+- name: Check the managers
+  hosts: warren_managers
+  gather_facts: false
+  any_errors_fatal: true
+  tasks:
+    - &check
+      name: Check that the node can run services
+      ansible.builtin.import_role:
+        name: warren.core.cluster
+        tasks_from: check
+      vars:
+        __cluster_check_context: "{{ lookup('warren.core.context_name') }}"
+      when: ansible_facts.warren_host.member | length > 0
+      tags: [always]
+
 - name: Upgrade workers in batches
   hosts: warren_workers:!warren_managers
   gather_facts: false
@@ -73,6 +89,8 @@
   tasks:
     - name: Upgrade the worker
       ansible.builtin.import_tasks: tasks/upgrade_node.yml
+
+    - *check
 
 - name: Upgrade etcd if the inventory has one
   ansible.builtin.import_playbook: etcd.yml

@@ -146,8 +146,8 @@ class NodeChecker:
     async def _mount(self, task: Task, cleanup: AsyncExitStack) -> tuple[Mount, ...]:
         """Mounts a local volume, and a tmpfs, which is mounted in the same way as remote ones."""
         context = self._context
-        cleanup.push_async_callback(context.local_volumes.delete, self._volume)
         directory = await context.local_volumes.mount(self._volume)
+        cleanup.push_async_callback(context.local_volumes.delete, self._volume)
         cleanup.push_async_callback(context.volumes.remove, task.id)
         await context.volumes.wait(task)
         volume = Mount(source=directory, target=node_checks.VOLUME_PATH, read_only=False)
