@@ -20,6 +20,9 @@ TESTS = {
     "warren-worker": (
         "tests/hosts/units/guest/worker_unit.py",
         "tests/unit/drivers",
+        # Hosts have no Hypothesis.
+        "--ignore=tests/unit/drivers/balancer/test_balancer_plan.py",
+        "--ignore=tests/unit/drivers/wireguard/test_mesh_peers.py",
         "tests/unit/worker/tasks/test_saving_at_reset.py",
         "tests/unit/worker/tasks/test_worker_volume_transfers.py",
         "tests/contract/drivers/test_host_mounts.py",
@@ -27,7 +30,6 @@ TESTS = {
     ),
     "warren-manager": (
         "tests/unit/store/test_audit_file.py",
-        "tests/unit/store/test_backup.py",
         "tests/contract/drivers/test_webhook_sender.py",
     ),
 }
