@@ -17,7 +17,8 @@ from ansible_collections.warren.core.plugins.module_utils.packet_rules import (
 DNS_ADDRESS = "169.254.86.53"
 _TASK_INTERFACE = "veth0123abcd"
 _REPLIES = "established,related"
-_RAFT_PORT = "7445"
+_MESH_PORTS = ("7445", "7449", "49152")
+"""The ports of Raft and pushed images, and one that a volume move may use."""
 _NEVER_REMOTE = ("0.0.0.0/8", "127.0.0.0/8", "169.254.0.0/16", "224.0.0.0/3")
 
 
@@ -57,8 +58,9 @@ def _kinds(needs: Needs) -> Iterator[_Kind]:
             yield "input", allowed, {"version": "6"}, "dport"
     for port in needs.outgoing_ports:
         yield "output", {"protocol": "tcp", "dport": str(port)}, {}, "dport"
-    if mesh := needs.mesh_network:
-        sample = {"saddr": mesh, "daddr": mesh, "dport": _RAFT_PORT}
+    mesh = needs.mesh_network
+    for inner in _MESH_PORTS if mesh else ():
+        sample = {"saddr": mesh, "daddr": mesh, "dport": inner}
         yield "input", {"iifname": needs.mesh_interface, "saddr": mesh}, sample, ""
         yield "output", {"oifname": needs.mesh_interface}, sample, ""
     if border := needs.border_interface:

@@ -219,9 +219,16 @@ class Host:
         return {"seccomp": "Seccomp:" in (self._root / "proc/1/status").read_text(), **state}
 
     def metrics(self) -> str:
-        """Returns the address of a manager's metrics."""
+        """Returns the address of a manager's metrics, unless node protection closes its port."""
         is_manager = "manager" in self.member.get("roles", ())
-        return self._config.get("metrics_address", "unix") if is_manager else ""
+        address = self._config.get("metrics_address", "unix") if is_manager else ""
+        if port := address.partition(":")[2]:
+            with contextlib.suppress(CommandError):  # Only a protected node has the table.
+                closed = self._run(
+                    "nft", "list", "set", "inet", "warren_protection", "private_ports"
+                )
+                return "" if port in re.findall(r"\d+", closed) else address
+        return address
 
     def certificates(self) -> dict[str, str]:
         """Returns the certificates, without any key that is in the same file."""

@@ -113,6 +113,13 @@ options:
       - UDP port for links on border nodes. The default, V(0), means V(51821).
     type: int
     version_added: 0.3.0
+  protect_nodes:
+    description:
+      - Whether to keep tasks from link-local services, such as a cloud's metadata service, and
+        from the nodes' private ports, such as those of SSH, Raft and metrics.
+      - The default is V(true) for a new cluster. It is V(false) in clusters of earlier releases.
+    type: bool
+    version_added: 0.4.0
   default_access:
     description:
       - Default network policy for services without O(warren.core.warren_service#module:allow_from).
@@ -365,6 +372,7 @@ path:
 
 import contextlib
 import time
+from dataclasses import replace
 from typing import Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports, membership
@@ -398,6 +406,7 @@ SETTINGS = (
     "identity_lifetime",
     "link_network",
     "border_port",
+    "protect_nodes",
     "default_access",
     "acme",
     "trusted_proxies",
@@ -436,6 +445,7 @@ def main() -> None:
             "identity_lifetime": {"type": "str"},
             "link_network": {"type": "str"},
             "border_port": {"type": "int"},
+            "protect_nodes": {"type": "bool"},
             "default_access": {"type": "str", "choices": ["open", "closed"]},
             "acme": {
                 "type": "dict",
@@ -498,7 +508,9 @@ def present(module: WarrenModule) -> dict[str, Any]:
 
 
 def _create(module: WarrenModule) -> dict[str, Any]:
-    settings, _fields = parse_cluster(_settings(module.params))
+    settings, given = parse_cluster(_settings(module.params))
+    if hasattr(settings, "protect_nodes") and "protect_nodes" not in given:
+        settings = replace(settings, protect_nodes=True)
     node, _fields = parse_node(
         {
             "name": module.params["node_name"],

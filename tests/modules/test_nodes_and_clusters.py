@@ -105,7 +105,7 @@ def test_a_cluster_is_created_once_and_left_once(play: Play, host: str) -> None:
     assert (checked["changed"], checked["created"]) == (True, True)
     assert (created["changed"], created["created"]) == (True, True)
     assert "+name: demo" in played.output
-    assert created["cluster"]["name"] == "demo"
+    assert (created["cluster"]["name"], created["cluster"]["protect_nodes"]) == ("demo", True)
     assert len(created["cluster"]["ca_digest"]) == 64
     assert member["changed"] is False
     assert member["membership"]["roles"] == ["manager", "worker"]

@@ -39,6 +39,14 @@ warren_allow_devices: []
 warren_allow_sysctls: []
 # Whether tasks may use this host's network (network_mode: host). warren_allow_privileged implies it.
 warren_allow_host_network: false
+# Whether to keep tasks from the protected networks and from this host's private ports. If unset, the cluster's
+# setting applies.
+# warren_protect_node: true
+# The networks that tasks on a protected host cannot reach. If unset, they are the link-local networks and the
+# clouds' other metadata addresses.
+# warren_protected_networks: [169.254.0.0/16]
+# The private TCP ports of a protected host that tasks may reach, such as 7446 for metrics.
+warren_allow_node_ports: []
 # The AppArmor profiles that tasks may use in addition to the default one, such as unconfined.
 warren_allow_apparmor_profiles: []
 # Whether to install HAProxy for the service mesh, so that the host can run tasks with a proxy.

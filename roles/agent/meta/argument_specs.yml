@@ -107,6 +107,20 @@ argument_specs:
         description: Whether tasks may use the host's network, which gives them the network access of a node.
         type: raw
         default: false
+      warren_protect_node:
+        description: >-
+          Whether to keep tasks from the protected networks and from this host's private ports. If unset, the
+          cluster's setting applies.
+        type: raw
+      warren_protected_networks:
+        description: >-
+          The networks that tasks on a protected host cannot reach. If unset, they are the link-local networks and the
+          clouds' other metadata addresses.
+        type: raw
+      warren_allow_node_ports:
+        description: The private TCP ports of a protected host that tasks may reach, such as 7446 for metrics.
+        type: raw
+        default: []
       warren_allow_capabilities:
         description: The capabilities that tasks may add to the default set.
         type: raw

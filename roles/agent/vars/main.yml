@@ -4,6 +4,7 @@ __agent_answers: >-
             warren_allow_privileged=false, warren_allow_capabilities=[], warren_allow_devices=[],
             warren_allow_sysctls=[], warren_allow_apparmor_profiles=[],
             warren_allow_host_network=false, warren_gateway_names=[], warren_node_proxies=true,
+            warren_protect_node=true, warren_protected_networks=[], warren_allow_node_ports=[],
             warren_agent_packages=[], warren_agent_discard_packages=[], warren_volume_drivers={}) }}
 __agent_host: "{{ ansible_facts.warren_host }}"
 __agent_runtime: "{{ ansible_facts.warren_host.runtime }}"
@@ -54,6 +55,14 @@ __agent_config:
   sandbox_reserve: "{{ warren_sandbox_reserve | int }}"
   # This must match containerd's SystemdCgroup setting: systemd accepts only slices.
   cgroup_parent: "{{ 'warren.slice' if __agent_host.cgroup == 'v2' else '/warren' }}"
+# These are written only if they are set, because the agent has the defaults, and an older one lacks the keys.
+__agent_protection: >-
+  {{ ({} if warren_protect_node | default(none) in [none, ''] else
+      {'protect_node': __agent_answers.warren_protect_node})
+     | combine({} if warren_protected_networks | default(none) in [none, ''] else
+               {'protected_networks': __agent_answers.warren_protected_networks},
+               {'allow_node_ports': __agent_answers.warren_allow_node_ports | map('int') | list}
+               if __agent_answers.warren_allow_node_ports else {}) }}
 # The defaults of these settings are those of the system runtime.
 __agent_portable_config:
   runtime_dir: /opt/warren/runtime

@@ -33,6 +33,9 @@ warren_cluster_drain_timeout: 3s
 warren_cluster_identity_lifetime: 0s
 # Which tasks may connect to a service without allow_from: all tasks (open), or only its own (closed).
 warren_cluster_default_access: open
+# Whether to keep tasks from link-local services and from the nodes' private ports. If unset, a new cluster
+# does, and an existing one is left unchanged.
+# warren_cluster_protect_nodes: true
 # The port of the REST API and the dashboard on managers, such as 7442. 0 disables both.
 warren_gateway_port: 0
 # The networks of proxies in front of the ingress nodes. Their X-Forwarded headers are trusted.

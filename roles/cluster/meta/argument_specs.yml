@@ -115,6 +115,11 @@ argument_specs:
           seven days.
         type: str
         default: 0s
+      warren_cluster_protect_nodes:
+        description: >-
+          Whether to keep tasks from link-local services and from the nodes' private ports. If unset, a new cluster
+          does, and an existing one is left unchanged.
+        type: raw
       warren_cluster_default_access:
         description: >-
           Which tasks may connect to a service without C(allow_from). V(open) allows all tasks, and V(closed)

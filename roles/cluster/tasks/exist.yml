@@ -17,6 +17,7 @@
     identity_lifetime: "{{ warren_cluster_identity_lifetime }}"
     link_network: "{{ warren_cluster_link_network | default(omit) }}"
     border_port: "{{ warren_cluster_border_port | default(omit) }}"
+    protect_nodes: "{{ warren_cluster_protect_nodes | default(omit) }}"
     default_access: "{{ warren_cluster_default_access }}"
     acme: "{{ __cluster_acme }}"
     trusted_proxies: "{{ __cluster_options.warren_trusted_proxies }}"

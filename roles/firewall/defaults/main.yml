@@ -1,6 +1,5 @@
 ---
-# Whether to add Warren's rules to firewalld, ufw and Docker's forwarding rules. If false, the commands are
-# only printed.
+# Whether to add Warren's rules to the host's firewalls. If false, the commands are only printed.
 warren_manage_firewall: true
 # The firewalld zones in which to open ports. If empty, they are detected from the host's addresses.
 warren_firewall_zones: []

@@ -4,13 +4,13 @@ argument_specs:
     short_description: Allow Warren's traffic in the host's firewall
     description:
       - >-
-        Adds the missing rules to firewalld, ufw and Docker's forwarding rules, and removes those of Warren's rules
+        Adds the missing rules to the host's firewalls, and removes those of Warren's rules
         that are no longer needed. Also tells NetworkManager not to manage Warren's interfaces.
     author: [The Warren authors]
     options: &options
       warren_manage_firewall:
         description: >-
-          Whether to add Warren's rules to firewalld, ufw and Docker's forwarding rules. If V(false), the commands
+          Whether to add Warren's rules to the host's firewalls. If V(false), the commands
           are only printed.
         type: raw
         default: true

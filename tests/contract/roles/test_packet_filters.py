@@ -229,6 +229,14 @@ def test_a_firewall_that_admits_the_traffic_is_left_alone(name: str, tmp_path: P
     assert (refusals(is_managed=False), packet_filters.load().additions(NEEDS)) == ([], [])
 
 
+def test_the_mesh_is_opened_although_the_raft_port_is_open(tmp_path: Path) -> None:
+    boot(tmp_path, ORACLE.replace("--dport ssh", "--dport 7443:7446"))
+
+    apply(packet_filters.load().additions(NEEDS))
+
+    assert "-s 10.86.0.0/16 -i warren0" in loaded()
+
+
 def test_a_node_only_gets_a_warning(tmp_path: Path) -> None:
     boot(tmp_path, ORACLE).unlink()
     packet_filters.NODE_FILE.touch()

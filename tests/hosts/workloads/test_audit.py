@@ -121,6 +121,8 @@ def test_new_weaknesses_are_found_and_fixes_clear_findings(audit: Audit, tmp_pat
 
     assert [each for each in first["findings"] if each["severity"] == "high"] == []
     assert (first["result"], not_run(first, "service audited-db")) == ("passed", [])
+    assert [each for each in first["findings"] if each["check"] in ("ISO-03", "RUN-10")] == []
+    assert not_run(first, "node w1") == []
     assert code != 0
     assert set(found) == {
         *("HOST-01 PermitRootLogin", f"HOST-09 {key}", f"RUN-01 {socket}"),
@@ -130,8 +132,6 @@ def test_new_weaknesses_are_found_and_fixes_clear_findings(audit: Audit, tmp_pat
     assert [" ".join(each.values()).strip() for each in after["fixed"]] == [
         "HOST-02 host w1 PasswordAuthentication",
         "HOST-03 host w1",
-        "ISO-03 node w1 metrics",
-        "ISO-03 node w1 ssh",
     ]
 
 

@@ -122,6 +122,14 @@ def names(results: list[Result]) -> list[str]:
             ["HOST-03", "MGR-10"],
         ),
         (
+            {
+                **UNFILTERED,
+                "etc/warren/warren.toml": 'metrics_address = "mesh:7447"',
+                "nft list": "elements = { 22, 7447 }",
+            },
+            ["HOST-03"],
+        ),
+        (
             {"var/lib/warren/pki/node.crt": "x"},
             ["/var/lib/warren/pki/node.crt is not a PEM certificate"],
         ),

@@ -167,6 +167,7 @@ def init(options: Options) -> int:
         "name": options.name,
         "mesh_network": options.mesh_network,
         "task_network": options.task_network,
+        "protect_nodes": True,
     }
     spec, _ = parse_cluster(settings)
     node, _ = parse_node(

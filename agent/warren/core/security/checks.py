@@ -117,6 +117,8 @@ _TABLE = (
           "Everyone who can deploy a service can use that permission."),
     Check("RUN-09", _MEDIUM, "nodes", "The portable runtime is older than 60 days",
           "The host's own security updates do not cover it."),
+    Check("RUN-10", _MEDIUM, "nodes", "Tasks can reach link-local services or private ports",
+          "A compromised task can take the instance's cloud credentials, and attack SSH and Raft."),
     Check("MGR-01", _LOW, "cluster", "The cluster cannot lose a manager",
           "Without a quorum, you cannot revoke a credential or replace a task."),
     Check("MGR-02", _MEDIUM, "cluster", "A manager is unreachable",

@@ -9,7 +9,9 @@ from warren.core.security.checks import Finding, NotRun, Result
 from warren.core.security.facts import ClusterFacts
 from warren.model import capabilities
 from warren.model.accesses import Access
+from warren.model.features import Feature
 from warren.model.nodes import Node
+from warren.model.protection import ProtectionMode
 from warren.model.security import UNCONFINED
 from warren.model.stores import StoreEngine
 from warren.model.views import ClusterView
@@ -35,6 +37,7 @@ def evaluate(facts: ClusterFacts) -> Iterator[Result]:
         yield from _access(access, facts.now)
     for node in facts.nodes:
         yield from _node(node, facts.now)
+    yield from _protection(facts.nodes, in_cluster=facts.cluster.spec.protect_nodes)
     for spec in facts.services:
         yield from service_rules.service_findings(spec, facts.cluster.spec.default_access)
     services = {spec.name: spec for spec in facts.services}
@@ -151,3 +154,28 @@ def _node(node: Node, now: datetime) -> Iterator[Finding]:
         if name in service_rules.DANGEROUS_CAPABILITIES:
             fix = f"Remove {name} from `warren_allow_capabilities`, and run site.yml."
             yield Finding("RUN-08", subject, f"allows the capability {name}", fix, name)
+
+
+def _protection(nodes: tuple[Node, ...], *, in_cluster: bool) -> Iterator[Finding]:
+    modes = {node.description.protection.mode for node in nodes}
+    if not in_cluster and ProtectionMode.CLUSTER in modes:
+        fix = (
+            "Set `warren_cluster_protect_nodes: true`, and run site.yml. If a task needs one of "
+            "them, see Node protection in docs/security.md first."
+        )
+        yield Finding("RUN-10", "cluster", "protect_nodes is off", fix)
+    for node in nodes:
+        subject, policy = f"node {node.spec.name}", node.description.protection
+        if policy.mode is ProtectionMode.NEVER:
+            fix = "Remove `warren_protect_node`, and run site.yml."
+            yield Finding("RUN-10", subject, "has turned its protection off", fix)
+        if not policy.is_on(in_cluster=in_cluster):
+            continue
+        if Feature.NODE_PROTECTION.value not in node.description.features:
+            yield Finding("RUN-10", subject, "its agent has no protection", "Run upgrade.yml.")
+        for port in policy.open_ports:
+            fix = f"Remove {port} from `warren_allow_node_ports`, and run site.yml."
+            yield Finding("RUN-10", subject, f"lets tasks reach port {port}", fix, f"{port}/tcp")
+        if networks := ", ".join(policy.open_networks):
+            fix = "Add them to `warren_protected_networks`, and run site.yml."
+            yield Finding("RUN-10", subject, f"lets tasks reach {networks}", fix, "networks")

@@ -124,7 +124,7 @@ class HostFacts:
     """The registries for which containerd accepts HTTP or any certificate."""
     confinement: Confinement | None = None
     metrics: str = ""
-    """The `metrics_address` of a manager."""
+    """The `metrics_address` of a manager, or empty if node protection closes its port."""
     certificates: Mapping[str, str] = field(default_factory=dict)
     """The PEM certificates of the node and of etcd, by path."""
     probes: tuple[Probe, ...] = ()

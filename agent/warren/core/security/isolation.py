@@ -74,8 +74,8 @@ def _finding(probe: Probe) -> Finding:
     else:
         message = f"a task connected to port {probe.port} ({probe.item})"
         fix = (
-            "Turn on firewalld or ufw, and run site.yml. With ufw, allow SSH only from your own "
-            "networks, as in `ufw allow from 192.0.2.0/24 to any port 22 && ufw delete allow ssh`."
+            "Set `warren_cluster_protect_nodes: true`, remove the node's `warren_protect_node` and "
+            "`warren_allow_node_ports`, and run site.yml."
         )
     return Finding(probe.check, probe.object, message, fix, probe.item)
 

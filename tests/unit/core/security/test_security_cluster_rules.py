@@ -11,6 +11,7 @@ from warren.core.security.checks import Finding, NotRun
 from warren.core.security.facts import ClusterFacts
 from warren.model.clusters import ClusterSpec
 from warren.model.nodes import NodeDescription, NodeRole
+from warren.model.protection import ProtectionMode, ProtectionPolicy
 from warren.model.security import Allowances
 from warren.model.stores import EtcdEndpointView, EtcdView, StoreEngine, StoreView
 from warren.model.views import ClusterView, JoinTokenView, NodeView
@@ -21,7 +22,12 @@ from tests.harness.documented import DOCS
 DAY = timedelta(days=1)
 MANAGERS = tuple(NodeView(node=a_node(f"m{n}"), reachable=True) for n in (1, 2, 3))
 CLUSTER = ClusterView(
-    id="c", spec=ClusterSpec(), version=1, created_at=NOON, leader="m1", managers=MANAGERS
+    id="c",
+    spec=ClusterSpec(protect_nodes=True),
+    version=1,
+    created_at=NOON,
+    leader="m1",
+    managers=MANAGERS,
 )
 PUBLIC = replace(
     MANAGERS[2], node=replace(MANAGERS[2].node, description=NodeDescription(address="192.0.0.9"))
@@ -36,6 +42,11 @@ def cluster(**values: Any) -> dict[str, Any]:
 
 def node(**values: Any) -> dict[str, Any]:
     return {"nodes": (a_node(**values),)}
+
+
+def protection(**values: Any) -> dict[str, Any]:
+    description = replace(a_node().description, protection=ProtectionPolicy(**values))
+    return {"nodes": (replace(a_node(), description=description),)}
 
 
 def access(valid: int, left: int, **values: Any) -> dict[str, Any]:
@@ -72,6 +83,15 @@ def etcd(url: str) -> StoreView:
             node(host_runtime=a_portable_runtime(NOON - 61 * DAY)),
             node(host_runtime=a_portable_runtime()),
         ),
+        (
+            "RUN-10",
+            cluster(spec=ClusterSpec()) | node(),
+            cluster(spec=ClusterSpec()) | protection(mode=ProtectionMode.ALWAYS),
+        ),
+        ("RUN-10", protection(mode=ProtectionMode.NEVER, open_ports=(22,)), node()),
+        ("RUN-10", protection(open_ports=(7446,)), node()),
+        ("RUN-10", protection(open_networks=("fe80::/10",)), node()),
+        ("RUN-10", node(features=()), node()),
         (
             "MGR-01",
             cluster(managers=MANAGERS[:2]),
