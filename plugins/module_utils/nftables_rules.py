@@ -56,7 +56,11 @@ def parse(objects: list[dict[str, Any]]) -> Table:
     sets = {f"@{each['name']}": each.get("elem", []) for each in listed("set", "map")}
     chains: dict[str, list[Rule]] = {chain["name"]: [] for chain in listed("chain")}
     for rule in listed("rule"):
-        chains[rule["chain"]] += _rules(rule, sets)
+        try:
+            chains[rule["chain"]] += list(_rules(rule, sets))
+        except (AttributeError, LookupError, TypeError, ValueError):
+            # A rule in a form that is not understood may accept anything.
+            chains[rule["chain"]].append(Rule((Condition(),), rules.ACCEPT, handle=rule["handle"]))
     is_dormant = "dormant" in table.get("flags", ())
     bases = [chain for chain in listed("chain") if is_filter(chain) and not is_dormant]
     return Table(

@@ -46,7 +46,8 @@ def test_a_host_without_facts_is_never_passed(call: Call, tmp_path: Path) -> Non
     report = json.loads(path.read_text())
     assert (result["failed"], report["result"]) == (True, "incomplete")
     assert [(each["check"], each["object"]) for each in report["findings"]] == [
-        ("HOST-06", "host m1")
+        ("HOST-06", "host m1"),
+        ("RUN-10", "cluster"),
     ]
     assert [(each["object"], each["reason"], each["error"]) for each in report["not_run"][:2]] == [
         ("host m2", "the host is unreachable: no route to host", True),

@@ -111,6 +111,15 @@ ADMITTING = {
         "-A INPUT -s 192.0.2.0/24 -p udp --dport 51820 -j ACCEPT",
         "-A INPUT -j REJECT",
     ),
+    "rare expressions": nftables(
+        "ip saddr . tcp dport { 192.0.2.9 . 22 } drop; fib daddr type != local drop;"
+        "tcp flags & (fin | syn) == fin | syn drop; meta mark set 1; tcp dport < 20 drop;"
+        "ct state new add @seen { ip saddr limit rate over 9/second } drop; ip saddr @seen drop;"
+        'ip saddr . meta l4proto vmap { 192.0.2.9 . udp comment "a" : drop };'
+        "ip6 saddr != fe80::/10 drop; ip saddr 192.0.2.8-192.0.2.9 drop; icmp type 8 drop;"
+        "limit rate over 900/second drop; ct original ip daddr 192.0.2.9 drop; tcp dport vmap @by",
+        more="set seen { type ipv4_addr; flags dynamic; }; map by { type inet_service : verdict; }",
+    ),
     "sets": nftables(
         'ct state established,related accept; iifname { "lo", "warren0" } accept;'
         "meta l4proto { tcp, udp } th dport @ports accept",

@@ -27,6 +27,14 @@ CHECK = ("security", "check")
 UNSAFE = a_spec("db", image="db:1", env={"DB_PASSWORD": "hunter2"})
 
 
+@pytest.fixture(autouse=True)
+def new_cluster(manager: InMemoryManager) -> None:
+    """Turns on node protection, as the creation of a cluster does."""
+    cluster = manager.state.cluster
+    spec = replace(cluster.spec, protect_nodes=True)
+    manager.state = replace(manager.state, cluster=replace(cluster, spec=spec))
+
+
 def test_a_new_cluster_has_no_findings_and_says_what_did_not_run(warren: Run) -> None:
     done = warren(*CHECK, "--fail-on", "LOW")
 
