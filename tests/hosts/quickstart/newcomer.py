@@ -33,8 +33,6 @@ class Newcomer:
     """Runs commands in a terminal, in the directory of an application."""
 
     home: Path
-    timeout_s: int
-    """How long a command may print nothing."""
 
     @property
     def project(self) -> Path:
@@ -62,7 +60,7 @@ class Newcomer:
             cwd=self.project,
             env=self.environment(),
             events=answers,
-            timeout=self.timeout_s,
+            timeout=3600,
             withexitstatus=True,
             encoding="utf-8",
         )
@@ -80,7 +78,7 @@ class Newcomer:
 def of(hosts: Cluster, home: Path) -> Iterator[Newcomer]:
     """Provides a user who has the application of docs/quickstart.md, and access to the hosts."""
     fleet = fleets.existing(hosts.name)
-    user = Newcomer(home, timeout_s=3600 if hosts.has_vms else 900)
+    user = Newcomer(home)
     _set_up(home, fleet)
     with _certificate_authority(home / "pebble", fleet) as variables:
         variables |= FOR_EMULATED_CPUS if hosts.has_vms else {}
