@@ -1,6 +1,7 @@
 """Computes the rules that keep tasks from link-local services and from the node's private ports."""
 
 from collections.abc import Iterable
+from itertools import chain
 
 from warren.core.traffic import dns, reserved_ports
 from warren.model.assignments import Assignment
@@ -19,14 +20,17 @@ def rules(
     of_host: Iterable[ReservedPort],
     *,
     mesh_interface: str,
+    public_address: str = "",
 ) -> ProtectionRules:
     """Returns the rules of a protected node. `of_host` has the ports that only the host knows."""
     spec = assignment.spec
     ports = [p for p in reserved_ports.of_node(assignment, of_host) if p.protocol is Protocol.TCP]
     public = {each.port for each in ports if each.component in _PUBLIC_COMPONENTS}
     private = {each.port for each in ports if each.component not in _PUBLIC_COMPONENTS}
-    endpoints = (each for peer in assignment.peers for each in (peer.endpoint, peer.seen_endpoint))
+    known = ((peer.endpoint, peer.public_endpoint, peer.seen_endpoint) for peer in assignment.peers)
+    endpoints = chain.from_iterable(known)
     addresses = {each.rpartition(":")[0] for each in (assignment.mesh.endpoint, *endpoints)}
+    addresses.add(public_address)
     return ProtectionRules(
         task_networks=spec.task_networks,
         task_subnet_prefix=spec.task_subnet_prefix,

@@ -73,6 +73,15 @@ async def test_all_ports_but_the_public_and_the_allowed_ones_are_private():
     assert rules.node_addresses == {"192.0.2.2", assignment.mesh.endpoint.partition(":")[0]}
 
 
+async def test_the_public_addresses_of_the_node_and_its_peers_are_protected_too():
+    peer = replace(PEER, public_endpoint="203.0.113.2:51820")
+    assignment = replace(in_cluster(protect_nodes=True), peers=(peer,))
+
+    rules = await rules_of(Config(public_address="203.0.113.1"), assignment)
+
+    assert rules.node_addresses >= {"203.0.113.1", "203.0.113.2"}
+
+
 async def test_a_list_of_networks_replaces_the_default_and_may_overlap():
     config = Config(protected_networks=("192.0.2.7", "192.0.2.0/24", "fc00::/7", "fe80::/10"))
 
