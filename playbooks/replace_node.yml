@@ -1,8 +1,8 @@
 ---
-# Replaces a node with a new host, which takes over the node's name, labels, availability and weight.
-# The old host can be a manager or a worker, and up or down; if it is up, it is drained first. In
-# the inventory, replace the old host with the new one under the same node name. A host that is already the
-# node is skipped. See docs/nodes.md.
+# Replaces a node with a new host, which takes over the node's name, labels, availability, weight and
+# keepalives. The old host can be a manager or a worker, and up or down; if it is up, it is drained first.
+# In the inventory, replace the old host with the new one under the same node name. A host that is already
+# the node is skipped. See docs/nodes.md.
 #
 #   ansible-playbook -i inventory/mine replace-node.yml --limit w1 --check --diff
 #   ansible-playbook -i inventory/mine replace-node.yml --limit w1
@@ -95,6 +95,9 @@
 
     - name: Install the node components
       ansible.builtin.import_tasks: tasks/install.yml
+      vars:
+        # Older agents do not report the setting, and may depend on keepalives.
+        __agent_inherited_keepalive_peers: "{{ replace_was.description.keepalive_peers | default('all', true) }}"
 
 - name: Set up etcd if the inventory has one
   ansible.builtin.import_playbook: etcd.yml
@@ -135,6 +138,8 @@
         warren_node_labels: "{{ hostvars[inventory_hostname].warren_node_labels | default(replace_was.labels) }}"
         warren_node_availability: >-
           {{ hostvars[inventory_hostname].warren_node_availability | default(replace_was.availability) }}
+        warren_node_mesh_keepalive: >-
+          {{ hostvars[inventory_hostname].warren_node_mesh_keepalive | default(replace_was.mesh_keepalive) }}
 
     - name: Enable or disable ingress on the node
       ansible.builtin.include_role:

@@ -49,7 +49,9 @@ _value:
 BORDER_NODES_MAX = 2
 LABEL = r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?"
 DNS_LABEL = re.compile(LABEL)
+OCTET = r"(25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])"
 TEXTS = {
+    "warren_public_address": (re.compile(rf"({OCTET}(\.{OCTET}){{3}})?"), "an IPv4 address"),
     "warren_wireguard_interface": (
         re.compile(r"[A-Za-z0-9_+@.][A-Za-z0-9_+@.-]{0,14}"),
         "at most 15 letters, digits and . _ + @ -",

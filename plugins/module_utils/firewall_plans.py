@@ -30,8 +30,10 @@ class Needs(NamedTuple):
 
     address: str = ""
     """The address at which other nodes reach this host."""
+    public_address: str = ""
+    """The address at which clients and nodes in other networks reach it, if it has another."""
     ports: tuple[tuple[int, str], ...] = ()
-    """The ports that nodes and API clients connect to at that address."""
+    """The ports that nodes and API clients connect to at those addresses."""
     edge_ports: tuple[tuple[int, str], ...] = ()
     """The ports that clients connect to at any address."""
     mesh_interface: str = ""

@@ -14,6 +14,7 @@ firewalld's rules have no comments, so a file on the host records each one that 
 
 from __future__ import annotations
 
+import array
 import contextlib
 import fcntl
 import json
@@ -42,7 +43,9 @@ KINDS = ("port", "rich-rule", "source", "interface")
 """The order in which rules are added, so that no source is trusted before it is restricted."""
 PERMANENT, RUNTIME = "permanent", "runtime"
 RICH_SERVICE = re.compile(r' service name="(\S+)"')
-SIOCGIFADDR = 0x8915
+SIOCGIFCONF = 0x8912
+IFREQ = struct.Struct("16s4x4s16x")
+ADDRESSES_MAX = 4096
 
 Zones = Mapping[str, Mapping[str, list[str]]]
 """The settings of each zone, such as `{"public": {"port": ["22/tcp"]}}`."""
@@ -110,7 +113,7 @@ class Firewalld(NamedTuple):
     is_running: bool = True
     default_zone: str = "public"
     interfaces: Mapping[str, str] = {}
-    """The host's interfaces, by their primary IPv4 address."""
+    """The host's interfaces, by their IPv4 addresses."""
     uplinks: tuple[str, ...] = ()
     """The interfaces that have a default route."""
     services: Mapping[str, list[str]] = {}
@@ -161,7 +164,10 @@ class Firewalld(NamedTuple):
 
     def _required(self, needs: Needs) -> Iterator[Rule]:
         """Yields the rules that a host without any rules of its own needs."""
-        cluster_zones = needs.zones or self._zones_of_address(needs.address)
+        cluster_zones = needs.zones or (
+            *self._zones_of_address(needs.address),
+            *(self._zones_of_address(needs.public_address) if needs.public_address else ()),
+        )
         uplink_zones = () if needs.zones else tuple(map(self._zone_of_interface, self.uplinks))
         found = [
             *((zone, "port", port) for zone in cluster_zones for port in _names(needs.ports)),
@@ -220,13 +226,17 @@ class Firewalld(NamedTuple):
         return self._ports({"port": ["/".join(port) for port in ports], "service": services})
 
     def _zones_of_address(self, address: str) -> tuple[str, ...]:
-        """Returns the zone of the address's interface, and zones that list its network."""
+        """Returns the zone of the address's interface, and zones that list its network.
+
+        An address that NAT translates is on no interface, and its packets arrive on an uplink.
+        """
         by_source = (
             name
             for name, zone in self.runtime.items()
             if any(plans.contains(source, address) for source in zone.get("source", ()))
         )
-        return (self._zone_of_interface(self.interfaces.get(address, "")), *by_source)
+        links = [self.interfaces[address]] if address in self.interfaces else self.uplinks or [""]
+        return (*map(self._zone_of_interface, links), *by_source)
 
     def _zone_of_interface(self, interface: str) -> str:
         return _zone_with(self.runtime, "interface", interface) or self.default_zone
@@ -292,13 +302,14 @@ def _recorded() -> frozenset[Rule]:
 
 def _interfaces() -> dict[str, str]:
     """Returns the interfaces by address. A host may not have the `ip` program."""
-    found = {}
+    entries = array.array("B", bytes(IFREQ.size * ADDRESSES_MAX))
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as channel:
-        for _index, name in socket.if_nameindex():
-            with contextlib.suppress(OSError):  # The interface has no address.
-                answer = fcntl.ioctl(channel, SIOCGIFADDR, struct.pack("40s", name.encode()))
-                found[socket.inet_ntoa(answer[20:24])] = name
-    return found
+        request = struct.pack("iP", len(entries), entries.buffer_info()[0])
+        size, _ = struct.unpack("iP", fcntl.ioctl(channel, SIOCGIFCONF, request))
+    return {
+        socket.inet_ntoa(address): label.partition(b"\0")[0].decode().partition(":")[0]
+        for label, address in IFREQ.iter_unpack(entries[:size])
+    }
 
 
 def _service_ports(name: str) -> list[str]:

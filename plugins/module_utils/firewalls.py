@@ -28,6 +28,7 @@ from ansible_collections.warren.core.plugins.module_utils.host_networks import (
 PLAIN_RULES = "iptables or nftables"
 OPTIONS: dict[str, dict[str, Any]] = {
     "managed": {"type": "bool", "default": True},
+    "public_address": {"type": "str", "default": ""},
     "tcp_ports": {"type": "list", "elements": "int", "default": []},
     "outgoing_tcp_ports": {"type": "list", "elements": "int", "default": []},
     "mesh_interface": {"type": "str", "default": "warren0"},
@@ -84,6 +85,7 @@ def needs_of(options: dict[str, Any]) -> Needs:
     border_ports = [options["border_port"]] if options["border_port"] else []
     return Needs(
         address=options["address"],
+        public_address=options.get("public_address", ""),
         ports=(
             *((port, "tcp") for port in options["tcp_ports"]),
             *((port, "udp") for port in (*options["udp_ports"], *border_ports)),

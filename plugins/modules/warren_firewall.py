@@ -36,6 +36,11 @@ options:
     description: Address at which other nodes reach this host. It selects the firewalld zone.
     type: str
     default: ""
+  public_address:
+    description: Address at which clients reach this host, if it differs. It selects a further zone.
+    type: str
+    default: ""
+    version_added: 0.4.0
   tcp_ports:
     description: TCP ports to open.
     type: list

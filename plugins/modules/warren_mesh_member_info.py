@@ -43,7 +43,7 @@ endpoint:
   returned: success
   type: str
 mtu:
-  description: Largest mesh MTU that the interface with that address supports. V(0) if unknown.
+  description: Largest mesh MTU that this address's interface or route supports. V(0) if unknown.
   returned: success
   type: int
 agent:
@@ -57,6 +57,7 @@ config:
 """
 
 import json
+import socket
 import subprocess
 from contextlib import suppress
 from pathlib import Path
@@ -68,6 +69,7 @@ from ansible_collections.warren.core.plugins.module_utils import runtimes
 CONFIG = Path("/etc/warren/mesh.json")
 KEY = Path("/var/lib/warren/mesh.key")
 PROGRAM = Path("/opt/warren/venv/bin/warren-mesh")
+IP_MTU = 14
 OVERHEAD = 80
 MTU_MIN = 1280
 MTU_MAX = 1420
@@ -122,8 +124,17 @@ def mtu_of(address: str) -> int:
         )
         for link in json.loads(done.stdout):
             if any(each.get("local") == address for each in link.get("addr_info", ())):
-                return max(MTU_MIN, min(MTU_MAX, int(link["mtu"]) - OVERHEAD))
+                return _mesh_mtu(int(link["mtu"]))
+    # An address that NAT translates is on no interface, so the route to it decides.
+    with suppress(OSError), socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
+        if address:
+            probe.connect((address, 9))  # This selects a route, and sends nothing.
+            return _mesh_mtu(probe.getsockopt(socket.IPPROTO_IP, IP_MTU))
     return 0
+
+
+def _mesh_mtu(underlay_mtu: int) -> int:
+    return max(MTU_MIN, min(MTU_MAX, underlay_mtu - OVERHEAD))
 
 
 if __name__ == "__main__":

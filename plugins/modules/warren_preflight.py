@@ -133,6 +133,11 @@ options:
             O(foreign_firewalls).
         type: bool
         default: true
+      public_address:
+        description: Address at which clients reach this host, if it is not O(advertise_address).
+        type: str
+        default: ""
+        version_added: 0.4.0
       tcp_ports:
         description: TCP ports that other hosts connect to outside the mesh.
         type: list

@@ -179,6 +179,13 @@ lost_nodes:
   returned: success with O(state=verified)
   type: list
   elements: str
+keepalive_peers:
+  description:
+    - The C(warren_keepalive_peers) of each node in the backup, by name. It is V(all) if the node's
+      agent was too old to report it.
+  returned: success with O(state=verified)
+  type: dict
+  version_added: 0.4.0
 missing:
   description: A line for each item that the cluster lacks, and for each command that supplies it.
   returned: success with O(state=inspected)
@@ -301,6 +308,10 @@ def verify(module: AnsibleModule) -> dict[str, Any]:
         "resumed": resumed,
         "living": [] if resumed else list(restore.living(state, params["addresses"])),
         "lost_nodes": sorted(node.spec.name for node in state.nodes.values()),
+        "keepalive_peers": {
+            node.spec.name: node.description.keepalive_peers or "all"
+            for node in state.nodes.values()
+        },
     }
 
 

@@ -17,6 +17,9 @@ warren_agent_cache: "{{ 'agent' | warren.core.cache_directory }}"
 warren_agent_log_level: info
 # The log format: text, or json for one JSON object per line.
 warren_agent_log_format: text
+# The IPv4 address at which clients, and nodes in other networks, reach this host. If empty, they use
+# warren_advertise_address.
+warren_public_address: ""
 # The address on which managers listen for API and join requests.
 warren_agent_listen_address: 0.0.0.0
 # Whether published ports accept IPv6 clients: always, never or auto. With auto they do, unless a host

@@ -51,6 +51,13 @@ argument_specs:
         type: str
         choices: [auto, always, never]
         default: auto
+      warren_public_address:
+        description: >-
+          The IPv4 address at which clients, and nodes in other networks, reach this host. If empty, they use
+          C(warren_advertise_address).
+        type: str
+        default: ""
+        version_added: 0.4.0
       warren_agent_listen_address:
         description: The address on which managers listen for API and join requests.
         type: str

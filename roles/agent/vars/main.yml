@@ -20,11 +20,12 @@ __agent_optional_packages: "{{ {'haproxy': __agent_without_haproxy} if __agent_i
 __agent_without_haproxy: >-
   without it, {{ inventory_hostname }} gets no task with a proxy: make the package available, or set
   warren_node_proxies to false
-# A node keeps its setting, because it may depend on keepalives for a reason that Warren cannot detect.
+# A node keeps its setting, because it may depend on keepalives for a reason that Warren cannot detect. A host that
+# takes the place of a node, in a replacement or a restore, inherits it.
 __agent_keepalive_peers: >-
   {{ warren_keepalive_peers or
      ('all' if warren_node_mesh_keepalive is defined else
-      __agent_host.keepalive_peers if __agent_host.member else 'nat') }}
+      __agent_host.keepalive_peers if __agent_host.member else __agent_inherited_keepalive_peers | default('nat')) }}
 __agent_config:
   advertise_address: "{{ __agent_host.address }}"
   listen_address: "{{ warren_agent_listen_address }}"
@@ -56,13 +57,15 @@ __agent_config:
   # This must match containerd's SystemdCgroup setting: systemd accepts only slices.
   cgroup_parent: "{{ 'warren.slice' if __agent_host.cgroup == 'v2' else '/warren' }}"
 # These are written only if they are set, because the agent has the defaults, and an older one lacks the keys.
-__agent_protection: >-
+__agent_optional_config: >-
   {{ ({} if warren_protect_node | default(none) in [none, ''] else
       {'protect_node': __agent_answers.warren_protect_node})
      | combine({} if warren_protected_networks | default(none) in [none, ''] else
                {'protected_networks': __agent_answers.warren_protected_networks},
                {'allow_node_ports': __agent_answers.warren_allow_node_ports | map('int') | list}
-               if __agent_answers.warren_allow_node_ports else {}) }}
+               if __agent_answers.warren_allow_node_ports else {},
+               {} if warren_public_address in ['', __agent_host.address] else
+               {'public_address': warren_public_address}) }}
 # The defaults of these settings are those of the system runtime.
 __agent_portable_config:
   runtime_dir: /opt/warren/runtime

@@ -62,3 +62,20 @@
   when:
     - not ansible_check_mode
     - __cluster_request.needed
+
+# The context is valid, but the managers' addresses have changed since it was written. An older agent reports no
+# public addresses, which leaves the context as it is.
+- name: Store the managers' current endpoints in the control node's context
+  warren.core.warren_context:
+    name: "{{ warren_cluster_name }}"
+    endpoints: >-
+      {{ __cluster_seen.cluster.managers | map(attribute='public_address') | select('defined') | unique
+         | map('regex_replace', '$', ':' ~ warren_cluster_api_port) }}
+  delegate_to: localhost
+  run_once: true
+  vars:
+    ansible_connection: warren.core.control_node
+    ansible_python_interpreter: "{{ ansible_playbook_python }}"
+  when:
+    - __cluster_unreachable
+    - not __cluster_request.needed

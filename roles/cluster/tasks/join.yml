@@ -13,8 +13,10 @@
     wait_timeout: "{{ warren_cluster_wait_timeout }}"
   vars:
     ansible_python_interpreter: "{{ __cluster_agent_python }}"
+    # A host in another network reaches the managers only at their public addresses.
     __cluster_join_endpoints: >-
       {{ __cluster_tokens.cluster.managers | map(attribute='address')
+         | zip(__cluster_tokens.cluster.managers | map(attribute='public_address')) | flatten | unique
          | map('regex_replace', '$', ':' ~ warren_cluster_join_port) }}
   when:
     - not ansible_check_mode

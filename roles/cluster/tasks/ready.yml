@@ -53,5 +53,5 @@
       warren.core.warren_context:
         name: "{{ warren_cluster_name }}"
         endpoints: >-
-          {{ __cluster_now.cluster.managers | map(attribute='address')
+          {{ __cluster_now.cluster.managers | map(attribute='public_address') | unique
              | map('regex_replace', '$', ':' ~ warren_cluster_api_port) }}

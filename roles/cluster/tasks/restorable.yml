@@ -42,6 +42,11 @@
     quiet: true
   run_once: true
 
+- name: Pass the keepalive setting of each old node on to the host with its name
+  ansible.builtin.set_fact:
+    __agent_inherited_keepalive_peers: "{{ __cluster_backup.keepalive_peers[__cluster_node_name] }}"
+  when: __cluster_node_name in __cluster_backup.keepalive_peers
+
 # The old context may point to the lost managers or, in a forced restore, to the original cluster.
 - name: Remove the old context from the control node
   warren.core.warren_context:

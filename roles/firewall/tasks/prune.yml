@@ -4,6 +4,7 @@
     state: pruned
     managed: "{{ __firewall_answers.warren_manage_firewall }}"
     address: "{{ ansible_facts.warren_host.address }}"
+    public_address: "{{ warren_public_address | default('') }}"
     tcp_ports: "{{ __firewall_needs.tcp_ports }}"
     kept_tcp_ports: "{{ __firewall_etcd_ports }}"
     outgoing_tcp_ports: "{{ __firewall_needs.outgoing_tcp_ports | default([]) }}"

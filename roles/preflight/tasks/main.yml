@@ -27,6 +27,7 @@
     foreign_firewalls: "{{ warren_preflight_foreign_firewalls }}"
     firewall:
       managed: "{{ __preflight_options.warren_manage_firewall }}"
+      public_address: "{{ warren_public_address | default('') }}"
       tcp_ports: "{{ __preflight_public_ports if 'warren_managers' in group_names else [] }}"
       outgoing_tcp_ports: ["{{ warren_cluster_api_port }}", "{{ warren_cluster_join_port }}"]
       mesh_interface: "{{ warren_wireguard_interface | default('warren0') }}"

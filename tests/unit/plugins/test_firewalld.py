@@ -142,6 +142,29 @@ def test_only_ingress_ports_are_opened_in_the_zone_of_the_default_route() -> Non
     assert zones["public"]["port"] == ["80/tcp"]
 
 
+@pytest.mark.parametrize(
+    ("address", "public_address", "expected"),
+    [
+        ("203.0.113.1", "", {"public"}),
+        ("192.0.2.11", "203.0.113.1", {"internal", "public"}),
+        ("192.0.2.11", "198.51.100.1", {"internal", "public"}),
+    ],
+)
+def test_the_ports_are_opened_where_packets_to_the_public_address_arrive(
+    address: str, public_address: str, expected: set[str]
+) -> None:
+    before = a_firewalld(internal={"interface": ["eth1"]}, public={"interface": ["eth0"]})._replace(
+        interfaces={"192.0.2.11": "eth1", "198.51.100.1": "eth0"},
+        uplinks=("eth0",),
+        default_zone="internal",
+    )
+    needs = API._replace(address=address, public_address=public_address)
+
+    zones = after(before, before.additions(needs)).runtime
+
+    assert {name for name, zone in zones.items() if "7443/tcp" in zone.get("port", ())} == expected
+
+
 def test_the_ports_move_to_the_configured_zone() -> None:
     state = after(a_firewalld(), a_firewalld().additions(API))
     needs = API._replace(zones=("internal",))

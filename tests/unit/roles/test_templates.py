@@ -25,7 +25,7 @@ def test_the_agent_configuration_escapes_any_text() -> None:
         "agent/templates/warren.toml.j2",
         __agent_config={"log_level": "info", "bind_paths": [ODD], "dns": True},
         __agent_is_portable=False,
-        __agent_protection={},
+        __agent_optional_config={},
         __agent_answers={"warren_agent_config": {"state_dir": f"{ODD}\x7f\n"}},
     )
 
