@@ -214,7 +214,8 @@ def _nodes(inventory: Inventory, additions: Additions) -> list[Node]:
     nodes = []
     for name in (*inventory.nodes, *joining):
         variables = joining.get(name) or inventory.hosts[name]
-        address = variables.get("warren_advertise_address") or variables.get("ansible_host", name)
+        keys = ("warren_public_address", "warren_advertise_address", "ansible_host")
+        address = next(filter(None, map(variables.get, keys)), name)
         roles = [
             role
             for role, group in _ROLES.items()

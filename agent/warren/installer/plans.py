@@ -9,6 +9,7 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
+from warren.installer import networks
 from warren.installer.probes import Machine
 from warren.installer.targets import Target, is_address
 from warren.model.errors import InvalidInput
@@ -18,6 +19,7 @@ GROUPS = (WORKERS, MANAGERS, EDGES)
 LABEL = re.compile(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?")
 _RESERVED = ("localhost", "all", "ungrouped")
 """The names that mean something else to Ansible."""
+_ADDRESSES = ("warren_advertise_address", "warren_public_address")
 
 Variables = Mapping[str, Any]
 
@@ -83,11 +85,12 @@ def plan(inventory: Inventory, request: Request, machines: Sequence[Machine]) ->
                 f"{target}: the inventory logs in to {name} as {user}: edit ansible_user there, or "
                 "leave out the user"
             )
-    for machine in machines:
+    shared = {**inventory.inherited, **request.variables}
+    for machine, address in zip(machines, _advertised(inventory, shared, machines), strict=True):
         # The host may be there already, under another of its names.
         same = Target(host=machine.address or machine.target.host, port=machine.target.port)
         name = names[machine.target] = _find(same, hosts) or _node_name(machine, hosts)
-        hosts.setdefault(name, _host_variables(machine, request.identity))
+        hosts.setdefault(name, _host_variables(machine, request.identity, address, shared))
     joining = [name for name in dict.fromkeys(names.values()) if name not in inventory.nodes]
     if joining:
         _require_shared_settings(inventory)
@@ -122,7 +125,7 @@ def new_variables(inventory: Inventory, request: Request) -> dict[str, Any]:
 def _find(target: Target, hosts: Mapping[str, Variables]) -> str:
     """Returns the inventory name of a host, or an empty string."""
     for name, variables in hosts.items():
-        known = (name, variables.get("ansible_host"), variables.get("warren_advertise_address"))
+        known = (name, *map(variables.get, ("ansible_host", *_ADDRESSES)))
         same_port = not target.port or str(target.port) == str(variables.get("ansible_port", 22))
         if same_port and target.host.lower() in (str(each).lower() for each in known):
             return name
@@ -145,17 +148,36 @@ def _label(text: str) -> str:
     return re.sub(r"[^a-z0-9]+", "-", text.lower()).strip("-")
 
 
-def _host_variables(machine: Machine, identity: str) -> Variables:
+def _advertised(inventory: Inventory, shared: Variables, machines: Sequence[Machine]) -> list[str]:
+    """Returns the address that each machine advertises, unless group variables decide that."""
+    if any(name in shared for name in _ADDRESSES):
+        return [machine.address for machine in machines]
+    nodes = {name: inventory.hosts[name] for name in inventory.nodes}
+    in_use = [
+        str(each.get("warren_advertise_address") or each.get("ansible_host", name))
+        for name, each in nodes.items()
+    ]
+    return networks.advertised([(each.address, each.networks) for each in machines], in_use)
+
+
+def _host_variables(machine: Machine, identity: str, address: str, shared: Variables) -> Variables:
     target = machine.target
     variables = {
         "ansible_host": target.host,
         "ansible_port": target.port,
         "ansible_user": target.user,
         "ansible_become": machine.needs_sudo,
+        "ansible_become_method": _become_method(machine, shared),
         "ansible_ssh_private_key_file": identity,
-        "warren_advertise_address": machine.address if machine.address != target.host else "",
+        "warren_advertise_address": address if address != target.host else "",
+        "warren_public_address": machine.address if machine.address != address else "",
     }
     return {name: value for name, value in variables.items() if value}
+
+
+def _become_method(machine: Machine, shared: Variables) -> str:
+    method = str(shared.get("ansible_become_method", "sudo"))
+    return machine.become_method if method in ("sudo", "ansible.builtin.sudo") else ""
 
 
 def _require_shared_settings(inventory: Inventory) -> None:

@@ -13,22 +13,27 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from typing import Any
 
+from warren.installer import networks
+from warren.installer.networks import HostNetworks
 from warren.installer.targets import Target
 from warren.model.errors import FailedPrecondition
 
 _PARALLEL = 20
 _SESSION_SECONDS = 60
+_PROMPT = "[sudo via warren] password:"
 _SCRIPT = (
     "echo; echo warren:system=$(uname -s); echo warren:hostname=$(uname -n); "
+    f"{networks.SCRIPT}"
     'for python in "$1" python3 python3.14 python3.13 python3.12 python3.11 python3.10 python3.9; '
     'do "$python" -c "import sys; sys.exit(sys.version_info < (3, 9))" </dev/null 2>/dev/null '
     "&& echo warren:python=yes && break; done; "
     "if [ $(id -u) = 0 ]; then echo warren:root=login; "
-    "elif [ -z $(command -v sudo) ]; then echo warren:root=missing; "
-    'elif sudo -S -p "" true 2>/dev/null; then echo warren:root=sudo; '
+    'elif [ -z "$(command -v "$2")" ]; then echo warren:root=missing; '
+    'elif "$2" -H -n -u root sh -c true </dev/null 2>/dev/null; then echo warren:root=sudo; '
+    f'elif "$2" -H -S -p "{_PROMPT}" -u root sh -c true; then echo warren:root=password; '
     "else echo warren:root=refused; fi"
 )
-"""Reads the sudo password, if there is one, from standard input."""
+"""Runs sudo as Ansible does. The password, if there is one, is on standard input."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -53,7 +58,10 @@ class Machine:
     hostname: str
     address: str = ""
     """The IPv4 address at which the control node reaches the host, if it has one."""
+    networks: HostNetworks = field(default_factory=HostNetworks)
     needs_sudo: bool = False
+    become_method: str = ""
+    """The plugin that recognizes the password prompt of the host's sudo, if Ansible's does not."""
 
 
 def examine(targets: Sequence[Target], login: Login) -> list[Machine]:
@@ -74,7 +82,9 @@ def examine(targets: Sequence[Target], login: Login) -> list[Machine]:
                 target=target,
                 hostname=facts.get("hostname", ""),
                 address=_address(target, login),
+                networks=networks.parse(facts),
                 needs_sudo=facts["root"] != "login",
+                become_method=_become_method(target, facts, answer.stderr),
             )
         )
     return machines
@@ -85,8 +95,9 @@ def _probe(target: Target, login: Login) -> subprocess.CompletedProcess[str]:
     if login.accept_keys:
         options.append("-oStrictHostKeyChecking=accept-new")
     python = _variable(login, "ansible_python_interpreter") or "python3"
+    sudo = _variable(login, "ansible_become_exe") or "sudo"
     # The login shell may be fish or csh, so the script runs in sh, and is a single line.
-    command = shlex.join(("sh", "-c", _SCRIPT, "sh", python))
+    command = shlex.join(("sh", "-c", _SCRIPT, "sh", python, sudo))
     return _ssh(target, login, options, command, seconds=login.connect_seconds + _SESSION_SECONDS)
 
 
@@ -178,6 +189,19 @@ def _host_problem(facts: Mapping[str, str], login: Login) -> str:
         return "sudo needs a password or refuses the user: add --ask-become-pass, or log in as root"
     if "python" not in facts:
         return "Python 3.9 or later is not installed: install the host's python3 package"
+    return ""
+
+
+def _become_method(target: Target, facts: Mapping[str, str], errors: str) -> str:
+    """Returns the plugin for sudo's prompt. Raises FailedPrecondition if there is none."""
+    lines = [line.strip() for line in errors.splitlines()]
+    if any(line.startswith(f"[sudo: {_PROMPT}") for line in lines):
+        return "warren.core.sudo_rs"
+    if facts["root"] == "password" and not any(line.startswith(_PROMPT) for line in lines):
+        raise FailedPrecondition(
+            f"{target}: sudo asks for the password with a prompt that Ansible does not recognize: "
+            "set passprompt_override in sudoers, allow sudo without a password, or log in as root"
+        )
     return ""
 
 

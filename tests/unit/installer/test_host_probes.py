@@ -24,14 +24,37 @@ def test_describes_a_usable_host(host: Path) -> None:
     assert "StrictHostKeyChecking" not in (host / "calls").read_text()
 
 
-def test_gives_sudo_its_password_on_standard_input(host: Path) -> None:
+def with_sudo(host: Path, prompt: str) -> None:
+    """Installs a sudo that needs a password. `$4` in `prompt` is the one that it was given."""
     write_program(host / "id", "echo 1000")
-    write_program(host / "sudo", 'read password; [ "$password" = hunter2 ]')
+    asks = f'[ $2 = -S ] && printf %s "{prompt}" >&2'
+    write_program(host / "sudo", f'{asks} && read password && [ "$password" = hunter2 ]')
+
+
+@pytest.mark.parametrize(
+    ("prompt", "method"), [("$4", ""), ("[sudo: $4] Password: ", "warren.core.sudo_rs")]
+)
+def test_gives_sudo_its_password_on_standard_input(host: Path, prompt: str, method: str) -> None:
+    with_sudo(host, prompt)
 
     (machine,) = probes.examine([TARGET], Login(connect_seconds=5, sudo_password="hunter2"))
 
-    assert machine.needs_sudo
+    assert (machine.needs_sudo, machine.become_method) == (True, method)
     assert "hunter2" not in (host / "calls").read_text()
+
+
+def test_recognizes_sudo_rs_if_only_ansible_has_the_password(host: Path) -> None:
+    with_sudo(host, "[sudo: $4] Password: ")
+    login = Login(connect_seconds=5, variables={"ansible_become_password": "{{ vaulted }}"})
+
+    assert probes.examine([TARGET], login)[0].become_method == "warren.core.sudo_rs"
+
+
+def test_refuses_a_prompt_that_ansible_would_wait_for_in_vain(host: Path) -> None:
+    with_sudo(host, "LDAP password: ")
+
+    with pytest.raises(FailedPrecondition, match="a prompt that Ansible does not recognize"):
+        probes.examine([TARGET], Login(connect_seconds=5, sudo_password="hunter2"))
 
 
 @pytest.mark.parametrize(
