@@ -30,6 +30,7 @@ nav:
       - Migrating from Docker Swarm: migration/swarm.md
   - Install a cluster:
       - Installing a cluster: bootstrap.md
+      - Hosting providers: providers.md
       - Operating systems: systems.md
       - Host firewalls: firewalls.md
       - Releases: releases.md
