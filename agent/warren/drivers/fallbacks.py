@@ -5,8 +5,6 @@ A node that is set up as Warren expects logs no such line, and a test on hosts a
 
 import functools
 import logging
-from collections.abc import Iterator
-from contextlib import contextmanager
 
 log = logging.getLogger(__name__)
 
@@ -18,15 +16,21 @@ def report(effect: str, cause: str | Exception) -> None:
     _report(effect, str(cause))
 
 
-@contextmanager
-def on_os_error(effect: str) -> Iterator[None]:
+class on_os_error:  # noqa: N801 - it is used like contextlib.suppress
     """Suppresses and reports an OSError. A missing file or process is normal, and not reported."""
-    try:
-        yield
-    except (FileNotFoundError, ProcessLookupError):
-        pass
-    except OSError as error:
-        report(effect, error.strerror or error)
+
+    def __init__(self, effect: str) -> None:
+        self._effect = effect
+
+    def __enter__(self) -> None:
+        return
+
+    def __exit__(self, kind: object, error: BaseException | None, _: object) -> bool:
+        if not isinstance(error, OSError):
+            return False
+        if not isinstance(error, FileNotFoundError | ProcessLookupError):
+            report(self._effect, error.strerror or error)
+        return True
 
 
 @functools.lru_cache(maxsize=256)
