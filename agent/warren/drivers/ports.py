@@ -214,6 +214,12 @@ class SandboxReserve(Protocol):
     async def adjust(self, size: int) -> bool:
         """Creates or removes at most one sandbox to approach `size`. Returns False if done."""
 
+    async def check(self) -> None:
+        """Raises an error with the cause if the host cannot create a sandbox for any task.
+
+        It is cheap enough to call every few seconds. A lack of free addresses is not an error.
+        """
+
     def discard(self) -> None:
         """Marks the existing sandboxes as outdated, so that no task gets them."""
 

@@ -45,6 +45,10 @@ class FakeReserve:
             self.full.set()
         return True
 
+    async def check(self) -> None:
+        if self.unavailable:
+            raise RuntimeUnavailable("the container runtime is not responding")
+
     def discard(self) -> None:
         self._discarded += self._usable
         self._usable = []

@@ -239,7 +239,12 @@ class Worker:
             )
         )
         self._reserve = (
-            SandboxPoolController(drivers.reserve, self._executor.starts, config.sandbox_reserve)
+            SandboxPoolController(
+                drivers.reserve,
+                self._executor.starts,
+                config.sandbox_reserve,
+                self._conditions.new_check(Subsystem.RUNTIME),
+            )
             if drivers.reserve is not None
             else None
         )

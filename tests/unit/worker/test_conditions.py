@@ -22,6 +22,7 @@ from warren.testing.fake_edge import FakeIngress
 from warren.testing.fake_guard import FakeGuard
 from warren.testing.fake_images import FakeImages
 from warren.testing.fake_resolver import FakeResolver
+from warren.testing.fake_reserve import FakeReserve
 from warren.testing.fake_runtime import FakeRuntime
 from warren.testing.fake_volumes import fake_mount_drivers
 from warren.worker.disk_check import DiskCheck
@@ -51,7 +52,7 @@ class Host(RunningWorker):
         super().__init__(directory, manager.address)
         self.manager = manager
         self.resolver, self.guard, self.ingress = FakeResolver(), FakeGuard(), FakeIngress()
-        self.image_store = FakeImages(self.runtime)
+        self.image_store, self.sandboxes = FakeImages(self.runtime), FakeReserve()
 
     def fail(self, call: str, error: Exception) -> None:
         async def failing(*_: object) -> Any:
@@ -77,6 +78,7 @@ class Host(RunningWorker):
             border=BorderDrivers(create=FakeBorder),
             mounts=fake_mount_drivers(self.directory),
             images=self.image_store,
+            reserve=self.sandboxes,
         )
         worker = Worker(
             self.config,
@@ -117,6 +119,7 @@ async def a_host(directory: Path) -> AsyncIterator[Host]:
         ("resolver.apply", "dns"),
         ("runtime.instances", "runtime"),
         ("task_network.configure", "runtime"),
+        ("sandboxes.check", "runtime"),
     ],
 )
 async def test_a_failing_driver_fails_its_subsystem(

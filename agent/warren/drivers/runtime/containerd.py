@@ -131,6 +131,8 @@ class Containerd:
             make=self._run_reserve_sandbox,
             remove=lambda sandbox_id: self._remove(sandbox_id, ""),
             is_usable=lambda: reserve.has_containerd_api(self._open()),
+            status=self._status_info,
+            image_digest=self._image_digest,
         )
         self._exits = containerd_events.ExitEvents(self._open)
         self._stopper = container_stop.ContainerStopper(self._runtime, self._cgroups)
@@ -405,6 +407,7 @@ class Containerd:
             try:
                 response = await self._runtime().RunPodSandbox(request, timeout=_WRITE_TIMEOUT)
             except grpc.aio.AioRpcError as error:
+                self.reserve.note_failure()
                 if not cri_errors.is_network_missing(error):
                     raise
                 await retrying.wait()  # The runtime watches the CNI directory and will reload it.

@@ -43,8 +43,15 @@ _STOP_SIGNAL = re.compile(r'failed to parse stop signal "([^"]+)"')
 _IMAGE_ABSENT = re.compile(
     r'failed to (?:resolve|get) image (?:from containerd )?"([^"]+)".*not found'
 )
+_SANDBOX_IMAGE = re.compile(r'failed to (?:get sandbox|pull) image "([^"]+)"')
+"""The error of a sandbox's image, which is the only one that a runtime pulls by itself."""
 _BASE_GONE = re.compile(r"parent snapshot \S+ does not exist")
 _START_ERRORS: tuple[tuple[str, str], ...] = (
+    (
+        r'failed to find plugin "(?P<plugin>[^"]+)" in path \[(?P<path>.*?)\]',
+        "the CNI plugin {plugin} is not in {path}; run site.yml, "
+        "or reinstall the package containernetworking-plugins",
+    ),
     (r"no users found", "{user} is not in the image's /etc/passwd"),
     (
         r"/etc/passwd: no such file",
@@ -190,6 +197,11 @@ def is_network_missing(error: grpc.aio.AioRpcError) -> bool:
     return "cni plugin not initialized" in (error.details() or "")
 
 
+def is_out_of_addresses(error: grpc.aio.AioRpcError) -> bool:
+    """Returns True if every address of the node's task subnet is in use."""
+    return "no IP addresses available" in (error.details() or "")
+
+
 def failure_reason(details: str, template: TaskTemplate = _EMPTY_TEMPLATE) -> str:
     """Returns a user-facing reason for a failed start or exec, from the runtime's error text."""
     text = _as_runc(_innermost(details))
@@ -226,6 +238,9 @@ def _translate(
     action: str, error: grpc.aio.AioRpcError, template: TaskTemplate
 ) -> DriverError | DeadlineExceeded:
     details = error.details() or ""
+    if sandbox_image := _SANDBOX_IMAGE.search(details):
+        cause = image_unavailable(sandbox_image[1], details, anonymous=True)
+        return DriverError(f"cannot {action}: the sandbox image is missing; run site.yml ({cause})")
     absent = _IMAGE_ABSENT.search(details)
     if absent:
         return ImageUnavailable(f"image {absent[1]} is not on this node")

@@ -20,6 +20,7 @@ from warren.drivers import disks
 from warren.drivers.ports import DiskSpace, HostImage
 from warren.drivers.runtime import (
     cri_errors,
+    cri_instances,
     cri_pb2_grpc,
     cri_requests,
     image_platforms,
@@ -53,20 +54,22 @@ class CriImages:
         self._registry_dir = registry_config_dir
         self._channel: grpc.aio.Channel | None = None
         self._sources = PulledImages()
+        self._sandboxes: dict[str, str] = {}
+        """The image of each sandbox, which never changes."""
         self._registries = RegistryClient()
         self._executor = ThreadPoolExecutor(_REGISTRY_THREADS, "registries")
         """A dedicated thread pool, so that hanging DNS lookups block nothing else."""
 
     async def images(self) -> tuple[HostImage, ...]:
         with cri_errors.translated("list images"):
-            response, used_by, sandbox = await asyncio.gather(
+            response, used_by, pinned = await asyncio.gather(
                 self._images().ListImages(cri.ListImagesRequest(), timeout=_CALL_TIMEOUT),
                 self._used_by(),
-                self._sandbox_image(),
+                self._sandbox_images(),
             )
             digests = [name for image in response.images for name in image.repo_digests]
             pulled = await self._sources.pulled_names(self._open(), digests)
-        found = (_image(image, used_by, sandbox, pulled) for image in response.images)
+        found = (_image(image, used_by, pinned, pulled) for image in response.images)
         return tuple(sorted(found, key=lambda image: image.id))
 
     async def remove(self, image_id: str) -> None:
@@ -145,11 +148,22 @@ class CriImages:
                 found[container.image_ref].append(user)
         return {image_id: tuple(sorted(users)) for image_id, users in found.items()}
 
-    async def _sandbox_image(self) -> str:
-        """Returns the sandbox image, which older runtimes list as an ordinary, unused image."""
-        information = await self._status_info()
-        name = json.loads(information.get("config", "{}")).get("sandboxImage", "")
-        return full_name(name) if name else ""
+    async def _sandbox_images(self) -> frozenset[str]:
+        """Returns the images of new and existing sandboxes, which runtimes may list as unused.
+
+        They differ after the configuration has changed, and a sidecar may run its sandbox's image.
+        """
+        runtime, known, found = self._runtime(), self._sandboxes, {}
+        listed = await runtime.ListPodSandbox(cri.ListPodSandboxRequest(), timeout=_CALL_TIMEOUT)
+        for key in (each.id for each in listed.items):
+            try:
+                found[key] = known.get(key) or await cri_instances.image_of(runtime, key)
+            except grpc.aio.AioRpcError as error:
+                if cri_errors.is_outcome_unknown(error):
+                    raise  # Other errors are about a sandbox that is being created or removed.
+        self._sandboxes = found
+        configured = json.loads((await self._status_info()).get("config", "{}")).get("sandboxImage")
+        return frozenset(full_name(name) for name in (configured, *found.values()) if name)
 
     async def _status_info(self) -> Mapping[str, str]:
         """Returns the runtime's verbose status."""
@@ -172,7 +186,7 @@ class CriImages:
 def _image(
     image: cri.Image,
     used_by: Mapping[str, tuple[str, ...]],
-    sandbox: str,
+    pinned: frozenset[str],
     pulled: frozenset[str],
 ) -> HostImage:
     names = (image.id, *image.repo_tags, *image.repo_digests)
@@ -181,6 +195,6 @@ def _image(
         tags=tuple(sorted(image.repo_tags)),
         digests=tuple(sorted(pulled.intersection(image.repo_digests))),
         size=image.size,
-        pinned=image.pinned or sandbox in names,
+        pinned=image.pinned or not pinned.isdisjoint(names),
         used_by=tuple(sorted({user for name in names for user in used_by.get(name, ())})),
     )

@@ -108,12 +108,10 @@ class InstanceReader:
 
     async def sandbox_image(self, sandbox_id: str) -> str:
         """Returns the image that a sandbox runs. Not every runtime's configuration names it."""
-        request = cri.PodSandboxStatusRequest(pod_sandbox_id=sandbox_id, verbose=True)
-        response = await self._runtime().PodSandboxStatus(request, timeout=_CALL_TIMEOUT)
-        image = json.loads(response.info.get("info", "{}")).get("image")
+        image = await image_of(self._runtime(), sandbox_id)
         if not image:
             raise DriverError("the container runtime does not report the image of the sandbox")
-        return str(image)
+        return image
 
     async def status(self, container_id: str) -> cri.ContainerStatus:
         """Fetches the container's current status."""
@@ -201,6 +199,13 @@ class InstanceReader:
             del self._addresses[sandbox_id]
         for container_id in self._statuses.keys() - container_ids:
             del self._statuses[container_id]
+
+
+async def image_of(runtime: "cri_pb2_grpc.RuntimeServiceAsyncStub", sandbox_id: str) -> str:
+    """Returns the image that a sandbox runs, or an empty string if the runtime does not say."""
+    request = cri.PodSandboxStatusRequest(pod_sandbox_id=sandbox_id, verbose=True)
+    response = await runtime.PodSandboxStatus(request, timeout=_CALL_TIMEOUT)
+    return str(json.loads(response.info.get("info", "{}")).get("image") or "")
 
 
 def instance(

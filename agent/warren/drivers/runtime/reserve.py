@@ -8,10 +8,11 @@ A sandbox serves only one task, and only this process knows which are unused. An
 without a container is therefore removed and never used, because a task may have left state in it.
 """
 
+import asyncio
 import json
 import secrets
-from collections.abc import Awaitable, Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Awaitable, Callable, Iterator, Mapping
+from contextlib import contextmanager, suppress
 
 import grpc
 
@@ -19,8 +20,14 @@ from warren.drivers import fallbacks
 from warren.drivers.runtime import containerd_pb2 as own
 from warren.drivers.runtime import cri_errors, cri_instances
 from warren.drivers.runtime.containerd_calls import invoke
+from warren.drivers.runtime.sandbox_check import SandboxCheck
+from warren.model.errors import DriverError
 
 _CONTAINERS = "containers.v1.Containers"
+_FAILED_PROBES_MAX = 3
+"""The leftovers at which a failing check removes one before it creates another. A sandbox that
+lacks its CNI plugin cannot be removed either, so each attempt would leak one.
+"""
 
 
 class SandboxPool:
@@ -33,6 +40,8 @@ class SandboxPool:
         make: Callable[[str], Awaitable[str]],
         remove: Callable[[str], Awaitable[None]],
         is_usable: Callable[[], Awaitable[bool]],
+        status: Callable[[], Awaitable[Mapping[str, str]]],
+        image_digest: Callable[[str], Awaitable[str]],
     ) -> None:
         self._reader = reader
         self._create = make
@@ -42,24 +51,37 @@ class SandboxPool:
         self._held: set[str] = set()
         """The sandboxes held by starts whose containers may not exist yet."""
         self._discards = 0
+        self._changing = asyncio.Lock()
+        """Keeps a sandbox that is being created from being removed as a leftover."""
+        self._has_failed = False
+        self._check = SandboxCheck(probe=self._probe, status=status, image_digest=image_digest)
 
     async def adjust(self, size: int) -> bool:
-        del self._unused[size:]
-        with cri_errors.translated("maintain the sandbox reserve"):
-            if leftover := await self._find_leftover():
-                await self._remove(leftover)
-                return True
-            if len(self._unused) == size or not await self._is_usable():
-                return False
-            discards = self._discards
-            sandbox_id = await self._create(f"reserve-{secrets.token_hex(6)}")
-        if discards == self._discards:
-            self._unused.append(sandbox_id)
-        return True
+        async with self._changing:
+            del self._unused[size:]
+            with cri_errors.translated("maintain the sandbox reserve"):
+                if leftovers := await self._find_leftovers():
+                    await self._remove(min(leftovers))
+                    return True
+                if len(self._unused) == size or not await self._is_usable():
+                    return False
+                discards = self._discards
+                sandbox_id = await self._create(_new_name())
+            if discards == self._discards:
+                self._unused.append(sandbox_id)
+            return True
+
+    async def check(self) -> None:
+        await self._check.run()
 
     def discard(self) -> None:
         self._unused.clear()
         self._discards += 1
+        self._check.expire()
+
+    def note_failure(self) -> None:
+        """Makes the next check find out whether a failed creation was the fault of the node."""
+        self._check.expire()
 
     async def take(self) -> str:
         """Returns a live sandbox, which the caller must hold immediately, or an empty string."""
@@ -78,13 +100,31 @@ class SandboxPool:
         finally:
             self._held.discard(sandbox_id)
 
-    async def _find_leftover(self) -> str:
-        """Returns a leftover sandbox. It queries the runtime only if the last listing had one."""
+    async def _probe(self) -> str:
+        """Creates and removes a sandbox, and returns its image if the runtime reports it."""
+        async with self._changing:
+            leftovers = await self._find_leftovers() if self._has_failed else ()
+            if len(leftovers) >= _FAILED_PROBES_MAX:
+                await self._remove(min(leftovers))
+            self._has_failed = True
+            sandbox_id = await self._create(_new_name())
+            self._has_failed, image = False, ""
+            with suppress(DriverError, grpc.aio.AioRpcError):  # `adjust` removes a leftover.
+                image = await self._reader.sandbox_image(sandbox_id)
+                await self._remove(sandbox_id)
+            return image
+
+    async def _find_leftovers(self) -> frozenset[str]:
+        """Returns leftover sandboxes. It queries the runtime only if the last listing had one."""
         spared = {*self._unused, *self._held}
         if not self._reader.empty_reserve_ids - spared:
-            return ""
+            return frozenset()
         await self._reader.read()
-        return min(self._reader.empty_reserve_ids - spared - self._held, default="")
+        return self._reader.empty_reserve_ids - spared - self._held
+
+
+def _new_name() -> str:
+    return f"reserve-{secrets.token_hex(6)}"
 
 
 async def has_containerd_api(channel: grpc.aio.Channel) -> bool:

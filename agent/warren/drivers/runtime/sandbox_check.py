@@ -1,0 +1,73 @@
+"""Checks that the runtime can create a sandbox, by creating one that no task has configured.
+
+A sandbox takes a tenth of a second of CPU time and fills the runtime's log. A success therefore
+stays valid until a creation fails, something that sandboxes depend on changes, or it expires.
+"""
+
+import json
+import os
+import time
+from collections.abc import Awaitable, Callable, Iterable, Mapping
+from contextlib import suppress
+
+import grpc
+
+from warren.drivers.runtime import cri_errors
+
+VALID_SECONDS = 600.0
+"""The age at which a success expires. This finds the failures that no input shows."""
+
+
+class SandboxCheck:
+    """The check of one `Containerd`, which supplies the functions."""
+
+    def __init__(
+        self,
+        *,
+        probe: Callable[[], Awaitable[str]],
+        status: Callable[[], Awaitable[Mapping[str, str]]],
+        image_digest: Callable[[str], Awaitable[str]],
+    ) -> None:
+        """`probe` creates and removes a sandbox, and returns the name of its image."""
+        self._probe = probe
+        self._status = status
+        self._image_digest = image_digest
+        self._image = ""
+        self._inputs: object = None
+        """The result of `_read_inputs` after the last success."""
+        self._expires_at = 0.0
+
+    def expire(self) -> None:
+        """Makes the next run create a sandbox."""
+        self._expires_at = 0.0
+
+    async def run(self) -> None:
+        """Raises an error with the cause if no sandbox can be created."""
+        if time.monotonic() < self._expires_at and await self._read_inputs() == self._inputs:
+            return
+        self.expire()
+        with cri_errors.translated("create a sandbox"):
+            try:
+                self._image = await self._probe()
+            except grpc.aio.AioRpcError as error:
+                # A node that is full must stay eligible for the successors of its own tasks.
+                if not cri_errors.is_out_of_addresses(error):
+                    raise
+        self._inputs = await self._read_inputs()
+        self._expires_at = time.monotonic() + VALID_SECONDS
+
+    async def _read_inputs(self) -> object:
+        """Returns the runtime's configuration, its CNI plugins and the digest of its image."""
+        status = dict(await self._status())
+        directories = json.loads(status.get("cniconfig", "{}")).get("PluginDirs") or ()
+        digest = await self._image_digest(self._image) if self._image else ""
+        return status, _files(directories), digest
+
+
+def _files(directories: Iterable[str]) -> set[tuple[str, int]]:
+    """Returns the path and the time of the last change of each file in the directories."""
+    found: set[tuple[str, int]] = set()
+    for directory in directories:
+        with suppress(OSError), os.scandir(directory) as entries:
+            found.update((each.path, each.stat().st_ctime_ns) for each in entries)
+    return found
