@@ -30,7 +30,7 @@ from tests.contract.support.log_engines import Engines, new_log
 from tests.contract.support.log_members import ThreeMembers
 from tests.contract.support.manager_processes import Host
 from tests.contract.support.private_containerd import PrivateContainerd
-from tests.harness import debs
+from tests.harness import containerd_releases, debs
 from tests.harness.fleet import base, foreign
 
 CLUSTER = "contract"
@@ -79,6 +79,8 @@ def private_network(
     apparmor_parser: Path,
     unpacked_etcd: None,
     oldest_nft: Path,
+    selected_containerd: None,
+    trixie_containerd: Path,
 ) -> Iterator[None]:
     """Runs all tests of this process in a private network namespace.
 
@@ -144,6 +146,22 @@ def containerd(
     """Provides a running containerd that has no network yet."""
     with private_containerd.running(tmp_path_factory.mktemp("containerd")) as running:
         yield running
+
+
+@pytest.fixture(scope="session")
+def selected_containerd() -> Iterator[None]:
+    """Puts the containerd and ctr of WARREN_TEST_CONTAINERD ahead of this machine's."""
+    with pytest.MonkeyPatch.context() as patch:
+        if version := containerd_releases.selected():
+            patch.setenv("PATH", str(containerd_releases.programs(version)), prepend=os.pathsep)
+            patch.setenv("CONTAINERD_SUPPRESS_DEPRECATION_WARNINGS", "1")  # Tests parse ctr.
+        yield
+
+
+@pytest.fixture(scope="session")
+def trixie_containerd(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Returns the containerd of Debian 13. It can read a configuration, but not start its shim."""
+    return debs.program("containerd", tmp_path_factory.mktemp("containerd-trixie"))
 
 
 @pytest.fixture(scope="session")

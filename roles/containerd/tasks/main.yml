@@ -20,11 +20,13 @@
   ansible.builtin.import_tasks: images.yml
   when: __containerd_in_use
 
-- name: Install the runc and crun wrappers
+- name: Install the runc and crun wrappers and the configuration check
   warren.core.warren_files:
     files: >-
       {{ {__containerd_ulimits: lookup('ansible.builtin.file', 'runc-with-ulimits')
                                 | replace('/usr/bin/python3', __containerd_runtime.python),
+          __containerd_check: lookup('ansible.builtin.file', 'check-containerd-config')
+                              | replace('/usr/bin/python3', __containerd_runtime.python),
           __containerd_crun_wrapper: lookup('ansible.builtin.file', 'crun-with-oom-score')} }}
     mode: "0755"
 
@@ -44,7 +46,8 @@
       {{ {__containerd_runtime.containerd_config: lookup('ansible.builtin.template', 'config.toml.j2'),
           __containerd_unit_file ~ '.d/warren.conf': lookup('ansible.builtin.file', 'limits.conf', rstrip=false)} }}
     checks: >-
-      {{ {__containerd_runtime.containerd_config: __containerd_runtime.containerd ~ ' --config %s config dump'} }}
+      {{ {__containerd_runtime.containerd_config:
+          [__containerd_check, __containerd_runtime.containerd, '%s'] | join(' ')} }}
     backup: "{{ not __containerd_is_portable }}"
   notify: Restart containerd
 

@@ -32,6 +32,7 @@ __containerd_in_use: >-
 __containerd_ulimits: /opt/warren/runc-with-ulimits
 # The wrapper that containerd runs instead of crun.
 __containerd_crun_wrapper: /opt/warren/crun-with-oom-score
+__containerd_check: /opt/warren/check-containerd-config
 # Warren uses its own directory, because containerd loads the first file that it finds, whoever wrote it.
 __containerd_cni_dir: /etc/cni/warren
 __containerd_cni_file: "{{ __containerd_cni_dir }}/10-warren.conflist"

@@ -120,8 +120,10 @@ def test_an_image_that_was_pulled_before_is_pinned(
     name = "registry.example/app:1"
     archived(tmp_path, name)
     (archive,) = tmp_path.glob("*.tar")
-    # Like a pull, this also names the image by its digest.
-    images(containerd, "import", "--digests", "--base-name", "registry.example/app", str(archive))
+    images(containerd, "import", str(archive))
+    # A pull also names the image by its digest.
+    digest = next(word for word in images(containerd, "ls", f"name=={name}") if "sha256:" in word)
+    images(containerd, "tag", name, f"registry.example/app@{digest}")
 
     first, second = run_import(), run_import()
 

@@ -9,16 +9,20 @@ import shutil
 import signal
 import subprocess
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
+
+from ansible.parsing.dataloader import DataLoader
+from ansible.template import Templar, trust_as_template
 
 from tests.contract import ROOT
 from tests.contract.support import images, namespaces
 
 _CAP_SYS_RESOURCE = 24
 _ROLE_FILES = ROOT / "roles/containerd/files"
+_TEMPLATE = ROOT / "roles/containerd/templates/config.toml.j2"
 _RUNC_WITH_ULIMITS = _ROLE_FILES / "runc-with-ulimits"
 _PLUGINS_OFF = ("aufs", "btrfs", "devmapper", "zfs", "native")
 
@@ -41,6 +45,10 @@ class PrivateContainerd:
     @property
     def cni_config_dir(self) -> Path:
         return self.directory / "cni"
+
+    @property
+    def cni_bin_dir(self) -> Path:
+        return self.directory / "cni-plugins"
 
     @property
     def leases_dir(self) -> Path:
@@ -74,6 +82,7 @@ def running(directory: Path) -> Iterator[PrivateContainerd]:
     ours = PrivateContainerd(directory=directory, cgroup_parent=f"/warren-test-{os.getpid()}")
     for path in (ours.cni_config_dir, ours.registries_dir):
         path.mkdir()
+    shutil.copytree("/usr/lib/cni", ours.cni_bin_dir, copy_function=os.symlink)
     ours.use("runc")
     (directory / "config.toml").write_text(_config(ours))
     with (directory / "containerd.log").open("w") as log:
@@ -99,37 +108,39 @@ def running(directory: Path) -> Iterator[PrivateContainerd]:
         _end_the_rest(ours)
 
 
+def role_config(runtime: Mapping[str, object], host: Mapping[str, object], **others: object) -> str:
+    """Returns the configuration of the role. `others` are its `__containerd_` variables."""
+    values = {
+        "runtime": runtime,
+        "host": host,
+        "version": "0.0",
+        "sandbox_image": images.PAUSE,
+        "cni_dir": "/etc/cni/warren",
+        "crun": True,
+        "crun_wrapper": str(_ROLE_FILES / "crun-with-oom-score"),
+        "ulimits": str(_RUNC_WITH_ULIMITS),
+    }
+    variables = {f"__containerd_{name}": value for name, value in (values | others).items()}
+    templar = Templar(DataLoader(), variables={**variables, "ansible_managed": "A test"})
+    return str(templar.template(trust_as_template(_TEMPLATE.read_text())))
+
+
 def _config(ours: PrivateContainerd) -> str:
-    root = ours.directory
-    plugins = ", ".join(f'"io.containerd.snapshotter.v1.{name}"' for name in _PLUGINS_OFF)
-    return f"""
-version = 2
-root = "{root}/root"
-state = "{root}/state"
-disabled_plugins = [{plugins}]
-[grpc]
-  address = "{ours.socket}"
-[plugins."io.containerd.internal.v1.opt"]
-  path = "{root}/opt"
-[plugins."io.containerd.grpc.v1.cri"]
-  sandbox_image = "{images.PAUSE}"
-  restrict_oom_score_adj = {str(not _may_lower_oom_score()).lower()}
-  netns_mounts_under_state_dir = true
-  [plugins."io.containerd.grpc.v1.cri".cni]
-    bin_dir = "/usr/lib/cni"
-    conf_dir = "{ours.cni_config_dir}"
-  [plugins."io.containerd.grpc.v1.cri".registry]
-    config_path = "{ours.registries_dir}"
-  [plugins."io.containerd.grpc.v1.cri".containerd.runtimes.runc]
-    runtime_type = "io.containerd.runc.v2"
-  [plugins."io.containerd.grpc.v1.cri".containerd.runtimes.runc.options]
-    BinaryName = "{ours.oci_runtime}"
-  [plugins."io.containerd.grpc.v1.cri".containerd.runtimes.warren-ulimits]
-    runtime_type = "io.containerd.runc.v2"
-    container_annotations = ["warren.ulimits"]
-  [plugins."io.containerd.grpc.v1.cri".containerd.runtimes.warren-ulimits.options]
-    BinaryName = "{_RUNC_WITH_ULIMITS}"
-"""
+    """Returns the role's configuration, with the additions that keep containerd to itself."""
+    runtime = {
+        "containerd_root": f"{ours.directory}/root",
+        "containerd_state": f"{ours.directory}/state",
+        "containerd_socket": str(ours.socket),
+        "registry_dir": str(ours.registries_dir),
+        "cni_bin_dir": str(ours.cni_bin_dir),
+    }
+    host = {"cgroup": "v1", "cap_sys_resource": _may_lower_oom_score()}
+    text = role_config(
+        runtime, host, cni_dir=str(ours.cni_config_dir), crun_wrapper=str(ours.oci_runtime)
+    )
+    plugins = "".join(f'"io.containerd.snapshotter.v1.{name}", ' for name in _PLUGINS_OFF)
+    text = text.replace("disabled_plugins = [", f"disabled_plugins = [{plugins}")
+    return text.replace("  sandbox_image", "  netns_mounts_under_state_dir = true\n  sandbox_image")
 
 
 def _may_lower_oom_score() -> bool:

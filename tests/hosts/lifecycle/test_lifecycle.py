@@ -3,6 +3,8 @@
 The tests share one cluster, which release 0.3.0 installs and this checkout upgrades. Its three
 hosts have different versions of containerd, and m1 has a separate mount for its volumes. With
 WARREN_KEEP_FLEET=1 the hosts stay after the run, and the next run uses them.
+
+With WARREN_TEST_CONTAINERD, the Debian hosts change to that containerd while their tasks run.
 """
 
 from collections.abc import Iterator
@@ -11,6 +13,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.harness import containerd_releases
 from tests.harness.cluster import Cluster
 from tests.harness.commands import run
 from tests.hosts.support import lifecycle
@@ -74,6 +77,12 @@ def deploy_old_projects(old: Cluster) -> None:
     lifecycle.write(projects, BEFORE_THE_UPGRADE)
 
 
+def install_selected_containerd(cluster: Cluster) -> None:
+    if version := containerd_releases.selected():
+        for host in ("m1", "w1"):
+            containerd_releases.install(cluster, host, version)
+
+
 @pytest.fixture(scope="module")
 def cluster(warm: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
     cluster = replace(CLUSTER, ansible_playbook=warm)
@@ -82,6 +91,7 @@ def cluster(warm: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cl
             old = cluster.at_commit(RELEASE, tmp_path_factory.mktemp("release"))
             install_release(old)
             deploy_old_projects(old)
+            install_selected_containerd(cluster)
             cluster.play("upgrade.yml")
         yield cluster
 
@@ -174,6 +184,7 @@ def test_new_hosts_serve_nothing_until_the_volumes_are_restored(
     for host in cluster.hosts:
         cluster.destroy_host(host)
     cluster.boot(*cluster.hosts)
+    install_selected_containerd(cluster)
 
     output = cluster.play("restore.yml", warren_restore_archive=next(tmp_path.glob("*.backup")))
 

@@ -37,19 +37,12 @@ def test_the_agent_configuration_escapes_any_text() -> None:
     }
 
 
-@pytest.mark.parametrize(
-    ("version", "plugin", "key"),
-    [
-        ("1.7.24", "io.containerd.grpc.v1.cri", "sandbox_image"),
-        ("2.1.0", "io.containerd.cri.v1.images", "pinned_images"),
-    ],
-)
-def test_the_containerd_configuration_escapes_any_text(version: str, plugin: str, key: str) -> None:
+def test_the_containerd_configuration_escapes_any_text() -> None:
     found = rendered(
         "containerd/templates/config.toml.j2",
         __containerd_host={"cgroup": "v2", "cap_sys_resource": True, "containerd": {"root": ODD}},
         __containerd_runtime=runtimes.TABLE["system"],
-        __containerd_version=version,
+        __containerd_version="1.7.24",
         __containerd_crun=True,
         __containerd_sandbox_image=ODD,
         __containerd_cni_dir="/etc/cni/warren",
@@ -58,7 +51,7 @@ def test_the_containerd_configuration_escapes_any_text(version: str, plugin: str
     )
 
     assert found["root"] == ODD
-    assert found["plugins"][plugin][key] in (ODD, {"sandbox": ODD})
+    assert found["plugins"]["io.containerd.grpc.v1.cri"]["sandbox_image"] == ODD
 
 
 @pytest.mark.parametrize(

@@ -322,7 +322,7 @@ async def test_a_registry_is_asked_about_an_image_as_it_is_pulled(
     runtime: Containerd, containerd: PrivateContainerd, directory: Path
 ) -> None:
     """Checks that the lookup uses the registry's CA and the current credentials."""
-    store = CriImages(containerd.endpoint)
+    store = CriImages(containerd.endpoint, registry_config_dir=containerd.registries_dir)
     trust(containerd, ca=str(registries.certificate_of(directory, _SETTINGS[_TLS])))
 
     found = await store.examine(_IN_TLS, auth_from_secret(registries.PASSWORD))
@@ -342,7 +342,7 @@ async def test_a_mirror_of_docker_hub_is_asked_about_an_image(
     runtime: Containerd, containerd: PrivateContainerd
 ) -> None:
     configure(containerd, host="docker.io", mirrors=[f"http://localhost:{_OPEN}"])
-    store = CriImages(containerd.endpoint)
+    store = CriImages(containerd.endpoint, registry_config_dir=containerd.registries_dir)
 
     found = await store.examine("tool:1", None)
     await store.close()
