@@ -32,7 +32,9 @@
         quiet: true
 
 - name: Check the security of the cluster and its hosts
-  hosts: warren_managers:warren_workers{{ ':warren_etcd' if groups['warren_etcd'] is defined else '' }}
+  hosts: >-
+    {{ 'warren_managers:warren_workers' | warren.core.require_hosts(groups)
+       ~ (':warren_etcd' if groups['warren_etcd'] is defined else '') }}
   gather_facts: false
   vars:
     audit_answers: >-

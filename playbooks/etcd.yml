@@ -21,7 +21,7 @@
       tags: [etcd]
 
 - name: Give the managers access to etcd
-  hosts: warren_managers
+  hosts: "{{ 'warren_managers' | warren.core.require_hosts(groups, unless='warren_etcd') }}"
   gather_facts: false
   tasks:
     - name: Configure the storage engine

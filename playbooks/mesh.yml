@@ -10,7 +10,7 @@
 #
 # For the other variables of the mesh role, see docs/roles.md.
 - name: Build a WireGuard mesh
-  hosts: "{{ warren_mesh_group | default('warren_mesh') }}"
+  hosts: "{{ warren_mesh_group | default('warren_mesh') | warren.core.require_hosts(groups) }}"
   gather_facts: false
   tasks:
     - name: Configure the mesh

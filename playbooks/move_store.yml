@@ -14,7 +14,7 @@
 # All managers must be up. The playbook is safe to run again, including after an interruption. In check mode,
 # the managers verify etcd with the settings that they already have. A move to raft leaves etcd installed.
 - name: Check that the cluster can be moved
-  hosts: warren_managers
+  hosts: "{{ 'warren_managers' | warren.core.require_hosts(groups) }}"
   gather_facts: false
   any_errors_fatal: true
   module_defaults: &connection

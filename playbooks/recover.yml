@@ -13,7 +13,7 @@
 # It also recovers a cluster whose etcd was lost, wiped or restored from an old snapshot. That cluster continues on
 # raft, until you run move-store.yml. See docs/storage-engines.md.
 - name: Recover the cluster from the loss of its quorum or of etcd
-  hosts: warren_managers
+  hosts: "{{ 'warren_managers' | warren.core.require_hosts(groups) }}"
   gather_facts: false
   tasks:
     - name: Recover the cluster

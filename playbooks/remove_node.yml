@@ -18,7 +18,7 @@
 #   warren_context          context to connect with (default: WARREN_ENDPOINTS or WARREN_CONTEXT, then the
 #                           inventory's warren_cluster_name, then the current context)
 - name: Remove nodes from the cluster one at a time
-  hosts: warren_managers:warren_workers
+  hosts: "{{ 'warren_managers:warren_workers' | warren.core.require_hosts(groups) }}"
   gather_facts: false
   serial: 1
   any_errors_fatal: true
@@ -41,6 +41,9 @@
     group/warren.core.warren:
       context: "{{ lookup('warren.core.context_name') | default(omit, true) }}"
   tasks:
+    - name: Stop if an earlier host was lost
+      ansible.builtin.import_tasks: tasks/require_earlier_batches.yml
+
     - name: Require confirmation of the removal
       ansible.builtin.assert:
         that: remove_answers.warren_reset_confirm

@@ -17,7 +17,7 @@
 #   warren_context          context to connect with (default: WARREN_ENDPOINTS or WARREN_CONTEXT, then the
 #                           inventory's warren_cluster_name, then the current context)
 - name: Run preflight checks
-  hosts: warren_managers:warren_workers
+  hosts: "{{ 'warren_managers:warren_workers' | warren.core.require_hosts(groups) }}"
   gather_facts: false
   vars: &answers
     replace_answers: "{{ lookup('warren.core.answers', replace_volumes=false) }}"
@@ -110,6 +110,9 @@
   vars: *answers
   module_defaults: *context
   tasks:
+    - name: Stop if an earlier host was lost
+      ansible.builtin.import_tasks: tasks/require_earlier_batches.yml
+
     - name: Skip the replacement on hosts that are already nodes
       ansible.builtin.meta: end_host
       when: replace_is_done

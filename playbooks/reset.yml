@@ -11,7 +11,7 @@
 #   warren_reset_images   if yes, also delete pushed images (default: no)
 #   etcd_force            if yes, remove that etcd even if it has no quorum or has other users (default: no)
 - name: Remove Warren from hosts
-  hosts: warren_managers:warren_workers
+  hosts: "{{ 'warren_managers:warren_workers' | warren.core.require_hosts(groups, unless='warren_etcd') }}"
   gather_facts: false
   tasks:
     - name: Reset the host

@@ -15,7 +15,7 @@
 #
 # The playbook is safe to run again, including after an interruption. See docs/backup.md for the whole procedure.
 - name: Verify the backup and check that the original cluster is down
-  hosts: warren_managers:warren_workers
+  hosts: "{{ 'warren_managers:warren_workers' | warren.core.require_hosts(groups) }}"
   gather_facts: false
   tasks:
     - name: Check the inventory and the hosts

@@ -57,6 +57,7 @@
   gather_facts: false
   serial: 1
   any_errors_fatal: true
+  max_fail_percentage: 0  # Otherwise, the workers would follow if the last manager became unreachable.
   vars: *answers
   module_defaults: *context
   tasks:

@@ -19,17 +19,26 @@
 #   warren_context           context to connect with (default: WARREN_ENDPOINTS or WARREN_CONTEXT, then the
 #                            inventory's warren_cluster_name, then the current context)
 - name: Check the package managers of all hosts before any node is drained
-  hosts: warren_managers:warren_workers
+  hosts: "{{ 'warren_managers:warren_workers' | warren.core.require_hosts(groups) }}"
   gather_facts: false
   tags: [always]
   tasks:
-    # The next play reports the hosts that do not respond here.
     - name: Detect the package manager
       warren.core.warren_preflight:
         foreign_firewalls: ignore
       register: upgrade_os_host
       ignore_unreachable: true
       failed_when: false
+
+    # The host may be down, and draining another one would then take two nodes out of service.
+    - name: Require a reachable host
+      ansible.builtin.assert:
+        that: upgrade_os_host is not unreachable
+        fail_msg: >-
+          {{ inventory_hostname }} is unreachable, and no host was changed; fix the problem, or exclude it with
+          --limit '!{{ inventory_hostname }}'
+        quiet: true
+      any_errors_fatal: true
 
     - name: Require apt or dnf
       ansible.builtin.assert:
@@ -58,6 +67,9 @@
     group/warren.core.warren:
       context: "{{ lookup('warren.core.context_name') | default(omit, true) }}"
   tasks:
+    - name: Stop if an earlier host was lost
+      ansible.builtin.import_tasks: tasks/require_earlier_batches.yml
+
     - name: Validate upgrade_os_reboot
       ansible.builtin.assert:
         that: upgrade_os_answers.upgrade_os_reboot in ['needed', 'always', 'never']

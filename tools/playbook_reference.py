@@ -31,7 +31,8 @@ here, such as `remove-node.yml`. With the [installed collection](releases.md), t
 
 Playbooks never prompt for input. Add `--check --diff` to preview a run.
 Set variables with `-e` or in an AWX survey. Playbooks that install Warren also read the
-[role variables](roles.md) from the inventory, and `--limit` selects their hosts.
+[role variables](roles.md) from the inventory, and `--limit` selects their hosts. They fail if no
+inventory with such hosts is given with `-i`.
 
 `warren_context` selects the context to connect with. The default is `WARREN_ENDPOINTS` or
 `WARREN_CONTEXT` from the environment, then the inventory's `warren_cluster_name`, then the current

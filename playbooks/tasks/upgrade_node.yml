@@ -1,5 +1,8 @@
 ---
 # Upgrades a batch of nodes for upgrade.yml, with health checks before and after.
+- name: Stop if an earlier host was lost
+  ansible.builtin.import_tasks: require_earlier_batches.yml
+
 - name: Check that the other managers are healthy
   ansible.builtin.include_tasks: managers_healthy.yml
   vars:

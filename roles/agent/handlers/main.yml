@@ -29,66 +29,29 @@
     - __agent_restarts_manager
   listen: Restart the manager
 
+- name: Record the managers that have not failed
+  ansible.builtin.set_fact:
+    __agent_managers_before: "{{ __agent_live_managers }}"
+  listen: Restart the manager
+
+# Ansible runs includes with different loop items one after another. With `throttle`, a host would not see that
+# the previous one has failed.
 - name: Restart the followers
-  ansible.builtin.systemd_service:
-    name: warren-manager.service
-    daemon_reload: true
-    state: restarted
-  throttle: 1
+  ansible.builtin.include_tasks: restart_manager.yml
+  loop: ["{{ inventory_hostname }}"]
   when:
     - not ansible_check_mode
     - __agent_restarts_manager
     - not __agent_is_leader
   listen: Restart the manager
 
-# A locked manager could not decrypt secrets if it became the leader. This runs on the control node, because
-# module arguments, and so the passphrase, would briefly be stored in a file on the host.
-- name: Unlock the followers
-  warren.core.warren_autolock:
-    context: "{{ warren_cluster_name }}"
-    passphrase: "{{ warren_cluster_unlock_key }}"
-  delegate_to: localhost
-  throttle: 1
-  no_log: true
-  vars:
-    ansible_connection: warren.core.control_node
-    ansible_python_interpreter: "{{ ansible_playbook_python }}"
-  register: __agent_unlocked
-  failed_when: __agent_unlocked.path | default('') == 'unlock key'
-  when:
-    - not ansible_check_mode
-    - __agent_restarts_manager
-    - warren_cluster_unlock_key | length > 0
-  listen: Restart the manager
-
 - name: Restart the leader
-  ansible.builtin.systemd_service:
-    name: warren-manager.service
-    daemon_reload: true
-    state: restarted
-  throttle: 1
+  ansible.builtin.include_tasks: restart_manager.yml
+  loop: ["{{ inventory_hostname }}"]
   when:
     - not ansible_check_mode
     - __agent_restarts_manager
     - __agent_is_leader
-  listen: Restart the manager
-
-- name: Unlock the former leader
-  warren.core.warren_autolock:
-    context: "{{ warren_cluster_name }}"
-    passphrase: "{{ warren_cluster_unlock_key }}"
-  delegate_to: localhost
-  throttle: 1
-  no_log: true
-  vars:
-    ansible_connection: warren.core.control_node
-    ansible_python_interpreter: "{{ ansible_playbook_python }}"
-  register: __agent_unlocked
-  failed_when: __agent_unlocked.path | default('') == 'unlock key'
-  when:
-    - not ansible_check_mode
-    - __agent_restarts_manager
-    - warren_cluster_unlock_key | length > 0
   listen: Restart the manager
 
 # Restarting the worker does not affect containers.

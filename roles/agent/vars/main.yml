@@ -80,8 +80,9 @@ __agent_is_manager: >-
 __agent_runs_manager: "{{ __agent_is_manager and ('manager' in __agent_roles or not __agent_roles) }}"
 __agent_units: "{{ (['warren-manager.service'] if __agent_runs_manager else []) + ['warren-worker.service'] }}"
 __agent_restarts_manager: "{{ __agent_runs_manager and __agent_roles | length > 0 }}"
-# Workers do not notify the manager's handlers, because throttled tasks are even skipped one host at a time.
+# Workers do not notify the manager's handlers, which run one host at a time.
 __agent_restarts: "{{ (['Restart the manager'] if __agent_restarts_manager else []) + ['Restart the worker'] }}"
+__agent_live_managers: "{{ groups['warren_managers'] | default([]) | intersect(ansible_play_hosts) }}"
 __agent_is_leader: >-
   {{ (__agent_cluster.cluster | default({})).leader | default('')
      == ansible_facts.warren_host.member.name }}

@@ -16,7 +16,7 @@ ROOT = Path(__file__).resolve().parents[3]
 ALL_HOSTS = re.compile(
     r"\bansible_play_(hosts|batch)|\binventory_hostnames\b|\bgroups\b(?!\['warren_(managers|etcd)'\])"
 )
-ONLY_MANAGERS = {"__cluster_creates", "__cluster_identities"}
+ONLY_MANAGERS = {"__agent_live_managers", "__cluster_creates", "__cluster_identities"}
 """The variables that read all hosts only when they are evaluated for a manager."""
 FEW_HOSTS = (
     *("backup_volume.yml", "restore_volume.yml", "maintain_node.yml", "remove_node.yml"),
@@ -55,7 +55,7 @@ def offenders(entries: list[dict[str, Any]], definitions: Mapping[str, str]) -> 
         if entry.get("run_once") or entry.get("hosts") == "localhost":
             continue
         known = {**definitions, **{name: str(text) for name, text in entry.get("vars", {}).items()}}
-        own = [value for key, value in entry.items() if key not in (*SECTIONS, "name", "vars")]
+        own = [v for key, v in entry.items() if key not in (*SECTIONS, "name", "vars", "hosts")]
         if reads_all_hosts(str(own), known):
             yield entry["name"]
         for section in SECTIONS:
@@ -82,5 +82,6 @@ def test_only_the_handlers_of_managers_run_one_host_at_a_time() -> None:
     handlers = yaml.safe_load((ROOT / "roles/agent/handlers/main.yml").read_text())
     tasks = "".join(path.read_text() for path in ROOT.glob("roles/*/tasks/*.yml"))
 
-    assert {each["listen"] for each in handlers if "throttle" in each} == {"Restart the manager"}
+    assert {each["listen"] for each in handlers if "loop" in each} == {"Restart the manager"}
+    assert not any("throttle" in each for each in handlers)
     assert "Restart the manager" not in tasks, "notify __agent_restarts, which omits it on workers"

@@ -132,3 +132,16 @@ def test_manager_health_is_checked_before_a_manager_goes_down(name: str) -> None
 
     gate = names.index("Wait until the managers are reachable and have caught up")
     assert gate < min(names.index(each) for each in touching if each in names)
+
+
+@pytest.mark.parametrize("name", ON_HOSTS)
+def test_a_play_with_batches_first_checks_the_earlier_ones(name: str) -> None:
+    """`any_errors_fatal` alone lets the next batch start after an unreachable host."""
+    plays = [play for play in read(name) if "serial" in play]
+    steps = [
+        (t for t in tasks_of(p["tasks"]) if "ansible.builtin.import_tasks" not in t) for p in plays
+    ]
+
+    assert {next(each)["name"] for each in steps} == {
+        "Require the earlier batches to have succeeded"
+    }
