@@ -91,7 +91,7 @@ def broken(cluster, step):
 
 
 def wait_clean(cluster, host):
-    wait_until(lambda: not cluster.ssh(host, REMAINS).strip())
+    wait_until(lambda: not cluster.ssh(host, REMAINS), seconds=60)
 
 
 def test_both_runtimes_pass_in_a_closed_cluster_and_keep_nothing(cluster):
