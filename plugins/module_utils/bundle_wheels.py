@@ -39,7 +39,9 @@ EXCLUDED = re.compile(r"(^|/)(__pycache__|build|dist|[^/]*\.egg-info)(/|$)|\.pyc
 def requirements(agent: Path) -> list[str]:
     """Returns the daemons' dependencies from agent/pyproject.toml, plus pip for the hosts."""
     project = tomllib.loads((agent / "pyproject.toml").read_text(encoding="utf-8"))["project"]
-    return [*project["dependencies"], *project["optional-dependencies"]["daemon"], "pip"]
+    listed = [*project["dependencies"], *project["optional-dependencies"]["daemon"], "pip"]
+    # pip evaluates markers for the control node, even when it downloads for another platform.
+    return [each for each in listed if "sys_platform == 'darwin'" not in each]
 
 
 def sources(agent: Path) -> dict[str, str]:

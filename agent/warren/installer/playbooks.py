@@ -47,6 +47,8 @@ class Ansible:
             # ansible-runner would otherwise turn off the verification of host keys.
             "ANSIBLE_HOST_KEY_CHECKING": "True",
             "ANSIBLE_FORKS": "20",  # as in the repository's ansible.cfg
+            # macOS would kill a forked worker of Ansible that first uses certain system libraries.
+            "OBJC_DISABLE_INITIALIZE_FORK_SAFETY": "YES",
             **os.environ,
             "ANSIBLE_COLLECTIONS_PATH": os.pathsep.join(map(str, (self.collections, *_paths()))),
             "ANSIBLE_NOCOLOR": "1",

@@ -62,6 +62,12 @@ def test_host_keys_stay_verified(monkeypatch: pytest.MonkeyPatch) -> None:
     assert playbooks.find().environment()["ANSIBLE_HOST_KEY_CHECKING"] == "True"
 
 
+def test_macos_lets_ansible_fork(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delenv("OBJC_DISABLE_INITIALIZE_FORK_SAFETY", raising=False)
+
+    assert playbooks.find().environment()["OBJC_DISABLE_INITIALIZE_FORK_SAFETY"] == "YES"
+
+
 def test_says_what_to_install(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(importlib.util, "find_spec", lambda _: None)
 
