@@ -66,7 +66,7 @@ options:
 from ansible.plugins.become import sudo
 
 
-class BecomeModule(sudo.BecomeModule):
+class BecomeModule(sudo.BecomeModule):  # type: ignore[misc] # Ansible has no type hints.
     """Ansible's sudo plugin, with the messages of sudo-rs."""
 
     name = "warren.core.sudo_rs"

@@ -127,6 +127,7 @@ def test_a_cluster_is_restored_on_a_host_once(
 
     config = Config(state_dir=tmp_path / "lib")
     assert verified["lost_nodes"] == ["m1", "m2", "m3"]
+    assert verified["keepalive_peers"] == {"m1": "all", "m2": "all", "m3": "all"}
     assert (verified["resumed"], verified["living"]) == (False, [])
     assert identified["host"] == {
         "name": "m1",

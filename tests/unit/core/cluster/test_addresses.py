@@ -6,6 +6,8 @@ import pytest
 from warren.core.cluster import addresses
 from warren.model.assignments import ManagerAddress
 
+from tests.unit.worker.worker_kit import an_assignment
+
 PRIVATE, PUBLIC = "10.0.0.4:7443", "203.0.113.1:7443"
 PLAIN = ManagerAddress(node_id="m1", name="m1", api=PRIVATE, raft="10.86.0.1:7445")
 TRANSLATED = replace(PLAIN, public_api=PUBLIC)
@@ -40,5 +42,19 @@ def test_another_manager_is_tried_at_its_private_address_first_unless_this_host_
     found = addresses.of_manager(
         manager, node_id="w1", listen_address="0.0.0.0", is_local=own_address.__eq__
     )
+
+    assert found == expected
+
+
+@pytest.mark.parametrize(
+    ("node_id", "listen_address", "expected"),
+    [("m1", "0.0.0.0", (7443,)), ("m1", "10.0.0.4", ()), ("w1", "0.0.0.0", ())],
+)
+def test_a_node_keeps_only_connections_to_ports_that_it_serves_at_every_address(
+    node_id: str, listen_address: str, expected: tuple[int, ...]
+) -> None:
+    assignment = an_assignment(managers=(PRIVATE,))
+
+    found = addresses.own_ports(assignment, node_id=node_id, listen_address=listen_address)
 
     assert found == expected

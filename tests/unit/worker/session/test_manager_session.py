@@ -64,6 +64,7 @@ async def test_sends_hello_then_runs_the_assigned_tasks(tmp_path: Path) -> None:
 
     assert (hello.public_key, hello.endpoint) == (worker.mesh.key, "10.77.0.21:51820")
     assert (hello.description.address, hello.description.runtime) == ("10.77.0.21", "fake 1.0")
+    assert hello.description.keepalive_peers == worker.config.mesh_keepalive_peers
     assert manager.ended == 1, "the session was closed cleanly"
     assert len(await worker.runtime.instances()) == 1, "stopping the worker stops no task"
 
