@@ -23,6 +23,7 @@ AT_CREATION = {
     "warren_cluster_join_port": 7544,
     "warren_cluster_raft_port": 7545,
     "warren_cluster_mesh_port": 51830,
+    "warren_cluster_protect_nodes": False,
 }
 CHANGED = {
     "warren_cluster_extra_task_networks": ["10.104.0.0/14"],
@@ -36,6 +37,7 @@ CHANGED = {
     "warren_cluster_link_network": "10.110.0.0/16",
     "warren_cluster_border_port": 51831,
     "warren_cluster_default_access": "closed",
+    "warren_cluster_protect_nodes": True,
     "warren_cluster_mesh_mtu": 1380,
     "warren_gateway_port": 7542,
     "warren_trusted_proxies": [f"{SUBNET[0]}/30"],
