@@ -20,7 +20,6 @@ def rules(
     of_host: Iterable[ReservedPort],
     *,
     mesh_interface: str,
-    public_address: str,
     public_address: str = "",
 ) -> ProtectionRules:
     """Returns the rules of a protected node. `of_host` has the ports that only the host knows."""
@@ -31,7 +30,6 @@ def rules(
     known = ((peer.endpoint, peer.public_endpoint, peer.seen_endpoint) for peer in assignment.peers)
     endpoints = chain.from_iterable(known)
     addresses = {each.rpartition(":")[0] for each in (assignment.mesh.endpoint, *endpoints)}
-    addresses.add(public_address)
     addresses.add(public_address)
     return ProtectionRules(
         task_networks=spec.task_networks,

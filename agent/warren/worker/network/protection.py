@@ -68,7 +68,6 @@ class ProtectionController:
                 (*self._host_ports(), *(ReservedPort(port=port, component="SSH") for port in ssh)),
                 mesh_interface=self._config.mesh_interface,
                 public_address=self._config.public_address,
-                public_address=self._config.public_address,
             )
         await self._drivers.firewall.apply(rules)
         self.ready.set()

@@ -62,20 +62,15 @@ async def test_a_node_follows_the_cluster_unless_it_has_its_own_setting(cluster,
 
 async def test_all_ports_but_the_public_and_the_allowed_ones_are_private():
     assignment = replace(in_cluster(protect_nodes=True), peers=(PEER,))
-    config = Config(allow_node_ports=(7446,), public_address="192.0.2.9")
 
-    rules = await rules_of(config, assignment)
+    rules = await rules_of(Config(allow_node_ports=(7446,)), assignment)
 
     assert (rules.private_ports, rules.public_ports) == (
         {2222, 2379, 7445, 7449},
         {7443, 7444, 7446},
     )
     assert set(rules.networks) == set(DEFAULT_NETWORKS)
-    assert rules.node_addresses == {
-        "192.0.2.2",
-        "192.0.2.9",
-        assignment.mesh.endpoint.partition(":")[0],
-    }
+    assert rules.node_addresses == {"192.0.2.2", assignment.mesh.endpoint.partition(":")[0]}
 
 
 async def test_the_public_addresses_of_the_node_and_its_peers_are_protected_too():
