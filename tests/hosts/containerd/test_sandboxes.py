@@ -5,7 +5,6 @@ The tests share one host and run in order. With WARREN_KEEP_FLEET=1 it stays aft
 
 import shutil
 from collections.abc import Iterator
-from dataclasses import replace
 from datetime import timedelta
 from pathlib import Path
 
@@ -15,7 +14,7 @@ from warren.client.client import Client
 from warren.client.waits import wait_service
 from warren.model.conditions import ConditionState
 from warren.model.rollouts import UpdateOrder, UpdatePolicy
-from warren.model.services import ServiceSpec
+from warren.model.services import Port, ServiceSpec
 
 from tests.harness import containerd_releases, debs
 from tests.harness.cluster import Cluster
@@ -46,9 +45,10 @@ def apply(cluster: Cluster, client: Client, version: str) -> None:
         name="web",
         image=f"{cluster.registry}/hello:1",
         env={"VERSION": version},
-        update=replace(UpdatePolicy(), order=UpdateOrder.STOP_FIRST),
+        ports=(Port(target=8080),),
+        update=UpdatePolicy(order=UpdateOrder.STOP_FIRST),
     )
-    client.apply_service(spec, ("image", "env", "update"))
+    client.apply_service(spec, ("image", "env", "ports", "update"))
 
 
 def deploy(cluster: Cluster, client: Client, version: str) -> None:
