@@ -16,6 +16,7 @@ from warren.model.conditions import ConditionState
 from warren.model.rollouts import UpdateOrder, UpdatePolicy
 from warren.model.services import Port, ServiceSpec
 
+from tests.contract.support import images
 from tests.harness import containerd_releases, debs
 from tests.harness.cluster import Cluster
 from tests.harness.commands import changed_hosts, run
@@ -76,10 +77,11 @@ def failure(client: Client) -> str:
 
 
 def test_a_node_changes_from_a_pulled_image_to_its_own_while_a_task_runs(
-    cluster: Cluster, client: Client
+    cluster: Cluster, client: Client, tmp_path: Path
 ) -> None:
     pulled = f"{cluster.registry}/pause:3.9"
-    archive = f"oci-archive:{cluster.bundle}/images/pause.tar"
+    images.write_pause(tmp_path / "pause.tar")  # containerd would merge it with an equal image.
+    archive = f"docker-archive:{tmp_path}/pause.tar"
     run("skopeo", "copy", "--quiet", "--dest-tls-verify=false", archive, f"docker://{pulled}")
     configure_without_bundle(cluster, warren_containerd_sandbox_image=pulled)
     cluster.ssh(HOST, f"{CTR} images rm --sync {OWN}")
@@ -116,7 +118,7 @@ def test_a_node_without_a_cni_plugin_keeps_its_task_until_it_can_start_the_next(
         )
         apply(cluster, client, "after")
         wait_until(
-            lambda: "failing container runtime" in cluster.warren("service", "inspect", "web"),
+            lambda: "failing container runtime" in cluster.warren("rollout", "status", "web"),
             seconds=60,
         )
         assert process(cluster) == before
