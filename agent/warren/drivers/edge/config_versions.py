@@ -56,6 +56,8 @@ class ConfigVersions:
         """Reads the active version, or returns an empty config if it is unreadable."""
         try:
             texts = {path.name: path.read_bytes().decode() for path in self._current.iterdir()}
+            if texts.keys() == {files.CONFIGURATION}:
+                return StoredConfig()  # The role has written it, for HAProxy's first start.
             secrets = json.loads(texts[files.SECRETS])
             hashes = secrets.get("hashes", {})
             config = ProxyConfig(
