@@ -45,8 +45,11 @@ CONCURRENT_ORDERS = 5
 """The maximum number of orders in progress."""
 RENEWAL_INFO_INTERVAL = timedelta(hours=12)
 """The interval between queries for the ACME server's suggested renewal window."""
-EDGE_SYNC_TIMEOUT = timedelta(seconds=5)
-"""The time to wait for ingress nodes to receive the account before the ACME server validates."""
+EDGE_SYNC_TIMEOUT = timedelta(seconds=30)
+"""The time to wait for ingress nodes to receive the account before the ACME server validates. A
+first route can take two reloads on a slow host. A failed validation costs a minute, and counts
+toward the CA's rate limit.
+"""
 _DIRECTORY_SINCE = versions.FIELDS_SINCE[Certificate, "directory"]
 
 AcmeClientFactory = Callable[[AcmeSettings, Secret, str], AcmeClient]

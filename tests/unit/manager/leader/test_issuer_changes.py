@@ -9,12 +9,15 @@ from unittest.mock import AsyncMock
 
 import pytest
 from warren.core.certificates import actions, requirements
+from warren.manager.leader.issuer import CertificateIssuer
+from warren.manager.workers.liveness import NodeLiveness
 from warren.model.certificates import LETS_ENCRYPT, Certificate, CertificateState
 from warren.model.errors import DriverError
 from warren.model.routes import Route
-from warren.state.commands import PutCertificate
+from warren.state.commands import PutCertificate, SetNodeStatus
 
 from tests.unit.manager.leader.test_issuer import ACME, SHOP, Cluster, a_cluster
+from tests.unit.manager.manager_kit import ABSENT_EDGE, M1
 
 PRIVATE = replace(ACME, directory="https://ca.example/directory")
 PREVIOUS_RELEASE = 5
@@ -163,3 +166,27 @@ async def test_a_renewal_waits_until_edge_nodes_know_the_account(
     await leader.step(SHOP)
 
     wait.assert_awaited_once_with(ordered.version)
+
+
+async def test_the_ca_validates_only_after_a_slow_edge_node_has_reloaded(
+    it: Cluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    await it.kit.context.store.commit(SetNodeStatus(node_id=ABSENT_EDGE.id, status=M1.status))
+    await place_order(it)
+    liveness, loop = NodeLiveness(), asyncio.get_running_loop()
+    waiting, wait_newer, time = asyncio.Event(), liveness.progress.wait_newer, loop.time
+    monkeypatch.setattr(
+        type(liveness.progress), "wait_newer", lambda _, count: waiting.set() or wait_newer(count)
+    )
+    leader = CertificateIssuer(it.kit.context, liveness, lambda *_: it.authority)
+    step = asyncio.create_task(leader.step(SHOP))
+    await waiting.wait()
+    monkeypatch.undo()
+
+    monkeypatch.setattr(loop, "time", lambda: time() + 20)
+    await asyncio.wait([step], timeout=0.1)
+    issued_early = len(it.authority.issued)
+    liveness.set_applied_index(ABSENT_EDGE.id, it.kit.state.index)
+    await step
+
+    assert (issued_early, len(it.authority.issued)) == (0, 1)
