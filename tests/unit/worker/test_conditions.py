@@ -21,8 +21,8 @@ from warren.testing.fake_border import FakeBorder
 from warren.testing.fake_edge import FakeIngress
 from warren.testing.fake_guard import FakeGuard
 from warren.testing.fake_images import FakeImages
-from warren.testing.fake_resolver import FakeResolver
 from warren.testing.fake_reserve import FakeReserve
+from warren.testing.fake_resolver import FakeResolver
 from warren.testing.fake_runtime import FakeRuntime
 from warren.testing.fake_volumes import fake_mount_drivers
 from warren.worker.disk_check import DiskCheck
