@@ -12,9 +12,9 @@ from unittest import mock
 from warren.client.client import Client, connect
 from warren.client.node_readiness import wait_ready
 
-from tests.harness import ROOT
+from tests.harness import ROOT, commands
 from tests.harness.cluster import Cluster
-from tests.harness.waiting import EMULATED_SECONDS
+from tests.harness.waiting import EMULATED_SECONDS, wait_for
 from tests.hosts.quickstart import newcomer
 from tests.hosts.quickstart.newcomer import TRUST, Newcomer
 
@@ -33,7 +33,8 @@ apt-get -q update
 apt-get -qy dist-upgrade
 apt-get -qy install --reinstall $own $system
 """
-CONTAINERS = "pgrep -f '^/busybox httpd -f -p 8080$' || true"
+TASK_PROCESS = "pgrep --oldest --full '^/busybox httpd' || true"
+BOOT_ID = "cat /proc/sys/kernel/random/boot_id"
 
 
 @dataclass(frozen=True)
@@ -50,26 +51,29 @@ class Servers:
 
     def follow_the_readme(self) -> None:
         for command in newcomer.commands(ROOT / "README.md", "Quick start"):
-            self.run_as_login(command)
+            assert "the CA rejected" not in self.run_as_login(command)
         self.check("m1")
 
-    def maintain(self, script: str) -> str:
-        """Runs a script on all hosts, which must restart no task. Returns its last output."""
-        before = self._on_all(CONTAINERS)
+    def maintain(self, script: str, *, keeps_tasks: bool = True) -> str:
+        """Runs a script on all hosts, and returns its output on the last one."""
+        before = self._on_all(TASK_PROCESS)
         output = self._on_all(script)[-1]
         self.check(*self.hosts.hosts)
         assert any(before)
-        assert self._on_all(CONTAINERS) == before
+        assert not keeps_tasks or self._on_all(TASK_PROCESS) == before
         return output
 
     def upgrade_packages(self) -> None:
-        output = self.maintain(UPGRADE_PACKAGES)
+        # With cgroup v1, an upgrade of systemd costs the tasks their cgroups: see docs/systems.md.
+        has_cgroup_v2 = self.hosts.ssh("m1", "stat -f -c %T /sys/fs/cgroup") == "cgroup2fs"
+        output = self.maintain(UPGRADE_PACKAGES, keeps_tasks=has_cgroup_v2)
         configured = set(re.findall(r"^Setting up ([^ :]+)", output, re.MULTILINE))
         assert configured >= {"containerd", "haproxy", "nftables", "systemd", "unbound"}
 
     def reboot(self) -> None:
-        self.hosts.power_off(*self.hosts.hosts)
-        self.hosts.boot(*self.hosts.hosts)
+        before = {"", *self._on_all(BOOT_ID)}
+        self._on_all("systemd-run --quiet --on-active=1 systemctl reboot")
+        wait_for(self._boot_ids, before.isdisjoint)
         timeout = timedelta(seconds=EMULATED_SECONDS)
         with self._client() as client:
             for alias, host in newcomer.ALIASES.items():
@@ -82,6 +86,11 @@ class Servers:
         for host in hosts:
             assert newcomer.page_from(self.user, self.hosts, host) == PAGE
             assert self.hosts.ssh(host, "systemctl --failed --plain --no-legend") == ""
+
+    def _boot_ids(self) -> list[str]:
+        """Returns "" for a host that is down."""
+        queries = (self.hosts.ssh_command(host, BOOT_ID) for host in self.hosts.hosts)
+        return [commands.attempt(*query).stdout.strip() for query in queries]
 
     def _client(self) -> Client:
         with mock.patch.dict(os.environ, self.user.environment(), clear=True):
