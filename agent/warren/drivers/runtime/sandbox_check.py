@@ -7,8 +7,9 @@ stays valid until a creation fails, something that sandboxes depend on changes, 
 import json
 import os
 import time
-from collections.abc import Awaitable, Callable, Iterable, Mapping
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
 from contextlib import suppress
+from pathlib import Path
 
 import grpc
 
@@ -57,17 +58,17 @@ class SandboxCheck:
         self._expires_at = time.monotonic() + VALID_SECONDS
 
     async def _read_inputs(self) -> object:
-        """Returns the runtime's configuration, its CNI plugins and the digest of its image."""
+        """Returns the runtime's configuration, programs and plugins, and its image's digest."""
         status = dict(await self._status())
         directories = json.loads(status.get("cniconfig", "{}")).get("PluginDirs") or ()
         digest = await self._image_digest(self._image) if self._image else ""
-        return status, _files(directories), digest
+        # A package that replaces or removes the OCI runtime or the shim changes their directory.
+        programs = [Path(each) for each in os.get_exec_path()]
+        plugins = [path for each in directories for path in Path(each).glob("*")]
+        return status, set(_change_times((*programs, *plugins))), digest
 
 
-def _files(directories: Iterable[str]) -> set[tuple[str, int]]:
-    """Returns the path and the time of the last change of each file in the directories."""
-    found: set[tuple[str, int]] = set()
-    for directory in directories:
-        with suppress(OSError), os.scandir(directory) as entries:
-            found.update((each.path, each.stat().st_ctime_ns) for each in entries)
-    return found
+def _change_times(paths: Iterable[Path]) -> Iterator[tuple[Path, int]]:
+    for path in paths:
+        with suppress(OSError):
+            yield path, path.stat().st_ctime_ns

@@ -95,6 +95,14 @@ async def test_a_fault_is_found_before_a_task_fails(runtime, containerd, log_dir
     ]
 
 
+async def test_a_removed_program_is_found_before_a_task_fails(runtime, containerd, monkeypatch):
+    monkeypatch.setenv("PATH", str(containerd.oci_runtime.parent), prepend=":")
+    await runtime.reserve.check()
+
+    with without_runc(containerd), pytest.raises(DriverError, match="cannot create a sandbox"):
+        await runtime.reserve.check()
+
+
 async def test_any_other_fault_is_found_after_a_failed_start(runtime, containerd, log_dir):
     with without_runc(containerd):
         with pytest.raises(DriverError):
