@@ -10,6 +10,9 @@ from tests.hosts.quickstart import newcomer
 
 pytestmark = pytest.mark.fleet
 
+# `netplan apply` also reloads udev, which a container does not run.
+APPLY_NETPLAN = "netplan generate && networkctl reload && networkctl reconfigure host0"
+
 
 @pytest.fixture(scope="module")
 def servers(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Servers]:
@@ -47,7 +50,7 @@ def test_a_second_host_joins_over_the_private_network(servers: Servers) -> None:
 
 
 @pytest.mark.parametrize(
-    "command", [RESTART_NETWORK, "netplan apply", "systemctl restart systemd-resolved"]
+    "command", [RESTART_NETWORK, APPLY_NETPLAN, "systemctl restart systemd-resolved"]
 )
 def test_the_nodes_work_after_a_restart_of_the_network(servers: Servers, command: str) -> None:
     servers.maintain(command)
