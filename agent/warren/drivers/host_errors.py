@@ -14,4 +14,6 @@ class as_driver_error:  # noqa: N801 - used like a function
 
     def __exit__(self, kind: object, error: BaseException | None, _: object) -> None:
         if isinstance(error, OSError):
-            raise DriverError(f"cannot {self._what}: {error.strerror or error}") from error
+            # An error with a file name and no number, as from rmtree, prints as "[Errno None]".
+            cause = error.strerror or " ".join(map(str, error.args))
+            raise DriverError(f"cannot {self._what}: {cause}") from error

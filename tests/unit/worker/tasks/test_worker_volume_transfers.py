@@ -64,7 +64,7 @@ class Move:
 @pytest.fixture
 async def move(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Move]:
     (tmp_path / "sync").symlink_to("/bin/true")  # The real one would flush the whole machine.
-    monkeypatch.setenv("PATH", str(tmp_path))
+    monkeypatch.setenv("PATH", str(tmp_path), prepend=":")
     found = Move(tmp_path)
     (await found.source.driver.mount(OLD) / "rows").write_text("first")
     yield found
