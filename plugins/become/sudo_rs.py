@@ -1,4 +1,5 @@
 # Copyright (c) The Warren authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Runs tasks through sudo-rs with a password."""
 
@@ -8,7 +9,7 @@ DOCUMENTATION = r"""
 name: sudo_rs
 short_description: Run tasks as another user with sudo-rs
 version_added: "0.4.0"
-author: The Warren authors
+author: The Warren authors (@warren)
 description:
   - Works like P(ansible.builtin.sudo#become), and also recognizes the password prompt and the
     errors of sudo-rs, which is C(sudo) on Ubuntu 25.10 and later.

@@ -305,7 +305,7 @@ def _interfaces() -> dict[str, str]:
     entries = array.array("B", bytes(IFREQ.size * ADDRESSES_MAX))
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as channel:
         request = struct.pack("iP", len(entries), entries.buffer_info()[0])
-        size, _ = struct.unpack("iP", fcntl.ioctl(channel, SIOCGIFCONF, request))
+        size = struct.unpack("iP", fcntl.ioctl(channel, SIOCGIFCONF, request))[0]
     return {
         socket.inet_ntoa(address): label.partition(b"\0")[0].decode().partition(":")[0]
         for label, address in IFREQ.iter_unpack(entries[:size])

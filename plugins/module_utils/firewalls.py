@@ -131,6 +131,6 @@ def foreign_firewalls() -> list[str]:
     filters = packet_filters.load()._replace(has_ufw=False, has_docker=False)
     gaps = filters.gaps(Needs(mesh_interface="warren0", task_networks=("10.88.0.0/14",)))
     found = packet_filters.describe(gap for gap in gaps if gap.traffic.hook == "forward")
-    if any(table.name == "firewalld" for _, table in filters.tables):
+    if any(table.name == "firewalld" for _tool, table in filters.tables):
         found.append("firewalld rejects forwarded packets, in chain inet firewalld filter_FORWARD")
     return found

@@ -109,7 +109,7 @@ def _rule(words: list[str], number: int) -> Rule:
     for position, option in enumerate(words):
         if not re.fullmatch(r"--?[a-z][\w-]*", option) or option.startswith(_TARGET_OPTIONS):
             continue
-        value, second, *_ = (*words[position + 1 :], "", "")
+        value, second = (*words[position + 1 :], "", "")[:2]
         is_negated = words[position - 1] == "!"
         if option in ("-j", "--jump", "-g", "--goto"):
             # A target such as LOG has no chain, so the jump has no effect.

@@ -83,7 +83,7 @@ def _rules(rule: dict[str, Any], sets: dict[str, Any]) -> Iterator[Rule]:
     conditions: list[Condition] = []
 
     def ending_with(statement: dict[str, Any], *more: Condition) -> Rule:
-        kind, value = next(iter(statement.items()))
+        kind, value = next(iter(statement.items()), ("", {}))
         target = value["target"] if kind in (rules.JUMP, rules.GOTO) else ""
         verdict, comment = _VERDICTS.get(kind, ""), rule.get("comment", "")
         return Rule((*conditions, *more), verdict, target, rule["handle"], comment)
@@ -110,7 +110,7 @@ def _elements(value: Any, sets: dict[str, Any]) -> list[Any]:
 
 
 def _conditions(left: Any, operator: str, elements: list[Any]) -> Iterator[Condition]:
-    kind, source = next(iter(left.items())) if isinstance(left, dict) else ("", {})
+    kind, source = next(iter(left.items() if isinstance(left, dict) else ()), ("", {}))
     if kind not in ("payload", "meta", "ct") or "dir" in source:
         source = {}
     header, key = source.get("protocol", ""), source.get("field") or source.get("key", "")

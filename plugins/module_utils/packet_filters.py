@@ -83,7 +83,7 @@ class Gap(NamedTuple):
 
 def is_on() -> bool:
     has_saved = any(each.is_used and each.program != "nft" for each in _saved())
-    return has_saved or any(rules.can_deny(table) for _, table in _tables(_listings()))
+    return has_saved or any(rules.can_deny(table) for _tool, table in _tables(_listings()))
 
 
 def has_own_rules() -> bool:
@@ -146,7 +146,7 @@ class PacketFilters(NamedTuple):
     def removals(self, needs: Needs) -> list[Step]:
         kept = needs._replace(
             ports=(*needs.ports, *needs.kept_ports),
-            outgoing_ports=(*needs.outgoing_ports, *(port for port, _ in needs.kept_ports)),
+            outgoing_ports=(*needs.outgoing_ports, *(port for port, _protocol in needs.kept_ports)),
         )
         needed = {traffic.comment for traffic in needed_traffic.required(kept)}
 
