@@ -144,7 +144,7 @@ METHODS: tuple[Method, ...] = (
     Method("Control", "GetNode", READERS | {BACKUP}),
     Method("Control", "ListNodes", READERS | {BACKUP}),
     Method("Control", "DeleteNode", USERS, changes=True),
-    Method("Control", "CheckNodes", USERS),
+    Method("Control", "CheckNodes", USERS, changes=True),
     Method("Control", "ListImages", READERS),
     Method("Control", "PruneImages", USERS, changes=True),
     Method("Control", "PushImage", DEPLOYERS, changes=True),

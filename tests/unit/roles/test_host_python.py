@@ -86,6 +86,8 @@ def host_files() -> set[Path]:
         for path in ROOT.glob("roles/*/files/*")
         if path.is_file() and path.read_bytes().startswith(b"#!/usr/bin/python3")
     }
+    # The role gives this script the Python of the node's runtime.
+    files.remove(ROOT / "roles/containerd/files/check-containerd-config")
     for module in ROOT.glob("plugins/modules/*.py"):
         used = with_module_utils(module, set())
         packages = {name.split(".")[0] for path in used for name in imported[path]}

@@ -34,6 +34,7 @@ CHANGED: dict[str, Any] = {
     "mesh_mtu": 1300,
     "task_history": 7,
     "default_access": "closed",
+    "protect_nodes": True,
     "acme.email": "ops@shop.example",
     "acme.directory": "https://ca.example/dir",
     "acme.ca": AUTHORITY.certificate,
