@@ -89,7 +89,7 @@ def _rules(rule: dict[str, Any], sets: dict[str, Any]) -> Iterator[Rule]:
         return Rule((*conditions, *more), verdict, target, rule["handle"], comment)
 
     for statement in (each if isinstance(each, dict) else {"": {}} for each in rule["expr"]):
-        kind, value = next(iter(statement.items()))
+        kind, value = next(iter(statement.items()), ("", {}))
         if kind in _VERDICTS:
             yield ending_with(statement)
         elif kind == "vmap":
