@@ -62,13 +62,12 @@ class SandboxCheck:
         status = dict(await self._status())
         directories = json.loads(status.get("cniconfig", "{}")).get("PluginDirs") or ()
         digest = await self._image_digest(self._image) if self._image else ""
-        # A package that replaces or removes the OCI runtime or the shim changes their directory.
-        programs = [Path(each) for each in os.get_exec_path()]
-        plugins = [path for each in directories for path in Path(each).glob("*")]
-        return status, set(_change_times((*programs, *plugins))), digest
+        return status, set(_change_times(directories)), digest
 
 
-def _change_times(paths: Iterable[Path]) -> Iterator[tuple[Path, int]]:
-    for path in paths:
+def _change_times(plugin_directories: Iterable[str]) -> Iterator[tuple[Path, int]]:
+    plugins = (path for each in plugin_directories for path in Path(each).glob("*"))
+    # A package that replaces or removes the OCI runtime or the shim changes their directory.
+    for path in (*map(Path, os.get_exec_path()), *plugins):
         with suppress(OSError):
             yield path, path.stat().st_ctime_ns
