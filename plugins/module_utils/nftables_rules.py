@@ -83,13 +83,13 @@ def _rules(rule: dict[str, Any], sets: dict[str, Any]) -> Iterator[Rule]:
     conditions: list[Condition] = []
 
     def ending_with(statement: dict[str, Any], *more: Condition) -> Rule:
-        kind, value = next(iter(statement.items()), ("", {}))
+        kind, value = _entry(statement)
         target = value["target"] if kind in (rules.JUMP, rules.GOTO) else ""
         verdict, comment = _VERDICTS.get(kind, ""), rule.get("comment", "")
         return Rule((*conditions, *more), verdict, target, rule["handle"], comment)
 
     for statement in (each if isinstance(each, dict) else {"": {}} for each in rule["expr"]):
-        kind, value = next(iter(statement.items()), ("", {}))
+        kind, value = _entry(statement)
         if kind in _VERDICTS:
             yield ending_with(statement)
         elif kind == "vmap":
@@ -109,8 +109,13 @@ def _elements(value: Any, sets: dict[str, Any]) -> list[Any]:
     return value if isinstance(value, list) else [value]
 
 
+def _entry(expression: Any) -> tuple[str, Any]:
+    """Returns the only key of an object in nft's JSON, and its value."""
+    return next(iter(expression.items())) if isinstance(expression, dict) else ("", {})
+
+
 def _conditions(left: Any, operator: str, elements: list[Any]) -> Iterator[Condition]:
-    kind, source = next(iter(left.items() if isinstance(left, dict) else ()), ("", {}))
+    kind, source = _entry(left)
     if kind not in ("payload", "meta", "ct") or "dir" in source:
         source = {}
     header, key = source.get("protocol", ""), source.get("field") or source.get("key", "")
