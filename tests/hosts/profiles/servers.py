@@ -54,19 +54,17 @@ class Servers:
             assert "the CA rejected" not in self.run_as_login(command)
         self.check("m1")
 
-    def maintain(self, script: str, *, keeps_tasks: bool = True) -> str:
-        """Runs a script on all hosts, and returns its output on the last one."""
+    def maintain(self, script: str) -> str:
+        """Runs a script on all hosts, which must restart no task. Returns its last output."""
         before = self._on_all(TASK_PROCESS)
         output = self._on_all(script)[-1]
         self.check(*self.hosts.hosts)
         assert any(before)
-        assert not keeps_tasks or self._on_all(TASK_PROCESS) == before
+        assert self._on_all(TASK_PROCESS) == before
         return output
 
     def upgrade_packages(self) -> None:
-        # With cgroup v1, an upgrade of systemd costs the tasks their cgroups: see docs/systems.md.
-        has_cgroup_v2 = self.hosts.ssh("m1", "stat -f -c %T /sys/fs/cgroup") == "cgroup2fs"
-        output = self.maintain(UPGRADE_PACKAGES, keeps_tasks=has_cgroup_v2)
+        output = self.maintain(UPGRADE_PACKAGES)
         configured = set(re.findall(r"^Setting up ([^ :]+)", output, re.MULTILINE))
         assert configured >= {"containerd", "haproxy", "nftables", "systemd", "unbound"}
 
