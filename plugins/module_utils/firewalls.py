@@ -114,11 +114,11 @@ def problems(address: str, options: dict[str, Any], edge_ports: list[int]) -> li
     found = []
     for name, kind in KINDS.items():
         try:
-            if not kind.is_firewall or not kind.is_on():
-                continue
             if name == PLAIN_RULES:
                 found += packet_filters.load().refusals(needs, is_managed=own["managed"])
-            elif not own["managed"] and (commands := kind.load().missing_commands(needs)):
+            elif own["managed"] or not kind.is_firewall or not kind.is_on():
+                continue
+            elif commands := kind.load().missing_commands(needs):
                 run = " && ".join(commands)
                 found.append(f"{name} blocks traffic that Warren needs. Run: {run}")
         except FirewallError as error:

@@ -89,6 +89,17 @@ class ClusterState(Cached):
         """Returns the node with this name, if any. Names are unique."""
         return self._node_index().by_name.get(name)
 
+    def find_node(self, name: str) -> Node | None:
+        """Returns the node with this name or ID, if any."""
+        return self.node_named(name) or self.nodes.get(name)
+
+    def require_node(self, name: str) -> Node:
+        """Returns the node with this name or ID, or raises NotFound."""
+        node = self.find_node(name)
+        if node is None:
+            raise NotFound(f"node {name} not found")
+        return node
+
     def require_service(self, name: str) -> Service:
         """Returns the service with this name, or raises NotFound."""
         service = self.services.get(name)

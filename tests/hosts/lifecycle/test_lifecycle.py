@@ -83,6 +83,13 @@ def install_selected_containerd(cluster: Cluster) -> None:
             containerd_releases.install(cluster, host, version)
 
 
+def check_nodes(cluster: Cluster) -> None:
+    """Runs a node check beside the applications, and checks that all nodes are still protected."""
+    cluster.warren("node", "check")
+    for host in cluster.hosts:
+        assert "169.254.0.0/16" in cluster.ssh(host, "nft list table inet warren_protection")
+
+
 @pytest.fixture(scope="module")
 def cluster(warm: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
     cluster = replace(CLUSTER, ansible_playbook=warm)
@@ -93,6 +100,7 @@ def cluster(warm: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cl
             deploy_old_projects(old)
             install_selected_containerd(cluster)
             cluster.play("upgrade.yml")
+            cluster.play("site.yml", "--tags=cluster", warren_cluster_protect_nodes=True)
         yield cluster
 
 
@@ -146,10 +154,11 @@ def test_data_from_before_the_upgrade_survives_the_first_replacement(
         lifecycle.drain_with_a_move,
     ],
 )
-def test_all_data_survives(applications: Applications, step: Step) -> None:
+def test_all_data_survives(cluster: Cluster, applications: Applications, step: Step) -> None:
     records = lifecycle.write(applications, step.__name__)
 
     lifecycle.perform(step, applications)
+    check_nodes(cluster)
 
     assert lifecycle.read(applications) == records
 
@@ -194,4 +203,5 @@ def test_new_hosts_serve_nothing_until_the_volumes_are_restored(
     lifecycle.restore_volumes(applications, tmp_path)
 
     lifecycle.in_parallel(lambda each: each.wait_ready(), applications)
+    check_nodes(cluster)
     assert lifecycle.read(applications) == records

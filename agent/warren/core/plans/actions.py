@@ -55,7 +55,7 @@ def of_task(state: ClusterState, task: str, now: datetime, new_id: NewId) -> tup
 
 def of_node(state: ClusterState, name: str, now: datetime, new_id: NewId) -> tuple[str, ...]:
     """Returns the tasks that start, stop or move because of the node's availability."""
-    node = state.node_named(name) or state.nodes[name]
+    node = state.require_node(name)
     is_leaving = eligibility.is_leaving(node)
     lines, after = ((), state) if is_leaving else _place_pending(state, node, now)
     here = {task.service for task in state.tasks_on(node.id) if task.wanted}

@@ -57,9 +57,7 @@ def of_cluster(state: ClusterState) -> Scope:
 
 def of_node(state: ClusterState, name: str) -> Scope:
     """Returns the scope of one host. Raises NotFound."""
-    node = state.node_named(name) or state.nodes.get(name)
-    if node is None:
-        raise NotFound(f"node {name} not found")
+    node = state.require_node(name)
     return _of_hosts((node,), state.tasks_on(node.id))
 
 

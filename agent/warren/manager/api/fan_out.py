@@ -4,7 +4,6 @@ import asyncio
 from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable, Sequence
 from typing import TypeVar
 
-from warren.model.errors import NotFound
 from warren.model.nodes import Node
 from warren.state.cluster import ClusterState
 
@@ -18,12 +17,7 @@ WIDE = 250
 
 def nodes_named(state: ClusterState, names: Iterable[str]) -> Sequence[Node]:
     """Returns the nodes with the given names or IDs, or all nodes if none is given."""
-    found = {}
-    for name in names:
-        node = state.node_named(name) or state.nodes.get(name)
-        if node is None:
-            raise NotFound(f"node {name} not found")
-        found[node.id] = node
+    found = {node.id: node for node in map(state.require_node, names)}
     return sorted((found or state.nodes).values(), key=lambda node: node.spec.name)
 
 

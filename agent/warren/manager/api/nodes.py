@@ -39,7 +39,6 @@ from warren.model.errors import (
     FailedPrecondition,
     InvalidInput,
     LeaderMoved,
-    NotFound,
 )
 from warren.model.leases import LeaseClaim
 from warren.model.nodes import Availability, Node, NodeRole, NodeSpec
@@ -80,7 +79,7 @@ class NodesApi:
             response = await execute_write(self._context, options, decide)
         if request.dry_run and response.moving_volumes and self._sessions is not None:
             state = self._context.store.state
-            drained = replace(_find(state, request.name), moves_volumes=True)
+            drained = replace(state.require_node(request.name), moves_volumes=True)
             checker = MoveImageChecker(self._context, self._sessions, with_node(state, drained))
             response.warnings.extend(await checker.drain_warnings(drained))
         return response
@@ -95,7 +94,7 @@ class NodesApi:
         def decide(
             state: ClusterState, options: WriteOptions
         ) -> WriteIntent[warren_pb2.ApplyNodeResponse]:
-            node = _find(state, request.name)
+            node = state.require_node(request.name)
             options.require_version(node.version, f"node {node.spec.name}")
             # The request may address the node by ID, which is not a rename.
             named = given.name == request.name
@@ -144,14 +143,14 @@ class NodesApi:
         return decide
 
     def _changes_availability(self, request: warren_pb2.ApplyNodeRequest) -> bool:
-        node = _lookup(self._context.store.state, request.name)
+        node = self._context.store.state.find_node(request.name)
         if node is None or "availability" not in request.fields:
             return False
         return convert.from_message(request.spec, NodeSpec).availability != node.spec.availability
 
     async def _wait_other_managers(self, name: str) -> None:
         """Waits briefly for contact with the other managers if the named node is a manager."""
-        node = _lookup(self._context.store.state, name)
+        node = self._context.store.state.find_node(name)
         if node is not None and _is_manager(node.spec):
             await self._context.wait_managers_reachable(node.id)
 
@@ -165,7 +164,7 @@ class NodesApi:
         self, request: warren_pb2.GetNodeRequest, caller: ApiCaller
     ) -> warren_pb2.NodeView:
         state = await self._context.read(stale=request.stale)
-        return self._viewer(state)(_find(state, request.name))
+        return self._viewer(state)(state.require_node(request.name))
 
     async def list_nodes(
         self, request: warren_pb2.ListNodesRequest, caller: ApiCaller
@@ -186,7 +185,7 @@ class NodesApi:
         def decide(
             state: ClusterState, _: WriteOptions
         ) -> WriteIntent[warren_pb2.DeleteNodeResponse]:
-            node = _lookup(state, request.name)
+            node = state.find_node(request.name)
             if node is not None:
                 managers.check_removal(
                     state, node, self._context.manager_set(), force=request.force
@@ -233,18 +232,6 @@ class NodesApi:
             return message
 
         return view_of
-
-
-def _find(state: ClusterState, name: str) -> Node:
-    node = _lookup(state, name)
-    if node is None:
-        raise NotFound(f"node {name} not found")
-    return node
-
-
-def _lookup(state: ClusterState, name: str) -> Node | None:
-    """Returns the node with the given name or ID, or None."""
-    return state.node_named(name) or state.nodes.get(name)
 
 
 def _check(before: NodeSpec, after: NodeSpec) -> None:
