@@ -51,7 +51,7 @@ FAULTS = {
     "start": (
         "mv /usr/lib/cni/ptp /usr/lib/cni/ptp.away",
         "mv /usr/lib/cni/ptp.away /usr/lib/cni/ptp",
-        'a task cannot start: .*"ptp"',
+        "a task cannot start: .*the CNI plugin ptp is not in /usr/lib/cni",
     ),
 }
 

@@ -33,6 +33,9 @@ apt-get -q update
 apt-get -qy dist-upgrade
 apt-get -qy install --reinstall $own $system
 """
+# A server's systemd manages the cgroup v1 controllers from boot on. In a container, they become
+# writable later, and systemd takes them over at its first re-execution, which moves all processes.
+TAKE_CONTROLLERS = "systemctl daemon-reexec"
 TASK_PROCESS = "pgrep --oldest --full '^/busybox httpd' || true"
 BOOT_ID = "cat /proc/sys/kernel/random/boot_id"
 
@@ -71,6 +74,7 @@ class Servers:
     def reboot(self) -> None:
         before = {"", *self._on_all(BOOT_ID)}
         self._on_all("systemd-run --quiet --on-active=1 systemctl reboot")
+        # systemd waits 90 seconds for the application, which ignores SIGTERM.
         wait_for(self._boot_ids, before.isdisjoint)
         timeout = timedelta(seconds=EMULATED_SECONDS)
         with self._client() as client:
@@ -111,5 +115,5 @@ def rented(
     )
     with hosts.bare(), newcomer.of(hosts, home) as user:
         for name in names:
-            hosts.ssh(name, "apt-mark showmanual > /root/packages-before")
+            hosts.ssh(name, f"apt-mark showmanual > /root/packages-before && {TAKE_CONTROLLERS}")
         yield Servers(hosts, user, login)

@@ -34,7 +34,9 @@ MISLABELED = "restorecon -nvR /etc /opt /usr/local /var/lib/warren /var/log/warr
 def cluster():
     """Installs the policy and labels the files before the first boot, without emulation."""
     with CLUSTER.bare(boot=False):
-        shutil.copytree(debs.fetched("selinux-policy-default"), CLUSTER.root("w1") / "root/debs")
+        for package in ("selinux-policy-default", "nftables"):
+            directory = CLUSTER.root("w1") / "root/debs"
+            shutil.copytree(debs.fetched(package), directory, dirs_exist_ok=True)
         with CLUSTER.booted_as_container("w1"):
             CLUSTER.ssh("w1", INSTALL_POLICY)
             CLUSTER.play("tests/harness/install_node.yml", "--limit", "w1")
