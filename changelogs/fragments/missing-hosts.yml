@@ -8,3 +8,4 @@ bugfixes:
     no longer continue with the next host after one has become unreachable. ``upgrade-os.yml`` changes nothing if a host
     is unreachable at the start.
   - If a manager fails to restart in ``site.yml``, the other managers are no longer restarted.
+  - If all managers of a new cluster fail to install, ``site.yml`` says so, instead of failing with an empty host name.

@@ -4,6 +4,15 @@
   ansible.builtin.include_tasks: query_managers.yml
   when: __cluster_asked is not defined
 
+- name: Check that a manager is left to create the cluster
+  ansible.builtin.assert:
+    that: not __cluster_missing or __cluster_first_manager != ''
+    fail_msg: >-
+      cluster {{ warren_cluster_name }} cannot be created, because no manager has completed the installation.
+      Correct the error above, and run the playbook again
+    quiet: true
+  run_once: true
+
 - name: Create the cluster
   warren.core.warren_cluster:
     name: "{{ warren_cluster_name }}"

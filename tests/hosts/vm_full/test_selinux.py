@@ -20,7 +20,7 @@ CLUSTER = Cluster(
     managers=("m1",),
     workers=("w1",),
     vms=("w1",),
-    variables={"warren_runtime": "portable", "warren_sandbox_reserve": 0},
+    variables={"warren_sandbox_reserve": 0},
 )
 INSTALL_POLICY = (
     "DEBIAN_FRONTEND=noninteractive dpkg -iE debs/*.deb && rm -r debs &&"
@@ -34,6 +34,8 @@ MISLABELED = "restorecon -nvR /etc /opt /usr/local /var/lib/warren /var/log/warr
 def cluster():
     """Installs the policy and labels the files before the first boot, without emulation."""
     with CLUSTER.bare(boot=False):
+        (CLUSTER.inventory / "host_vars").mkdir(exist_ok=True)
+        (CLUSTER.inventory / "host_vars/w1.yml").write_text("warren_runtime: portable\n")
         for package in ("selinux-policy-default", "nftables"):
             directory = CLUSTER.root("w1") / "root/debs"
             shutil.copytree(debs.fetched(package), directory, dirs_exist_ok=True)
