@@ -48,7 +48,7 @@ RENEWAL_INFO_INTERVAL = timedelta(hours=12)
 EDGE_SYNC_TIMEOUT = timedelta(seconds=30)
 """The time to wait for ingress nodes to receive the account before the ACME server validates. A
 first route can take two reloads on a slow host. A failed validation costs a minute, and counts
-toward the CA's rate limit.
+toward the CA's rate limit. `node_down_after` is added, which operators raise for slow hosts.
 """
 _DIRECTORY_SINCE = versions.FIELDS_SINCE[Certificate, "directory"]
 
@@ -321,8 +321,10 @@ class CertificateIssuer:
 
     async def _wait_edges(self, index: int) -> None:
         """Waits until ingress nodes have the account. A slow node costs only another attempt."""
+        cluster = self._context.store.state.cluster
+        timeout = EDGE_SYNC_TIMEOUT + (cluster.spec.node_down_after if cluster else timedelta())
         with suppress(TimeoutError):
-            async with asyncio.timeout(EDGE_SYNC_TIMEOUT.total_seconds()):
+            async with asyncio.timeout(timeout.total_seconds()):
                 while True:
                     count = self._liveness.progress.count
                     state = self._context.store.state

@@ -183,7 +183,7 @@ async def test_the_ca_validates_only_after_a_slow_edge_node_has_reloaded(
     await waiting.wait()
     monkeypatch.undo()
 
-    monkeypatch.setattr(loop, "time", lambda: time() + 20)
+    monkeypatch.setattr(loop, "time", lambda: time() + 32)  # The setting adds 5 s.
     await asyncio.wait([step], timeout=0.1)
     issued_early = len(it.authority.issued)
     liveness.set_applied_index(ABSENT_EDGE.id, it.kit.state.index)
