@@ -17,6 +17,8 @@ from warren.model.errors import DriverError
 Run = Callable[[Sequence[str]], Awaitable[tuple[int, str, str]]]
 
 _DEADLINE = timedelta(seconds=25)
+_SANDBOX = ("NoNewPrivileges=yes",)
+"""It keeps SELinux from moving `mount` into a domain that may not use the worker's directories."""
 _OPTIONS_BYTES_MAX = 4095
 """The maximum size of the mount options. mount(2) silently truncates longer ones."""
 _LOWER = "lowerdir="
@@ -65,7 +67,9 @@ class SystemMounts:
             raise DriverError(f"cannot {what}: {stderr}")
 
     async def _run_in_unit(self, command: Sequence[str]) -> tuple[int, str, str]:
-        program = transient_units.Program(command=command, deadline=_DEADLINE, environment={})
+        program = transient_units.Program(
+            command=command, deadline=_DEADLINE, environment={}, sandbox=_SANDBOX
+        )
         done = await transient_units.run(program, systemd=self._systemd)
         return done.code, "", done.reason
 
