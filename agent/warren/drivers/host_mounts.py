@@ -11,18 +11,19 @@ from contextlib import suppress
 from datetime import timedelta
 from pathlib import Path
 
-from warren.drivers import transient_units
+from warren.drivers import fallbacks, transient_units
 from warren.model.errors import DriverError
 
 Run = Callable[[Sequence[str]], Awaitable[tuple[int, str, str]]]
 
 _DEADLINE = timedelta(seconds=25)
-_SANDBOX = ("NoNewPrivileges=yes",)
-"""It keeps SELinux from moving `mount` into a domain that may not use the worker's directories."""
 _OPTIONS_BYTES_MAX = 4095
 """The maximum size of the mount options. mount(2) silently truncates longer ones."""
 _LOWER = "lowerdir="
 _TABLE = Path("/proc/self/mounts")
+_SELINUX = Path("/sys/fs/selinux/enforce")
+_OWN_CONTEXT = Path("/proc/self/attr/current")
+_MOUNT_POINT_LABEL = b"system_u:object_r:mnt_t:s0"
 _ESCAPES = (("\\040", " "), ("\\011", "\t"), ("\\012", "\n"), ("\\134", "\\"))
 
 
@@ -48,6 +49,12 @@ class SystemMounts:
                 f"cannot mount {source}: its options are {size} bytes long, and {limit}"
             )
         _create_directory(target)
+        if _SELINUX.exists():
+            # `mount` would change to a domain that may not read an overlay's layers. A helper such
+            # as mount.nfs still does, and may mount only on a directory with this label.
+            prefix += ("runcon", _OWN_CONTEXT.read_text().rstrip("\0\n"))
+            with fallbacks.on_os_error("mount points have no SELinux label of their own"):
+                os.setxattr(target, "security.selinux", _MOUNT_POINT_LABEL)
         given = ("-o", joined) if options else ()
         command = (*prefix, "mount", "-t", kind, *given, "--", source, str(target))
         await self._execute(command, f"mount {source}")
@@ -67,9 +74,7 @@ class SystemMounts:
             raise DriverError(f"cannot {what}: {stderr}")
 
     async def _run_in_unit(self, command: Sequence[str]) -> tuple[int, str, str]:
-        program = transient_units.Program(
-            command=command, deadline=_DEADLINE, environment={}, sandbox=_SANDBOX
-        )
+        program = transient_units.Program(command=command, deadline=_DEADLINE, environment={})
         done = await transient_units.run(program, systemd=self._systemd)
         return done.code, "", done.reason
 

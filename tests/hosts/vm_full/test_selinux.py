@@ -30,21 +30,26 @@ LABEL = ("setfiles", "-F", "/etc/selinux/default/contexts/files/file_contexts", 
 MISLABELED = "restorecon -nvR /etc /opt /usr/local /var/lib/warren /var/log/warren"
 
 
+def create_hosts():
+    """Installs the policy and labels the files before the first boot, without emulation."""
+    CLUSTER.create_hosts(boot=False)
+    (CLUSTER.inventory / "host_vars").mkdir(exist_ok=True)
+    (CLUSTER.inventory / "host_vars/w1.yml").write_text("warren_runtime: portable\n")
+    for package in ("selinux-policy-default", "nftables"):
+        shutil.copytree(debs.fetched(package), CLUSTER.root("w1") / "root/debs", dirs_exist_ok=True)
+    with CLUSTER.booted_as_container("w1"):
+        CLUSTER.ssh("w1", INSTALL_POLICY)
+        CLUSTER.play("tests/harness/install_node.yml", "--limit", "w1")
+    commands.run("chroot", CLUSTER.root("w1"), *LABEL)
+    CLUSTER.push_example_image()
+    CLUSTER.boot(*CLUSTER.hosts)
+
+
 @pytest.fixture(scope="module")
 def cluster():
-    """Installs the policy and labels the files before the first boot, without emulation."""
-    with CLUSTER.bare(boot=False):
-        (CLUSTER.inventory / "host_vars").mkdir(exist_ok=True)
-        (CLUSTER.inventory / "host_vars/w1.yml").write_text("warren_runtime: portable\n")
-        for package in ("selinux-policy-default", "nftables"):
-            directory = CLUSTER.root("w1") / "root/debs"
-            shutil.copytree(debs.fetched(package), directory, dirs_exist_ok=True)
-        with CLUSTER.booted_as_container("w1"):
-            CLUSTER.ssh("w1", INSTALL_POLICY)
-            CLUSTER.play("tests/harness/install_node.yml", "--limit", "w1")
-        commands.run("chroot", CLUSTER.root("w1"), *LABEL)
-        CLUSTER.push_example_image()
-        CLUSTER.boot(*CLUSTER.hosts)
+    with CLUSTER.removed_afterward():
+        if not CLUSTER.is_kept():
+            create_hosts()
         CLUSTER.play("site.yml")
         CLUSTER.deploy(services.with_mounts(CLUSTER, "web", "w1"))
         yield CLUSTER
