@@ -6,6 +6,7 @@ minor_changes:
 bugfixes:
   - Mounts, volumes that are filled from an image, volume moves and volume driver programs no longer pass pipes through
     D-Bus, which Red Hat's SELinux policy forbids.
+  - With Debian's SELinux policy, a task can have a tmpfs, and a volume can be filled from an image.
   - With SELinux, ``/etc/resolv.conf`` keeps its label, so that NetworkManager can still replace it.
   - The load balancer's self-test now runs on nodes. They had only checked the syntax of the rules.
   - A manager can listen on an API or gateway port below 1024.

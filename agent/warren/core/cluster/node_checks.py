@@ -149,6 +149,6 @@ def explain(results: Iterable[NodeCheckResult], conditions: Iterable[NodeConditi
     failed = [each for each in results if each.error]
     if not failed:
         return ""
-    sentences = [f"{_FAILURES[each.step][0]}: {each.error}" for each in failed]
+    sentences = [f"{_FAILURES[each.step][0]}: {each.error.rstrip('.')}" for each in failed]
     sentences += [each.summary for each in conditions if each.state is ConditionState.FAILING]
     return ". ".join(("; ".join(sentences), *(_FAILURES[each.step][1] for each in failed)))
