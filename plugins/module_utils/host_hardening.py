@@ -67,9 +67,9 @@ def selinux_warnings(mode: str) -> list[str]:
     if mode != "enforcing":
         return []
     return [
-        "SELinux is enforcing, which Warren is not tested with: Warren labels its files and keeps "
-        "the mode, but SELinux does not confine tasks; if a service fails, look for denials with "
-        "ausearch -m avc"
+        "SELinux is enforcing, and Warren is tested only with Debian's policy: Warren labels its "
+        "files and keeps the mode, but SELinux does not confine tasks; if a service fails, look "
+        "for denials with ausearch -m avc"
     ]
 
 

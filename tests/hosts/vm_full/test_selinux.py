@@ -27,7 +27,8 @@ INSTALL_POLICY = (
     "sed -i s/^SELINUX=.*/SELINUX=enforcing/ /etc/selinux/config"
 )
 LABEL = ("setfiles", "-F", "/etc/selinux/default/contexts/files/file_contexts", "/")
-MISLABELED = "restorecon -nvR /etc /opt /usr/local /var/lib/warren /var/log/warren"
+# The policy gives the logs that a service creates a type of their own.
+MISLABELED = "restorecon -nvR /etc /opt /usr/local /var/lib/warren"
 
 
 def create_hosts():
