@@ -49,12 +49,7 @@ class SystemMounts:
                 f"cannot mount {source}: its options are {size} bytes long, and {limit}"
             )
         _create_directory(target)
-        if _SELINUX.exists():
-            # `mount` would change to a domain that may not read an overlay's layers. A helper such
-            # as mount.nfs still does, and may mount only on a directory with this label.
-            prefix += ("runcon", _OWN_CONTEXT.read_text().rstrip("\0\n"))
-            with fallbacks.on_os_error("mount points have no SELinux label of their own"):
-                os.setxattr(target, "security.selinux", _MOUNT_POINT_LABEL)
+        prefix += _prepare_for_selinux(target)
         given = ("-o", joined) if options else ()
         command = (*prefix, "mount", "-t", kind, *given, "--", source, str(target))
         await self._execute(command, f"mount {source}")
@@ -96,6 +91,19 @@ def _create_directory(target: Path) -> None:
         target.mkdir(mode=0o700, parents=True, exist_ok=True)
     except OSError as error:
         raise DriverError(f"cannot create {target}: {error.strerror}") from error
+
+
+def _prepare_for_selinux(target: Path) -> tuple[str, ...]:
+    """Labels the mount point, and returns a command prefix that keeps this process's domain.
+
+    `mount` would change to a domain that may not read an overlay's layers. A helper such as
+    mount.nfs still does, and may mount only on a directory with the label.
+    """
+    if not _SELINUX.exists():
+        return ()
+    with fallbacks.on_os_error("mount points have no SELinux label of their own"):
+        os.setxattr(target, "security.selinux", _MOUNT_POINT_LABEL)
+    return "runcon", _OWN_CONTEXT.read_text().rstrip("\0\n")
 
 
 def _remove(target: Path) -> None:
