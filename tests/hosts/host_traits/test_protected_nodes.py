@@ -92,7 +92,7 @@ def test_check_mode_shows_the_rules_and_changes_nothing(saved: str) -> None:
     output = CLUSTER.play("site.yml", "--check", "--diff", "--tags", "firewall")
 
     assert "iptables --wait -I FORWARD 1 -s 10.88.0.0/14 -j ACCEPT" in output
-    assert "+-A OUTPUT -o lo -d 169.254.86.53 -j ACCEPT" in output
+    assert "+-A InstanceServices -o lo -d 169.254.86.53 -j ACCEPT" in output
     assert CLUSTER.ssh("m1", SAVED) == saved
     assert "Warren" not in CLUSTER.ssh("m1", "iptables -S")
 
