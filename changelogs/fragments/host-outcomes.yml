@@ -10,3 +10,4 @@ bugfixes:
   - warren_images - pin an image of the bundle that the host had already pulled.
   - warren_mesh - the repair of the interface is a change, also in check mode.
   - reset.yml - report a node that an unreachable cluster keeps, and settings that could not be restored.
+  - The ``duration`` of a module without a cluster connection, such as ``warren_context``, no longer includes earlier tasks.

@@ -58,7 +58,6 @@ class WarrenModule(AnsibleModule):
     """The start time of the running module, which can be long after this file was imported."""
 
     def __init__(self, argument_spec: dict[str, Any], **settings: Any) -> None:
-        WarrenModule.started_at = time.monotonic()
         self._clients: list[Client] = []
         together = [*settings.pop("required_together", ()), ("client_cert", "client_key")]
         super().__init__(
@@ -166,7 +165,8 @@ def label_matcher(module: WarrenModule) -> Callable[[Mapping[str, str]], bool]:
 
 
 def require_warren(module: AnsibleModule) -> None:
-    """Fails with installation instructions if the `warren` package is missing or incompatible."""
+    """Starts a module's clock. Fails if the `warren` package is missing or incompatible."""
+    WarrenModule.started_at = time.monotonic()
     problem = imports.problem()
     if problem:
         module.fail_json(msg=problem)

@@ -3,9 +3,12 @@ test.
 """
 
 import sys
+import time
 from pathlib import Path
 from typing import Any
 
+import pytest
+from ansible_collections.warren.core.plugins.module_utils.warren import WarrenModule
 from warren.model.services import ServiceSpec
 
 from tests.harness.in_memory.manager import InMemoryManager
@@ -49,3 +52,13 @@ def test_a_warm_play_reads_the_variables_beside_it(play: Play, tmp_path: Path) -
     played = play({"ansible.builtin.debug": {"msg": "{{ said }}"}})
 
     assert played.result["msg"] == "beside"
+
+
+def test_a_duration_does_not_include_the_time_before_the_module(
+    call: Call, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(WarrenModule, "started_at", time.monotonic() - 3600)
+
+    called = call(task("warren_context", {"name": "unknown", "state": "absent"}, check=True))
+
+    assert called.result["duration"] < 3600
