@@ -254,7 +254,7 @@ def test_fapolicyd_needs_a_rule(root: Path, state: str, files: dict, refused: bo
 
 def test_enforcing_selinux_causes_a_warning() -> None:
     assert host_hardening.selinux_warnings("permissive") == []
-    assert "not tested" in documented(host_hardening.selinux_warnings("enforcing"))
+    assert "only with Debian" in documented(host_hardening.selinux_warnings("enforcing"))
 
 
 @pytest.mark.parametrize(("device", "warned"), [("", True), ("eth0", True), ("lo", False)])
