@@ -111,7 +111,7 @@ def _elements(value: Any, sets: dict[str, Any]) -> list[Any]:
 
 def _entry(expression: Any) -> tuple[str, Any]:
     """Returns the only key of an object in nft's JSON, and its value."""
-    return next(iter(expression.items())) if isinstance(expression, dict) else ("", {})
+    return next(iter(expression.items() if isinstance(expression, dict) else ()), ("", {}))
 
 
 def _conditions(left: Any, operator: str, elements: list[Any]) -> Iterator[Condition]:
