@@ -28,7 +28,9 @@ INSTALL_POLICY = (
 )
 LABEL = ("setfiles", "-F", "/etc/selinux/default/contexts/files/file_contexts", "/")
 # The policy gives the logs that a service creates a type of their own.
-MISLABELED = "restorecon -nvR /etc /opt /usr/local /var/lib/warren"
+MISLABELED = (
+    "restorecon -nvR -e /var/log/warren/tasks /etc /opt /usr/local /var/lib/warren /var/log/warren"
+)
 
 
 def create_hosts():
