@@ -7,6 +7,13 @@
     foreign_firewalls: ignore
   when: __preflight_answer is not defined
 
+- name: Refuse an OCI runtime that could not start tasks
+  ansible.builtin.fail:
+    msg: >-
+      crun cannot start tasks on this host, because it has cgroup v2 and D-Bus is not running.
+      Start D-Bus, or set warren_containerd_oci_runtime to auto.
+  when: __containerd_crun and __containerd_crun_lacks_dbus
+
 - name: Install containerd
   warren.core.warren_packages:
     names: "{{ __containerd_packages }}"

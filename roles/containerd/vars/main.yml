@@ -5,10 +5,11 @@ __containerd_host: "{{ ansible_facts.warren_host }}"
 __containerd_runtime: "{{ ansible_facts.warren_host.runtime }}"
 __containerd_is_portable: "{{ __containerd_runtime.name == 'portable' }}"
 __containerd_unit_file: "/etc/systemd/system/{{ __containerd_runtime.containerd_unit }}"
-# The crun in Debian 12 fails when systemd manages cgroups. A bundle may have been built without crun.
 # crun reaches systemd only through D-Bus, while runc also uses systemd's own socket.
+__containerd_crun_lacks_dbus: "{{ __containerd_host.cgroup == 'v2' and not __containerd_host.dbus }}"
+# The crun in Debian 12 fails when systemd manages cgroups. A bundle may have been built without crun.
 __containerd_crun_supported: >-
-  {{ not __containerd_host.cgroup_mixed and (__containerd_host.dbus or __containerd_host.cgroup != 'v2')
+  {{ not __containerd_host.cgroup_mixed and not __containerd_crun_lacks_dbus
      and (__containerd_is_portable or __containerd_host.release != 'bookworm'
      and (not warren_bundle or query('ansible.builtin.fileglob', __containerd_bundled_crun) | length > 0)) }}
 __containerd_bundled_crun: "{{ warren_bundle | expanduser | realpath }}/debs/{{ __containerd_host.release }}/crun_*"

@@ -89,7 +89,11 @@ def test_the_node_logs_no_fallback(cluster):
 def test_tasks_start_without_a_bus(cluster):
     """With cgroup v2, the OCI runtime also needs systemd."""
     cluster.ssh("w1", "systemctl mask --now dbus.socket dbus.service")
-    cluster.play("site.yml", "--tags", "containerd")
+    configure = ("site.yml", "--tags", "containerd")
+    assert "D-Bus is not running" in cluster.refusal(
+        *configure, warren_containerd_oci_runtime="crun"
+    )
+    cluster.play(*configure)
 
     cluster.deploy(services.with_mounts(cluster, "second", "w1", ports=[]))
 
