@@ -40,6 +40,12 @@ options:
     type: list
     elements: path
     default: []
+  absent_if_empty:
+    description: Directories to remove if they are empty. Mount points and symbolic links stay.
+    type: list
+    elements: path
+    default: []
+    version_added: 0.4.0
   keep:
     description: Directories that are not removed, even if they are below a path in O(absent).
     type: list
@@ -147,6 +153,7 @@ def main() -> None:
             "checks": {"type": "dict", "default": {}},
             "links": {"type": "dict", "default": {}},
             "absent": {"type": "list", "elements": "path", "default": []},
+            "absent_if_empty": {"type": "list", "elements": "path", "default": []},
             "keep": {"type": "list", "elements": "path", "default": []},
             "assume_unmounted": {"type": "list", "elements": "path", "default": []},
             "follow": {"type": "bool", "default": False},
@@ -175,6 +182,7 @@ def main() -> None:
             *write_files(module.params, act=act),
             *create_links(module.params["links"], act=act),
             *remove_paths(module.params, act=act),
+            *remove_directories(module.params["absent_if_empty"], act=act),
             *restore_files(module.params["restored"], act=act),
         ]
     except OSError as error:
@@ -253,6 +261,16 @@ def remove_paths(params: dict[str, Any], *, act: bool) -> Iterator[Change]:
         if act:
             path.unlink()
             remove_empty(path.parent, within=Path(swept["directory"]))
+
+
+def remove_directories(names: list[str], *, act: bool) -> Iterator[Change]:
+    """Removes the directories that are empty."""
+    for path in map(Path, names):
+        is_plain = path.is_dir() and not path.is_symlink()
+        if is_plain and str(location(path)) not in mount_points() and not any(path.iterdir()):
+            yield str(path), "present\n", "absent\n"
+            if act:
+                path.rmdir()
 
 
 def removable_paths(params: dict[str, Any], *, act: bool) -> list[Path]:

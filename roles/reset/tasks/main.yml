@@ -157,6 +157,7 @@
 - name: Remove Warren's files
   warren.core.warren_files:
     absent: "{{ __reset_paths }}"
+    absent_if_empty: [/var/lib/warren-volumes]
     keep: "{{ __reset_volume_dirs + [__reset_portable_root] }}"
     assume_unmounted: [/run]  # Removing the tasks removes their mounts.
     follow: true

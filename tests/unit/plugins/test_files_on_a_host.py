@@ -145,6 +145,22 @@ def test_nothing_is_removed_from_a_tree_with_another_file_system_in_it(
     assert sorted(each.name for each in disk.rglob("*")) == ["key", "share", "theirs"]
 
 
+@pytest.mark.parametrize("act", [False, True])
+def test_only_an_empty_plain_directory_counts_as_empty(tmp_path, monkeypatch, act):
+    for name in ("empty", "mounted", "target", "used/.hidden"):
+        (tmp_path / name).mkdir(parents=True)
+    (tmp_path / "link").symlink_to("target")
+    (tmp_path / "file").touch()
+    monkeypatch.setattr(warren_files, "mount_points", lambda: [str(tmp_path / "mounted")])
+    before = set(tmp_path.rglob("*"))
+    names = [str(tmp_path / name) for name in ("empty", "mounted", "used", "link", "file", "gone")]
+
+    changes = list(warren_files.remove_directories(names, act=act))
+
+    assert [change[0] for change in changes] == [str(tmp_path / "empty")]
+    assert before - set(tmp_path.rglob("*")) == ({tmp_path / "empty"} if act else set())
+
+
 @pytest.mark.parametrize(("act", "is_assumed"), [(False, False), (True, True)])
 def test_only_check_mode_ignores_a_mount_and_only_on_request(
     tmp_path, monkeypatch, act, is_assumed
