@@ -8,6 +8,7 @@ from __future__ import annotations
 import contextlib
 import json
 import re
+from collections.abc import Iterator
 from pathlib import Path
 
 _TOML_TABLE = re.compile(r"^\s*\[", re.MULTILINE)
@@ -22,6 +23,14 @@ def read(path: Path) -> str:
         return path.read_text(encoding="utf-8", errors="replace")
     except OSError:
         return ""
+
+
+def open_files(process: Path) -> Iterator[str]:
+    """Yields the targets of the file descriptors in a process's directory in /proc."""
+    with contextlib.suppress(OSError):  # The process can exit, or close a file, at any time.
+        for descriptor in (process / "fd").iterdir():
+            with contextlib.suppress(OSError):
+                yield str(descriptor.readlink())
 
 
 def os_release(root: Path = Path("/")) -> dict[str, str]:

@@ -13,7 +13,7 @@ import socket
 from pathlib import Path
 
 from ansible_collections.warren.core.plugins.module_utils import wireguard_ports
-from ansible_collections.warren.core.plugins.module_utils.host_files import read
+from ansible_collections.warren.core.plugins.module_utils.host_files import open_files, read
 from ansible_collections.warren.core.plugins.module_utils.programs import output
 
 WARREN_UNITS = (
@@ -56,7 +56,8 @@ def port_problems(
     found = []
     for port in sorted(taken):
         owner = known[port] if port in known else owner_of(taken[port])
-        if owner:
+        # The socket of a process that has exited meanwhile appears to have no owner.
+        if owner and listeners(protocol, {port}).get(port) == taken[port]:
             found.append(f"port {port}/{protocol} is in use by {owner}, but {need}")
     return found
 
@@ -76,13 +77,10 @@ def listeners(protocol: str, ports: set[int]) -> dict[int, str]:
 def owner_of(inode: str) -> str:
     """Describes the process that owns a socket. Returns an empty string if it belongs to Warren."""
     for process in Path("/proc").glob("[0-9]*"):
-        with contextlib.suppress(OSError):
-            for descriptor in (process / "fd").iterdir():
-                if str(descriptor.readlink()) != f"socket:[{inode}]":
-                    continue
-                if any(unit in read(process / "cgroup") for unit in WARREN_UNITS):
-                    return ""
-                return f"{read(process / 'comm').strip()} (pid {process.name})"
+        if f"socket:[{inode}]" in open_files(process):
+            if any(unit in read(process / "cgroup") for unit in WARREN_UNITS):
+                return ""
+            return f"{read(process / 'comm').strip()} (pid {process.name})"
     return "the kernel or a process that is not visible on this host"
 
 

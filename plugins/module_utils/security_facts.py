@@ -24,7 +24,11 @@ from pathlib import Path
 from typing import Any
 
 from ansible_collections.warren.core.plugins.module_utils import apparmor, os_upgrades, runtimes
-from ansible_collections.warren.core.plugins.module_utils.host_files import read, toml_strings
+from ansible_collections.warren.core.plugins.module_utils.host_files import (
+    open_files,
+    read,
+    toml_strings,
+)
 
 SYSCTLS = (
     *("fs.protected_hardlinks", "fs.protected_symlinks", "fs.suid_dumpable"),
@@ -132,7 +136,7 @@ class Host:
         owners: dict[str, Path] = {}
         # A service is a better answer than systemd, which has PID 1 and may hold the socket too.
         for process in sorted(self._root.glob("proc/[0-9]*"), key=lambda each: int(each.name)):
-            for target in _open_files(process):
+            for target in open_files(process):
                 if target in sockets and owners.setdefault(target, process).name == "1":
                     owners[target] = process
         found = {sockets[target]: _process(process) for target, process in owners.items()}
@@ -277,13 +281,6 @@ def _is_loopback(text: str) -> bool:
     data = bytes.fromhex(text)
     address = ipaddress.ip_address(b"".join(data[i : i + 4][::-1] for i in range(0, len(data), 4)))
     return (getattr(address, "ipv4_mapped", None) or address).is_loopback
-
-
-def _open_files(process: Path) -> Iterator[str]:
-    with contextlib.suppress(OSError):  # The process can exit, or close a file, at any time.
-        for descriptor in (process / "fd").iterdir():
-            with contextlib.suppress(OSError):
-                yield str(descriptor.readlink())
 
 
 def _process(process: Path) -> dict[str, Any]:

@@ -45,6 +45,26 @@ def test_an_ingress_port_in_use_is_reported_with_advice() -> None:
     ]
 
 
+def test_a_file_that_closes_during_the_search_does_not_hide_its_process(monkeypatch):
+    with socket.create_server(("127.0.0.1", 0)) as holder:
+        names = ("closed", str(holder.fileno()))
+        monkeypatch.setattr(Path, "iterdir", lambda path: [path / name for name in names])
+
+        (found,) = host_networks.port_problems("tcp", [holder.getsockname()[1]])
+
+    assert f"(pid {os.getpid()})" in found
+
+
+def test_a_port_that_is_released_during_the_search_is_accepted(monkeypatch):
+    search = host_networks.owner_of
+    with socket.create_server(("127.0.0.1", 0)) as holder:
+        monkeypatch.setattr(
+            host_networks, "owner_of", lambda inode: holder.close() or search(inode)
+        )
+
+        assert host_networks.port_problems("tcp", [holder.getsockname()[1]]) == []
+
+
 def test_a_free_port_is_accepted() -> None:
     with socket.socket(socket.AF_INET, socket.SOCK_STREAM) as probe:
         probe.bind(("127.0.0.1", 0))

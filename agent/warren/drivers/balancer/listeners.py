@@ -11,6 +11,7 @@ import re
 import socket
 import struct
 from collections.abc import Callable, Iterable, Iterator, Mapping, Set
+from contextlib import suppress
 from functools import partial
 from ipaddress import IPv6Address
 from pathlib import Path
@@ -177,8 +178,9 @@ def owners(inodes: Set[str], root: Path) -> Mapping[str, str]:
     for process in root.glob("[0-9]*"):
         with fallbacks.on_os_error("some processes are not checked for ports in use"):
             for descriptor in (process / "fd").iterdir():
-                inode = requested.get(str(descriptor.readlink()))
-                if inode is not None and inode not in found:
-                    name = (process / "comm").read_text().strip()
-                    found[inode] = f"{name} (pid {process.name})"
+                with suppress(FileNotFoundError):  # The process has closed this file.
+                    inode = requested.get(str(descriptor.readlink()))
+                    if inode is not None and inode not in found:
+                        name = (process / "comm").read_text().strip()
+                        found[inode] = f"{name} (pid {process.name})"
     return {inode: found.get(inode, "the kernel") for inode in inodes}

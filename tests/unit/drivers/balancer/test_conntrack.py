@@ -144,6 +144,17 @@ async def test_finds_the_process_that_holds_a_port(
     assert held == ({(protocol, 22): holder} if holder else {})
 
 
+async def test_a_file_that_closes_during_the_search_does_not_hide_its_process(
+    tmp_path, monkeypatch
+):
+    listeners = Listeners(a_proc(tmp_path, tcp=a_socket("00000000", 22)))
+    monkeypatch.setattr(Path, "iterdir", lambda path: [path / "closed", path / "3"])
+
+    held = await listeners.held({(Protocol.TCP, 22)}, excluding="")
+
+    assert held == {(Protocol.TCP, 22): "sshd (pid 812)"}
+
+
 async def test_a_query_from_an_ephemeral_port_does_not_hold_the_port(tmp_path: Path) -> None:
     listeners = Listeners(a_proc(tmp_path, udp=a_socket("00000000", 40000, "07")))
 
