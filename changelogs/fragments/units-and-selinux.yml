@@ -1,7 +1,7 @@
 ---
 minor_changes:
   - A node no longer needs D-Bus. With cgroup v2, ``warren_containerd_oci_runtime=auto`` selects runc on a host without it,
-    and ``crun`` is refused there.
+    and ``crun`` is refused there, as it is with hybrid cgroups and on Debian 12 with cgroup v2.
   - A driver that can do only part of its work on a host logs one ``fallback:`` warning with the cause.
   - The worker's unit can no longer create namespaces.
 bugfixes:

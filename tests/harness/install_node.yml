@@ -13,5 +13,9 @@
         advertise_address: "{{ ansible_host }}"
         runtime: "{{ warren_runtime | default('auto') }}"
 
+    - name: Ignore the cgroups of the container, which the VM will not have
+      ansible.builtin.set_fact:
+        __containerd_crun_problem: ""
+
     - name: Run the roles
       ansible.builtin.import_tasks: ../../playbooks/tasks/install.yml

@@ -10,9 +10,9 @@
 - name: Refuse an OCI runtime that could not start tasks
   ansible.builtin.fail:
     msg: >-
-      crun cannot start tasks on this host, because it has cgroup v2 and D-Bus is not running.
-      Start D-Bus, or set warren_containerd_oci_runtime to auto.
-  when: __containerd_crun and __containerd_crun_lacks_dbus
+      crun cannot start tasks on this host, because {{ __containerd_crun_problem }}.
+      Set warren_containerd_oci_runtime to auto.
+  when: __containerd_crun and __containerd_crun_problem is truthy
 
 - name: Install containerd
   warren.core.warren_packages:

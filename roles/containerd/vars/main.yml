@@ -6,12 +6,17 @@ __containerd_runtime: "{{ ansible_facts.warren_host.runtime }}"
 __containerd_is_portable: "{{ __containerd_runtime.name == 'portable' }}"
 __containerd_unit_file: "/etc/systemd/system/{{ __containerd_runtime.containerd_unit }}"
 # crun reaches systemd only through D-Bus, while runc also uses systemd's own socket.
-__containerd_crun_lacks_dbus: "{{ __containerd_host.cgroup == 'v2' and not __containerd_host.dbus }}"
-# The crun in Debian 12 fails when systemd manages cgroups. A bundle may have been built without crun.
+__containerd_crun_problem: >-
+  {{ 'both cgroup v1 and v2 have controllers' if __containerd_host.cgroup_mixed
+     else '' if __containerd_host.cgroup != 'v2'
+     else 'it has cgroup v2 and D-Bus is not running' if not __containerd_host.dbus
+     else 'the crun of Debian 12 fails with cgroup v2' if __containerd_crun_is_old else '' }}
+__containerd_crun_is_old: "{{ not __containerd_is_portable and __containerd_host.release == 'bookworm' }}"
+# A bundle may have been built without crun.
 __containerd_crun_supported: >-
-  {{ not __containerd_host.cgroup_mixed and not __containerd_crun_lacks_dbus
-     and (__containerd_is_portable or __containerd_host.release != 'bookworm'
-     and (not warren_bundle or query('ansible.builtin.fileglob', __containerd_bundled_crun) | length > 0)) }}
+  {{ __containerd_crun_problem is falsy and not __containerd_crun_is_old
+     and (__containerd_is_portable or not warren_bundle
+     or query('ansible.builtin.fileglob', __containerd_bundled_crun) | length > 0) }}
 __containerd_bundled_crun: "{{ warren_bundle | expanduser | realpath }}/debs/{{ __containerd_host.release }}/crun_*"
 __containerd_crun: >-
   {{ __containerd_crun_supported if warren_containerd_oci_runtime == 'auto' else warren_containerd_oci_runtime == 'crun' }}
