@@ -65,6 +65,23 @@ def test_a_port_that_is_released_during_the_search_is_accepted(monkeypatch):
         assert host_networks.port_problems("tcp", [holder.getsockname()[1]]) == []
 
 
+def test_a_port_whose_program_restarts_during_the_search_is_reported(monkeypatch):
+    search, holders = host_networks.owner_of, [socket.create_server(("127.0.0.1", 0))]
+    address = holders[0].getsockname()
+
+    def restart_once(inode):
+        if len(holders) == 1:
+            holders[0].close()
+            holders.append(socket.create_server(address))
+        return search(inode)
+
+    monkeypatch.setattr(host_networks, "owner_of", restart_once)
+    found = host_networks.port_problems("tcp", [address[1]])
+    holders[1].close()
+
+    assert len(found) == 1
+
+
 def test_a_free_port_is_accepted() -> None:
     with socket.socket(socket.AF_INET, socket.SOCK_STREAM) as probe:
         probe.bind(("127.0.0.1", 0))
