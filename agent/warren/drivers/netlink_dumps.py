@@ -73,7 +73,7 @@ def link(name_or_index: str | int) -> Link | None:
         attribute = _ATTRIBUTE.pack(_ATTRIBUTE.size + len(name), _IFLA_IFNAME) + name
         request = _LINK.pack(socket.AF_UNSPEC, 0, 0, 0, 0) + attribute
     try:
-        (body,) = _request(_RTM_GETLINK, NLM_F_ACK, request)
+        (body,) = send_request(_RTM_GETLINK, NLM_F_ACK, request)
     except NetlinkError as error:
         if error.code == errno.ENODEV:
             return None
@@ -86,19 +86,19 @@ def link(name_or_index: str | int) -> Link | None:
 def addresses(index: int = 0) -> list[Address]:
     """Returns the IPv4 addresses of one interface, or of all if `index` is 0."""
     request = _ADDRESS.pack(socket.AF_INET, 0, 0, 0, index)
-    return [_address(body) for body in _request(_RTM_GETADDR, NLM_F_DUMP, request)]
+    return [_address(body) for body in send_request(_RTM_GETADDR, NLM_F_DUMP, request)]
 
 
 def routes_of(protocol: int) -> list[Route]:
     """Returns the IPv4 routes that have this protocol number."""
     request = _ROUTE.pack(socket.AF_INET, 0, 0, 0, 0, protocol, 0, 0, 0)
-    bodies = _request(_RTM_GETROUTE, NLM_F_DUMP, request)
+    bodies = send_request(_RTM_GETROUTE, NLM_F_DUMP, request)
     return [_route(body) for body in bodies if _ROUTE.unpack_from(body)[5] == protocol]
 
 
 def routes_except(protocol: int) -> list[Route]:
     """Returns the IPv4 routes of the main table that do not have this protocol number."""
-    bodies = _request(_RTM_GETROUTE, NLM_F_DUMP, _ROUTE.pack(socket.AF_INET, *[0] * 8))
+    bodies = send_request(_RTM_GETROUTE, NLM_F_DUMP, _ROUTE.pack(socket.AF_INET, *[0] * 8))
     found = ((body, *_ROUTE.unpack_from(body)[4:6]) for body in bodies)
     return [_route(body) for body, table, own in found if table == MAIN_TABLE and own != protocol]
 
@@ -128,14 +128,14 @@ def _route(body: bytes) -> Route:
     )
 
 
-def _request(kind: int, flags: int, request: bytes) -> list[bytes]:
+def send_request(kind: int, flags: int, body: bytes) -> list[bytes]:
     """Sends a request, and returns the body of each message in the response."""
-    header = _HEADER.pack(_HEADER.size + len(request), kind, NLM_F_REQUEST | flags, 1, 0)
+    header = _HEADER.pack(_HEADER.size + len(body), kind, NLM_F_REQUEST | flags, 1, 0)
     try:
         with socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, socket.NETLINK_ROUTE) as netlink:
             # Without strict checking, the kernel ignores the filter and sends every task's route.
             netlink.setsockopt(_SOL_NETLINK, _NETLINK_GET_STRICT_CHK, 1)
-            netlink.send(header + request)
+            netlink.send(header + body)
             return list(_receive(netlink))
     except OSError as error:
         raise NetlinkError(error.errno) from error

@@ -92,7 +92,7 @@ def _check_border_nodes(state: ClusterState, peering: Peering, catalog: Catalog)
     _unique("border_nodes.node_id", (node.node_id for node in nodes))
     _unique("border_nodes.public_key", (node.public_key for node in nodes))
     assert state.cluster is not None
-    taken = _keys_in_use(state, peering)
+    taken = _own_keys(state)
     for node in nodes:
         if node.public_key in taken:
             raise InvalidInput(
@@ -105,14 +105,11 @@ def _check_border_nodes(state: ClusterState, peering: Peering, catalog: Catalog)
             raise InvalidInput(message, path="border_nodes.endpoint")
 
 
-def _keys_in_use(state: ClusterState, peering: Peering) -> set[str]:
-    """Returns the keys that the peer may not claim. WireGuard would give it their traffic."""
+def _own_keys(state: ClusterState) -> set[str]:
+    """Returns the keys that no peer may claim. Which of two peers has a key is unknown."""
     keys = set()
     for node in state.nodes.values():
         keys |= {node.mesh.public_key, node.description.border_key}
-    for name, other in state.peerings.items():
-        if name != peering.spec.name and other.catalog is not None:
-            keys |= {each.public_key for each in other.catalog.border_nodes}
     return keys
 
 

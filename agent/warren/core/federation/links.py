@@ -5,11 +5,12 @@ blocks and lists them in its catalog. The dialer copies those that are free on i
 link lacks a block, the dialer lists the blocks of its other peerings, and the acceptor moves any
 link that uses one. Two acceptors that choose the same block therefore settle in one more exchange.
 
-A peer's catalog is untrusted: it can never take a block or a key from another peering.
+A peer's catalog is untrusted: it can never take a block from another peering. It can claim another
+peer's key, which gains it nothing (`drivers/border/peers.py`).
 """
 
 from collections.abc import Callable, Iterator, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import replace
 from datetime import datetime
 from functools import lru_cache
 from ipaddress import IPv4Address, IPv4Network
@@ -35,18 +36,8 @@ from warren.state.commands import SetLinks
 _BLOCK_SIZE = 1 << (32 - BLOCK_PREFIX)
 _Pair = tuple[str, BorderNode]
 """The ID of a local border node, and a border node of the peer."""
-
-
-@dataclass(slots=True, kw_only=True)
-class _Owners:
-    """The name of the peering that uses each block and each remote key."""
-
-    blocks: dict[str, str] = field(default_factory=dict)
-    keys: dict[str, str] = field(default_factory=dict)
-
-    def add(self, name: str, links: tuple[Link, ...]) -> None:
-        for link in links:
-            self.blocks[link.block] = self.keys[link.remote.public_key] = name
+_Owners = Mapping[str, str]
+"""The name of the peering that uses each block."""
 
 
 def decide(
@@ -60,10 +51,10 @@ def decide(
         local = ()
     commands = []
     for name, peering in sorted(state.peerings.items()):
-        blocks = _blocks(spec, peering, _pairs(local, peering, owners), owners)
+        blocks = _blocks(spec, peering, _pairs(local, peering), owners)
         links = _links(state, peering, blocks, reports(peering), now)
         if links != peering.links:
-            owners.add(name, links)
+            owners |= {link.block: name for link in links}
             commands.append(SetLinks(peering=name, cluster_id=peering.cluster_id, links=links))
     return tuple(commands)
 
@@ -129,9 +120,9 @@ def _allocation_problems(state: ClusterState, peering: Peering, catalog: Catalog
     name, spec, owners = peering.spec.name, cluster_spec(state), _owners(state)
     local = border_nodes(state)
     for remote in catalog.border_nodes:
-        if not _is_own_key(remote, name, local, owners):
+        if _has_local_key(remote, local):
             yield f"border node {remote.name} of {name} has the key of another border node"
-    taken = {*owners.blocks, *catalog.taken_blocks}
+    taken = {*owners, *catalog.taken_blocks}
     if all(block in taken for block in _common_blocks(spec, catalog)):
         yield (
             f"link_network has no free /{BLOCK_PREFIX} block in both clusters: it is "
@@ -148,27 +139,19 @@ def _has_all_links(state: ClusterState, peering: Peering) -> bool:
     return all((own.node_id, other.node_id) in linked for own in local for other in remote)
 
 
-def _owners(state: ClusterState) -> _Owners:
-    owners = _Owners()
-    for name, peering in state.peerings.items():
-        owners.add(name, peering.links)
-    return owners
+def _owners(state: ClusterState) -> dict[str, str]:
+    return {link.block: name for name, each in state.peerings.items() for link in each.links}
 
 
-def _pairs(local: tuple[BorderNode, ...], peering: Peering, owners: _Owners) -> list[_Pair]:
+def _pairs(local: tuple[BorderNode, ...], peering: Peering) -> list[_Pair]:
     listed = peering.catalog.border_nodes[:BORDER_NODES_MAX] if peering.catalog is not None else ()
-    name = peering.spec.name
-    by_key = {each.public_key: each for each in listed if _is_own_key(each, name, local, owners)}
+    by_key = {each.public_key: each for each in listed if not _has_local_key(each, local)}
     by_id = {each.node_id: each for each in by_key.values()}
     return [(own.node_id, remote) for own in local for remote in by_id.values()]
 
 
-def _is_own_key(
-    remote: BorderNode, name: str, local: tuple[BorderNode, ...], owners: _Owners
-) -> bool:
-    """Returns False if another node has the key. WireGuard would take the two for one peer."""
-    key = remote.public_key
-    return owners.keys.get(key, name) == name and all(key != own.public_key for own in local)
+def _has_local_key(remote: BorderNode, local: tuple[BorderNode, ...]) -> bool:
+    return any(remote.public_key == own.public_key for own in local)
 
 
 def _blocks(
@@ -188,9 +171,7 @@ def _blocks(
     found: dict[str, _Pair] = {}
 
     def is_free(block: str) -> bool:
-        return (
-            owners.blocks.get(block, name) == name and block not in refused and block not in found
-        )
+        return owners.get(block, name) == name and block not in refused and block not in found
 
     missing = []
     for pair in pairs:
@@ -201,7 +182,7 @@ def _blocks(
             missing.append(pair)
     if is_acceptor:
         # A block that this peering has just released still has the reports of its former link.
-        unused = (b for b in _common_blocks(spec, catalog) if b not in owners.blocks and is_free(b))
+        unused = (b for b in _common_blocks(spec, catalog) if b not in owners and is_free(b))
         found |= {block: pair for pair, block in zip(missing, unused, strict=False)}
     return found
 

@@ -16,6 +16,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager
 
 from warren.drivers.balancer.set_table import Contents, SetTable
+from warren.drivers.border.ingress_filter import UDP_REPLY_PORTS
 from warren.drivers.border.protocol import BorderConfig
 from warren.drivers.commands import run
 from warren.model.errors import DriverError
@@ -40,7 +41,11 @@ class BorderFirewall:
         self._command = tuple(command)
         self._table = SetTable(TABLE, command)
         self._rules = _RULES.format(
-            table=TABLE, link=f'"{BORDER_INTERFACE}"', half="255.255.255.128", mss=MSS
+            table=TABLE,
+            link=f'"{BORDER_INTERFACE}"',
+            half="255.255.255.128",
+            mss=MSS,
+            udp_ports=format_range(UDP_REPLY_PORTS[0], UDP_REPLY_PORTS[-1]),
         )
         self._may_lack_rules = True
         """True if the table has changed since its rules were last counted."""
@@ -229,7 +234,8 @@ table {table} {{
   chain translation {{
     type nat hook postrouting priority 98; policy accept;
     ct direction reply return
-    oifname {link} meta l4proto {{ tcp, udp }} masquerade fully-random
+    oifname {link} meta l4proto tcp masquerade fully-random
+    oifname {link} meta l4proto udp masquerade to :{udp_ports} fully-random
     ip saddr @remote ct status dnat masquerade fully-random
   }}
   chain postrouting {{

@@ -14,7 +14,7 @@ from datetime import timedelta
 from pathlib import Path
 
 from warren.drivers import mesh_key
-from warren.drivers.border import peers
+from warren.drivers.border import ingress_filter, peers
 from warren.drivers.border.firewall import BorderFirewall
 from warren.drivers.border.interface import KernelInterface, UserspaceInterface
 from warren.drivers.border.protocol import BorderConfig
@@ -51,6 +51,7 @@ class WireGuardLinks:
         """The cache of derived public keys, by private key."""
         self._links: tuple[BorderLink, ...] = ()
         """The links that were configured last."""
+        self._open_blocks: frozenset[str] = frozenset()
         self._is_removed = False
         """True if the host is known to have no interface and no rules."""
         self._lock = asyncio.Lock()
@@ -69,7 +70,7 @@ class WireGuardLinks:
             if not config.links:
                 await self._remove_links()
                 return
-            self._is_removed = False
+            self._is_removed, self._open_blocks = False, config.open_blocks
             conflicts = link_routes.conflicts([link.block for link in config.links])
             config = replace(
                 config, links=tuple(e for e in config.links if e.block not in conflicts)
@@ -93,10 +94,14 @@ class WireGuardLinks:
 
     async def reconnect(self, link: BorderLink) -> None:
         async with self._lock:
-            for each in self._links:
-                if each.block == link.block and each.role is PeeringRole.DIALER:
-                    removal = PeerChange(public_key=each.remote.public_key, remove=True)
-                    await self._device.change((removal, peers.addition(each)))
+            own = next((each for each in self._links if each.block == link.block), None)
+            if own is None or own.role is not PeeringRole.DIALER:
+                return
+            key, now = own.remote.public_key, asyncio.get_running_loop().time()
+            sharing = [e for e in self._links if e is not own and e.remote.public_key == key]
+            if peers.may_reconnect(own, sharing, self._open_blocks, now):
+                removal = PeerChange(public_key=key, remove=True)
+                await self._device.change((removal, peers.addition(own, *sharing)))
 
     def watch(self, changed: Callable[[], None]) -> AbstractContextManager[None]:
         return self._firewall.watch(changed)
@@ -110,6 +115,11 @@ class WireGuardLinks:
     async def _configure_interface(self, config: BorderConfig) -> peers.LinkPlan:
         private_key = mesh_key.load_or_create(self._key_path)
         await self._device.ensure()
+        if ingress_filter.attach():
+            # The flows of an earlier release may have source ports whose replies the filter drops.
+            for each in config.links:
+                own = address_in(each.block, each.role, BORDER_NUMBER)
+                await run(("conntrack", "-D", "-p", "udp", "--reply-dst", own))
         addresses = {f"{address_in(e.block, e.role, BORDER_NUMBER)}/24" for e in config.links}
         # The interface comes up first, because only then is a port that is in use an error.
         await NetlinkClient().configure_addresses(BORDER_INTERFACE, addresses, mtu=MTU)

@@ -1,13 +1,15 @@
-"""Computes the changes that give a WireGuard device one peer for each link. This module is pure.
+"""Computes the changes that give a WireGuard device a peer for each link. This module is pure.
 
 A correct peer is left alone, because touching it can lose its session and its learned endpoint. A
 new endpoint therefore takes effect when the old one stops answering, and the dialer reconnects.
 
-Keys come from other clusters. If two links have the same key, the link that the device already has
-keeps it, so one peer cannot take over or interrupt the link of another.
+Keys come from other clusters, so one may claim the key of another's node. Links with the same key
+share a peer. Only the node that has the private key can use it, and it answers only in its own
+block, so a false claim neither takes over nor blocks its link.
 """
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Sequence, Set
+from itertools import chain
 from typing import NamedTuple
 
 from warren.drivers.wireguard import endpoints
@@ -18,6 +20,7 @@ from warren.model.links import BorderLink, PeeringRole, half_of
 
 KEEPALIVE_S = 25
 """The dialer's keepalive interval. It keeps a NAT open while no agent runs and sends pings."""
+TURN_SECONDS = 10
 
 
 class LinkPlan(NamedTuple):
@@ -30,41 +33,52 @@ class LinkPlan(NamedTuple):
 
 def plan(links: Iterable[BorderLink], present: Iterable[DevicePeer]) -> LinkPlan:
     """Plans the changes. Removals come first, because a block belongs to only one peer."""
-    by_key = {peer.status.public_key: peer for peer in present}
-    accepted: dict[str, BorderLink] = {}
+    accepted: dict[str, list[BorderLink]] = {}
     errors = []
-    for link in sorted(links, key=lambda link: not _is_configured(link, by_key)):
-        if problem := _problem(link, accepted):
+    for link in links:
+        if problem := _problem(link):
             errors.append(f"skipped the link {link.block} to {link.peering}: {problem}")
         else:
-            accepted[link.remote.public_key] = link
-    kept = {key for key, link in accepted.items() if _is_configured(link, by_key)}
+            accepted.setdefault(link.remote.public_key, []).append(link)
+    has = {peer.status.public_key: set(peer.status.allowed_ips) for peer in present}
+    kept = {key for key in has.keys() & accepted if has[key] & {*_allowed_ips(accepted[key])}}
     changes = (
-        *(PeerChange(public_key=key, remove=True) for key in sorted(by_key.keys() - kept)),
-        *(addition(link) for key, link in accepted.items() if key not in kept),
+        *(PeerChange(public_key=key, remove=True) for key in sorted(has.keys() - kept)),
+        *(
+            PeerChange(public_key=key, allowed_ips=_allowed_ips(accepted[key]))
+            for key in sorted(kept)
+            if has[key] != {*_allowed_ips(accepted[key])}
+        ),
+        *(addition(*sharing) for key, sharing in accepted.items() if key not in kept),
     )
-    return LinkPlan(changes, tuple(accepted.values()), tuple(errors))
+    return LinkPlan(changes, tuple(chain.from_iterable(accepted.values())), tuple(errors))
 
 
-def addition(link: BorderLink) -> PeerChange:
-    """Returns the change that adds the link's peer. Only a dialer sets an endpoint."""
+def addition(link: BorderLink, *sharing: BorderLink) -> PeerChange:
+    """Returns the change that adds the peer of these links. Only a dialer sets an endpoint."""
     is_dialer = link.role is PeeringRole.DIALER
     return PeerChange(
         public_key=link.remote.public_key,
         endpoint=_endpoint(link) if is_dialer else None,
-        allowed_ips=_allowed_ips(link),
+        allowed_ips=_allowed_ips((link, *sharing)),
         keepalive_s=KEEPALIVE_S if is_dialer else 0,
     )
 
 
-def _is_configured(link: BorderLink, present: Mapping[str, DevicePeer]) -> bool:
-    peer = present.get(link.remote.public_key)
-    return peer is not None and peer.status.allowed_ips == _allowed_ips(link)
+def may_reconnect(
+    link: BorderLink, sharing: Sequence[BorderLink], open_blocks: Set[str], seconds: float
+) -> bool:
+    """Returns whether a link may discard the session that it shares with other links.
+
+    A link that works keeps the session. Until one does, the links take turns.
+    """
+    blocks = sorted(each.block for each in (link, *sharing))
+    if not open_blocks.isdisjoint(blocks):
+        return link.block in open_blocks
+    return blocks[int(seconds // TURN_SECONDS) % len(blocks)] == link.block
 
 
-def _problem(link: BorderLink, accepted: Mapping[str, BorderLink]) -> str:
-    if holder := accepted.get(link.remote.public_key):
-        return f"the link {holder.block} to {holder.peering} has the same key"
+def _problem(link: BorderLink) -> str:
     if reason := MESH_KEY.check(link.remote.public_key):
         return f"its key is invalid: {reason}"
     try:
@@ -74,8 +88,8 @@ def _problem(link: BorderLink, accepted: Mapping[str, BorderLink]) -> str:
     return ""
 
 
-def _allowed_ips(link: BorderLink) -> tuple[str, ...]:
-    return (half_of(link.block, link.role.opposite),)
+def _allowed_ips(links: Iterable[BorderLink]) -> tuple[str, ...]:
+    return tuple(sorted(half_of(each.block, each.role.opposite) for each in links))
 
 
 def _endpoint(link: BorderLink) -> str:

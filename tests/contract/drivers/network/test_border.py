@@ -12,6 +12,7 @@ from datetime import timedelta
 import pytest
 from warren.drivers.balancer.nftables import Nftables
 from warren.drivers.balancer.selftest import LAYOUTS
+from warren.drivers.border import peers
 from warren.drivers.border.protocol import Border
 from warren.drivers.wireguard.peers import PeerChange
 from warren.model.assignments import Endpoint, ImportedTraffic, ServiceTraffic
@@ -119,15 +120,12 @@ async def test_the_open_links_can_be_read_back(border: Border) -> None:
     assert await border.ping(THIRD, timedelta(milliseconds=50)) is None
 
 
-async def test_a_link_with_the_key_of_another_is_skipped(border: Border) -> None:
-    copy = replace(THIRD, peering="north", block="10.94.2.0/24")
+async def test_a_link_with_an_invalid_key_is_skipped(border: Border) -> None:
+    invalid = replace(THIRD.remote, public_key="short")
+    other = replace(THIRD, peering="north", block="10.94.2.0/24", remote=invalid)
 
-    with pytest.raises(PartlyApplied) as skipped:
-        await border.apply(a_config([THIRD, copy]))
-
-    assert str(skipped.value) == (
-        "skipped the link 10.94.2.0/24 to north: the link 10.94.1.0/24 to south has the same key"
-    )
+    with pytest.raises(PartlyApplied, match=r"link 10\.94\.2\.0/24 to north: its key is invalid"):
+        await border.apply(a_config([THIRD, other]))
 
 
 async def test_tasks_and_hosts_call_each_other_although_their_addresses_collide(
@@ -174,7 +172,7 @@ async def test_segments_fit_a_path_of_1280_bytes(sites: Sites) -> None:
             assert client.getsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG) <= 1176
 
 
-async def test_a_peer_reaches_nothing_but_its_exports(sites: Sites) -> None:
+async def test_a_peer_reaches_nothing_but_its_exports_even_without_nftables(sites: Sites) -> None:
     west, east = sites
     links = [west.link(web=2), replace(THIRD, exports={"web": 2, "other": 3})]
     await west.apply(links, web(FIRST), replace(web(FIRST, name="other"), vip="10.92.0.2"))
@@ -195,6 +193,10 @@ async def test_a_peer_reaches_nothing_but_its_exports(sites: Sites) -> None:
             exported = call(bare, WEST_EXPORT)
             heard = call_all(bare, [*targets, (WEST_EXPORT, 8081)], SILENCE_SECONDS)
             run("nft delete table ip warren_border", netns=west.border)
+            heard |= call_all(bare, targets, SILENCE_SECONDS)
+            run("nft flush ruleset", netns=west.border)
+            heard |= call_all(bare, targets, SILENCE_SECONDS)
+            run("tc qdisc delete dev warren1 ingress", netns=west.border)
             unprotected = call(bare, LAN_HOST), call(bare, WEST_BORDER)
         finally:
             run(f"ip -n {bare} link set warren1 netns {east.border}")
@@ -300,6 +302,29 @@ async def test_flushed_rules_are_noticed_and_restored(sites: Sites, flushed: str
     await west.apply([west.link(web=2)], web(FIRST))
 
     assert "@exports" in ruleset(west)
+    assert call(east.task, IMPORT_VIP) == f"west-task {GATEWAY}"
+
+
+async def test_a_peer_that_claims_a_key_first_does_not_block_its_owner(
+    sites: Sites, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    _, east = sites
+    monkeypatch.setattr(peers, "TURN_SECONDS", 1)
+    wrong = replace(east.link().remote, endpoint="192.168.9.1:9")
+    impostor = replace(THIRD, role=PeeringRole.DIALER, remote=wrong)
+    await east.apply([])
+    await east.apply([impostor])
+
+    await east.apply([impostor, east.link()], an_import(WEST_EXPORT), is_open=False)
+    while await east.ping(0.2) is None:
+        with namespaces.entered(east.border):
+            await east.links.reconnect(impostor)
+            await east.links.reconnect(east.link())
+    config = a_config([impostor, east.link()], an_import(WEST_EXPORT))
+    with namespaces.entered(east.border):
+        await east.links.apply(replace(config, open_blocks=frozenset((BLOCK,))))
+        await east.links.reconnect(impostor)
+
     assert call(east.task, IMPORT_VIP) == f"west-task {GATEWAY}"
 
 

@@ -84,7 +84,6 @@ def test_a_valid_catalog_passes_also_when_it_is_already_stored() -> None:
         (border(public_key="key"), "not a WireGuard public key"),
         (border(public_key=OWN.description.border_key), "belongs to another node"),
         (border(public_key=OWN.mesh.public_key), "belongs to another node"),
-        (border(public_key=a_remote_border("s1").public_key), "belongs to another node"),
         (border(name='a"; flush ruleset'), "border_nodes.name"),
         (border(endpoint="example.org:1"), "not an IPv4 address and a port"),
         (border(endpoint="127.0.0.1:53"), "outside of the receiving cluster"),

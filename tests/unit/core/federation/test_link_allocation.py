@@ -138,11 +138,16 @@ def test_a_dialer_copies_no_block_that_is_taken_or_outside_its_link_network(bloc
     assert links.taken_blocks(state, state.peerings["west"]) == (FIRST,)
 
 
-@pytest.mark.parametrize(
-    "key", [SOUTH.links[0].remote.public_key, a_border_node().description.border_key]
-)
-def test_a_peer_cannot_use_the_key_of_another_border_node(key: str) -> None:
-    impostor = replace(a_remote_border(), public_key=key)
+def test_a_peer_that_claims_a_key_first_does_not_block_its_owner() -> None:
+    owner = told(a_peering("east", role=ACCEPTOR), border_nodes=(SOUTH.links[0].remote,))
+
+    state = settle(cluster(owner, SOUTH))
+
+    assert (blocks(state, "east"), blocks(state, "south")) == ([SECOND], [FIRST])
+
+
+def test_a_peer_cannot_use_the_key_of_a_local_border_node() -> None:
+    impostor = replace(a_remote_border(), public_key=a_border_node().description.border_key)
 
     state = settle(cluster(told(a_peering("east", role=ACCEPTOR), border_nodes=(impostor,)), SOUTH))
 

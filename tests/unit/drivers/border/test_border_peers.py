@@ -54,7 +54,23 @@ def test_an_old_key_is_removed_before_the_new_one_gets_its_block() -> None:
 def test_another_peering_cannot_take_the_key_of_a_working_link() -> None:
     thief = replace(LINK, peering="south", block="10.94.0.0/24")
 
-    assert peers.plan([thief, LINK], [PRESENT])[:2] == ((), (LINK,))
+    (change,) = peers.plan([thief, LINK], [PRESENT]).changes
+
+    assert (change.remove, change.endpoint, len(change.allowed_ips)) == (False, None, 2)
+    for seconds in (0, peers.TURN_SECONDS):
+        assert not peers.may_reconnect(thief, [LINK], {LINK.block}, seconds)
+        assert peers.may_reconnect(LINK, [thief], {LINK.block}, seconds)
+
+
+def test_links_with_one_key_take_turns_until_one_works() -> None:
+    links = (replace(LINK, peering="south", block="10.94.0.0/24"), LINK)
+
+    turns = [
+        [peers.may_reconnect(one, [other], set(), seconds) for one, other in (links, links[::-1])]
+        for seconds in (0, peers.TURN_SECONDS)
+    ]
+
+    assert turns == [[True, False], [False, True]]
 
 
 @pytest.mark.parametrize(
