@@ -53,6 +53,18 @@ options:
       - Percentage of connections, from 0 to 100, that go to the peer although local tasks are
         ready. Requires a local service with the same name.
     type: int
+  stack:
+    description:
+      - Stack whose tasks also resolve the import by its short name, such as V(db) for V(shop-db).
+      - While a local service has the same name, its stack and aliases apply. Removing that service
+        gives them to an import that has no stack.
+    type: str
+    version_added: 0.4.0
+  aliases:
+    description: Additional DNS names by which tasks in O(stack) resolve the import.
+    type: list
+    elements: str
+    version_added: 0.4.0
   expected_version:
     description:
       - Fail unless the import still has this C(expected_version), as returned earlier in
@@ -157,6 +169,8 @@ SPEC_ARGUMENTS = {
     "service": {"type": "str"},
     "allow_from": {"type": "list", "elements": "str"},
     "share": {"type": "int"},
+    "stack": {"type": "str"},
+    "aliases": {"type": "list", "elements": "str"},
 }
 
 

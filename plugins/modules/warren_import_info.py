@@ -57,6 +57,8 @@ imports:
       service: ""
       allow_from: [shop]
       share: 0
+      stack: ""
+      aliases: []
       vip: 10.92.7.31
       has_local_service: false
       local_tasks: 0

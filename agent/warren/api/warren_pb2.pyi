@@ -10923,13 +10923,18 @@ class ImportSpec(_message.Message):
     SERVICE_FIELD_NUMBER: _builtins.int
     ALLOW_FROM_FIELD_NUMBER: _builtins.int
     SHARE_FIELD_NUMBER: _builtins.int
+    STACK_FIELD_NUMBER: _builtins.int
+    ALIASES_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     service: _builtins.str
     share: _builtins.int
+    stack: _builtins.str
     @_builtins.property
     def from_(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
     def allow_from(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def aliases(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -10938,10 +10943,12 @@ class ImportSpec(_message.Message):
         service: _builtins.str = ...,
         allow_from: _abc.Iterable[_builtins.str] | None = ...,
         share: _builtins.int = ...,
+        stack: _builtins.str = ...,
+        aliases: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["allow_from", b"allow_from", "from_", b"from_", "name", b"name", "service", b"service", "share", b"share"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["aliases", b"aliases", "allow_from", b"allow_from", "from_", b"from_", "name", b"name", "service", b"service", "share", b"share", "stack", b"stack"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -21651,6 +21658,7 @@ class ServiceTraffic(_message.Message):
     MTLS_FIELD_NUMBER: _builtins.int
     TRAFFIC_POLICY_FIELD_NUMBER: _builtins.int
     IMPORTED_FIELD_NUMBER: _builtins.int
+    LOST_PROXY_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     vip: _builtins.str
     affinity: Global___Affinity.ValueType
@@ -21660,6 +21668,7 @@ class ServiceTraffic(_message.Message):
     open_ports: _builtins.bool
     proxied: _builtins.bool
     mtls: Global___MtlsMode.ValueType
+    lost_proxy: _builtins.bool
     @_builtins.property
     def ports(self) -> _containers.RepeatedCompositeFieldContainer[Global___Port]: ...
     @_builtins.property
@@ -21708,10 +21717,11 @@ class ServiceTraffic(_message.Message):
         mtls: Global___MtlsMode.ValueType = ...,
         traffic_policy: Global___TrafficPolicy | None = ...,
         imported: Global___ImportedTraffic | None = ...,
+        lost_proxy: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_imported", b"_imported", "_pin", b"_pin", "_traffic_policy", b"_traffic_policy", "imported", b"imported", "pin", b"pin", "traffic_policy", b"traffic_policy"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_imported", b"_imported", "_pin", b"_pin", "_traffic_policy", b"_traffic_policy", "affinity", b"affinity", "aliases", b"aliases", "allow_from", b"allow_from", "divided", b"divided", "draining", b"draining", "endpoints", b"endpoints", "holders", b"holders", "imported", b"imported", "labels", b"labels", "mtls", b"mtls", "name", b"name", "new_revision", b"new_revision", "open_ports", b"open_ports", "pin", b"pin", "ports", b"ports", "proxied", b"proxied", "scoped_ports", b"scoped_ports", "stack", b"stack", "starting", b"starting", "traffic_policy", b"traffic_policy", "vip", b"vip"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_imported", b"_imported", "_pin", b"_pin", "_traffic_policy", b"_traffic_policy", "affinity", b"affinity", "aliases", b"aliases", "allow_from", b"allow_from", "divided", b"divided", "draining", b"draining", "endpoints", b"endpoints", "holders", b"holders", "imported", b"imported", "labels", b"labels", "lost_proxy", b"lost_proxy", "mtls", b"mtls", "name", b"name", "new_revision", b"new_revision", "open_ports", b"open_ports", "pin", b"pin", "ports", b"ports", "proxied", b"proxied", "scoped_ports", b"scoped_ports", "stack", b"stack", "starting", b"starting", "traffic_policy", b"traffic_policy", "vip", b"vip"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__imported: _TypeAlias = _typing.Literal["imported"]  # noqa: Y015
     _WhichOneofArgType__imported: _TypeAlias = _typing.Literal["_imported", b"_imported"]  # noqa: Y015

@@ -262,6 +262,7 @@ def _traffic(
         labels=service.spec.labels,
         holders=slot_names.holders(state, ordered) if service.spec.stateful else (),
         proxied=service.spec.proxy is not None,
+        lost_proxy=service.lost_proxy,
         mtls=service.spec.mtls,
         traffic_policy=service.spec.traffic_policy,
     )

@@ -71,6 +71,15 @@ def release_edge_ports(state: ClusterState, name: str, now: datetime) -> PutServ
     )
 
 
+def pass_names(state: ClusterState, removed: ServiceSpec, now: datetime) -> PutImport | None:
+    """Gives the names that a removed service had in its stack to the import that replaces it."""
+    stored = state.imports.get(removed.name)
+    if stored is None or stored.spec.stack or not removed.stack:
+        return None
+    spec = replace(stored.spec, stack=removed.stack, aliases=removed.aliases)
+    return PutImport(spec=spec, expected_version=stored.version, now=now)
+
+
 def restore_spec(state: ClusterState, spec: Spec) -> ClusterState:
     """Returns the state with the object's spec from before the release, so that its diff is
     complete.

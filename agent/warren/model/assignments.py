@@ -191,6 +191,8 @@ class ServiceTraffic:
     """The `traffic_policy` of the service's spec, or None for the defaults."""
     imported: ImportedTraffic | None = None
     """The import with this name, if any. `endpoints` always lists local tasks only."""
+    lost_proxy: bool = False
+    """True if a rollback has removed the service's proxy. Strict callees still admit its tasks."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Annotated
 
-from warren.model.constraints import DNS_LABEL, ONE_OR_MORE, Caller, OrNothing, Range
+from warren.model.constraints import DNS_LABEL, ONE_OR_MORE, STACK, Alias, Caller, OrNothing, Range
 from warren.model.provenance import Provenance
 from warren.model.views import Change
 
@@ -26,6 +26,10 @@ class ImportSpec:
     """The services that may connect, besides nodes. If empty, `default_access` applies."""
     share: Annotated[int, Range(0, 100)] = 0
     """The percentage of connections that go to the peer although local tasks are ready."""
+    stack: Annotated[str, OrNothing(STACK)] = ""
+    """The stack whose tasks also resolve the short name. A local service's applies instead."""
+    aliases: tuple[Annotated[str, Alias()], ...] = ()
+    """The additional names in that stack."""
 
     @property
     def remote_name(self) -> str:

@@ -640,6 +640,15 @@ class Service:
         return self.rollouts[-1] if self.rollouts else None
 
     @property
+    def lost_proxy(self) -> bool:
+        """True if a rollback has left the service without the proxy of another revision."""
+        return (
+            self.spec.proxy is None
+            and any(each.template.proxy is not None for each in self.revisions)
+            and any(each.backwards or each.rollback for each in self.rollouts)
+        )
+
+    @property
     def live_rollout(self) -> Rollout | None:
         """The rollout in progress, if any."""
         newest = self.rollout

@@ -50,6 +50,10 @@ def _add_spec_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--allow-from", action="append", metavar="CALLER", help=more)
     more = "percentage of connections that go to the peer although local tasks are ready"
     parser.add_argument("--share", metavar="PERCENT", help=more)
+    more = "stack whose tasks also resolve the import by its short name and its aliases"
+    parser.add_argument("--stack", metavar="STACK", help=more)
+    more = "additional name in that stack (repeatable); '' clears the list"
+    parser.add_argument("--alias", action="append", metavar="NAME", help=more)
     more = "wait until a peer serves the import, and fail with the reason if none does"
     parser.add_argument("--wait", action="store_true", help=more)
     parser.add_argument(
@@ -139,6 +143,8 @@ def _manifest(options: Options, name: str) -> dict[str, Any]:
         "service": options.remote_name,
         "allow_from": common.split_names(options.allow_from),
         "share": options.share,
+        "stack": options.stack,
+        "aliases": common.split_names(options.alias),
     }
     return {"name": name, **{key: value for key, value in given.items() if value is not None}}
 

@@ -112,9 +112,30 @@ def _closed_for_proxy(
     """Turns off `open_ports` if the service has a sidecar proxy, which must know each port."""
     if not found.get("open_ports") or not networks.has_proxy(overrides):
         return found
-    text = "other services reach only the ports that are listed in ports or expose"
-    service.diagnostics.converted(f"services.{service.key}.{EXTENSION_KEY}.proxy", text)
+    path = f"services.{service.key}.{EXTENSION_KEY}.proxy"
+    if overrides.get("ports", found.get("ports")):
+        text = "other services reach only the ports that are listed in ports or expose"
+        service.diagnostics.converted(path, text)
+    elif "ports" not in overrides and (dependents := _dependents(service)):
+        service.diagnostics.rejected(
+            path,
+            f"{', '.join(dependents)} could not connect, because a proxy ignores the image's "
+            "EXPOSE: list the ports in expose, or set ports: [] under x-warren if it has none",
+        )
+    else:
+        text = "no other service can connect, because no port is listed in ports or expose"
+        service.diagnostics.converted(path, text)
     return {**found, "open_ports": False}
+
+
+def _dependents(service: ComposeService) -> list[str]:
+    """Returns the services that depend on this one while it runs."""
+    return [
+        key
+        for key, other in service.scope.project.services.items()
+        if (dependency := (other.get("depends_on") or {}).get(service.key)) is not None
+        and dependency.get("condition") != "service_completed_successfully"
+    ]
 
 
 def _with_route_ports(compose: Mapping[str, Any]) -> Mapping[str, Any]:

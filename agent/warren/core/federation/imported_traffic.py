@@ -54,6 +54,8 @@ def add(state: ClusterState, stored: Import, local: ServiceTraffic | None) -> Se
         scoped_ports=scoped_ports,
         open_ports=imported.open_ports,
         allow_from=stored.spec.allow_from,
+        stack=stored.spec.stack,
+        aliases=stored.spec.aliases,
         imported=imported,
     )
 

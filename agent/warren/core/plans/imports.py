@@ -11,7 +11,7 @@ from warren.core import names
 from warren.core.federation import import_views
 from warren.core.traffic import network_policy
 from warren.model import stacks
-from warren.model.imports import Import, ImportSourceView, ImportView
+from warren.model.imports import Import, ImportSourceView, ImportSpec, ImportView
 from warren.model.provenance import ObjectKey, ObjectKind
 from warren.model.proxies import MtlsMode
 from warren.model.services import ServiceSpec
@@ -95,10 +95,27 @@ def service_removal_lines(state: ClusterState, spec: ServiceSpec) -> tuple[str, 
     if (imported := state.imports.get(spec.name)) is not None:
         peers = names.format_list(imported.spec.from_)
         found.append(f"{spec.name} keeps {imported.vip} as an import from {peers}")
+        found += _name_lines(spec, imported.spec)
         if spec.allow_from and not imported.spec.allow_from:
             who = "no service" if network_policy.is_closed(state) else "every service"
             found.append(f"the import has no allow_from, so {who} may then call {spec.name}")
     return tuple(found)
+
+
+def _name_lines(removed: ServiceSpec, imported: ImportSpec) -> Iterator[str]:
+    """Says which of the names that a service had in its stack lead to the import."""
+    had = stacks.names_of(removed.stack, removed.name, removed.aliases) if removed.stack else ()
+    has = stacks.names_of(imported.stack, imported.name, imported.aliases)
+    kept = [each for each in had if each in has and imported.stack == removed.stack]
+    if kept:
+        yield f"in stack {removed.stack}, the import keeps {names.format_list(kept)}"
+    if lost := [each for each in had if each not in kept and each != removed.name]:
+        yield (
+            f"stack {removed.stack} can no longer resolve {names.format_list(lost)}: set stack and "
+            "aliases on the import"
+        )
+    if any(port.name for port in removed.ports):
+        yield "an import has no port names, so their SRV records are removed"
 
 
 def prune_lines(before: ClusterState, after: ClusterState, key: ObjectKey) -> tuple[str, ...]:

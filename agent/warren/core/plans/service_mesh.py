@@ -2,8 +2,9 @@
 
 The rules here involve a caller and a callee, so they look at the state after a whole change: a
 declaration may make a service strict before it gives the callers their proxies. Only what a change
-makes worse is refused. A rollback is exempt, and what it leaves behind becomes a warning in
-the status of the services. A cluster without proxies gets no output.
+makes worse is refused. A rollback is exempt, and locks nobody out. What it leaves behind
+becomes a warning in the status of the services.
+A cluster without proxies gets no output.
 """
 
 from collections import defaultdict
@@ -17,7 +18,7 @@ from warren.core.traffic.call_pairs import CallPair, Transport
 from warren.model.errors import FailedPrecondition
 from warren.model.proxies import CALLER_HEADER, OUTBOUND_PORTS, MtlsMode
 from warren.model.records import replace
-from warren.model.services import NetworkMode, Service, ServiceSpec
+from warren.model.services import NetworkMode, Service, ServiceSpec, same_template
 from warren.state import maps
 from warren.state.cluster import ClusterState
 
@@ -66,11 +67,11 @@ def _refusals(before: ClusterState, after: ClusterState, names: Collection[str])
     callers: defaultdict[str, list[str]] = defaultdict(list)
     callees: defaultdict[str, list[str]] = defaultdict(list)
     for pair in sorted(pairs, key=lambda pair: (pair.callee, pair.caller)):
-        if pair.transport is not Transport.LOCKED_OUT:
+        if not pair.lacks_proxy:
             continue
         if not _requires_proxy(before, pair):
             callers[pair.callee].append(pair.caller)
-        elif not _is_locked_out(before, pair):
+        elif not _stays_without_proxy(before, after, pair):
             callees[pair.caller].append(pair.callee)
     for callee, locked in callers.items():
         yield (
@@ -96,9 +97,14 @@ def _requires_proxy(state: ClusterState, pair: CallPair) -> bool:
     return callee.spec.mtls is MtlsMode.STRICT and pair.caller in callee.spec.allow_from
 
 
-def _is_locked_out(state: ClusterState, pair: CallPair) -> bool:
-    caller, callee = state.services.get(pair.caller), state.services[pair.callee]
-    return caller is not None and call_pairs.transport(caller.spec, callee.spec) is pair.transport
+def _stays_without_proxy(before: ClusterState, after: ClusterState, pair: CallPair) -> bool:
+    """Returns whether the caller keeps the revision that a rollback has left it with."""
+    caller = before.services.get(pair.caller)
+    if caller is None or caller.spec.proxy is not None:
+        return False
+    is_unchanged = same_template(caller.spec, after.services[pair.caller].spec)
+    lacked = call_pairs.transport(caller.spec, before.services[pair.callee].spec)
+    return lacked is Transport.LOCKED_OUT and (is_unchanged or not caller.lost_proxy)
 
 
 def _called_ports(state: ClusterState, name: str) -> int:
@@ -160,10 +166,20 @@ def status_warnings(state: ClusterState, spec: ServiceSpec) -> Iterator[str]:
         pairs = call_pairs.outbound(state, spec.name)
         if strict := [each.callee for each in pairs if each.transport is Transport.LOCKED_OUT]:
             yield f"is locked out of {_listed(strict)} (mtls: strict): set proxy: true"
+        if exempt := [each.callee for each in pairs if each.is_exempt]:
+            yield (
+                f"calls {_listed(exempt)} (mtls: strict) in plaintext since a rollback: set "
+                "proxy: true"
+            )
     elif spec.mtls is MtlsMode.STRICT:
         pairs = call_pairs.inbound(state, spec.name)
         if locked := [each.caller for each in pairs if each.transport is Transport.LOCKED_OUT]:
             yield f"mtls: strict locks out {_listed(locked)}: set proxy: true on each caller"
+        if exempt := [each.caller for each in pairs if each.is_exempt]:
+            yield (
+                f"mtls: strict does not apply to {_listed(exempt)} since a rollback: set proxy: "
+                "true on each caller"
+            )
 
 
 def of_rollback(

@@ -6,7 +6,7 @@ configured in either order. `core/federation/import_views.py` warns about it ins
 
 from collections.abc import Iterable
 
-from warren.core.specs import export_specs, merging
+from warren.core.specs import export_specs, merging, stack_specs
 from warren.core.traffic import vips
 from warren.model import manifest
 from warren.model.errors import FailedPrecondition, InvalidInput
@@ -31,6 +31,7 @@ def check(spec: ImportSpec, state: ClusterState, *, foresee: bool = False) -> No
     if not spec.from_:
         raise InvalidInput("must name at least one peering", path=f"{path}.from")
     export_specs.check_peers(spec.from_, f"{path}.from")
+    stack_specs.check_aliases(spec, path)
     # A stored share outlives the local service, whose removal is the last step of a move.
     sets_share = spec.share and (stored is None or stored.spec.share != spec.share)
     if sets_share and not foresee and imports.local_service(state, spec.name) is None:

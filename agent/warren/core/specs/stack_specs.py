@@ -4,6 +4,7 @@ time.
 
 from warren.model import stacks
 from warren.model.errors import FailedPrecondition, InvalidInput
+from warren.model.imports import ImportSpec
 from warren.model.services import ServiceSpec
 from warren.state.cluster import ClusterState
 
@@ -14,13 +15,7 @@ def check(spec: ServiceSpec, state: ClusterState) -> None:
 
     A service that is being removed no longer holds its names.
     """
-    if spec.aliases and not spec.stack:
-        raise InvalidInput(
-            "are names within a stack, so stack must also be set", path=f"{spec.name}.aliases"
-        )
-    for index, alias in enumerate(spec.aliases):
-        if alias in spec.aliases[:index]:
-            raise InvalidInput(f"{alias} is listed twice", path=f"{spec.name}.aliases[{index}]")
+    check_aliases(spec, spec.name)
     if not spec.stack or spec.is_job:
         return
     own = _names(spec)
@@ -30,6 +25,16 @@ def check(spec: ServiceSpec, state: ClusterState) -> None:
             for name in _names(other.spec):
                 if name in own:
                     raise FailedPrecondition(_conflict_message(spec, name, other.spec.name))
+
+
+def check_aliases(spec: ServiceSpec | ImportSpec, path: str) -> None:
+    """Raises InvalidInput for aliases without a stack, or for one that is repeated."""
+    if spec.aliases and not spec.stack:
+        message = "are names within a stack, so stack must also be set"
+        raise InvalidInput(message, path=f"{path}.aliases")
+    for index, alias in enumerate(spec.aliases):
+        if alias in spec.aliases[:index]:
+            raise InvalidInput(f"{alias} is listed twice", path=f"{path}.aliases[{index}]")
 
 
 def _names(spec: ServiceSpec) -> tuple[str, ...]:

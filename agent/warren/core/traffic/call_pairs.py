@@ -34,6 +34,13 @@ class CallPair:
     caller: str
     callee: str
     transport: Transport
+    is_exempt: bool = False
+    """True if a strict callee accepts plaintext, because a rollback removed the caller's proxy."""
+
+    @property
+    def lacks_proxy(self) -> bool:
+        """True if the callee is strict, and the caller has no proxy."""
+        return self.is_exempt or self.transport is Transport.LOCKED_OUT
 
 
 def all_pairs(state: ClusterState) -> tuple[CallPair, ...]:
@@ -47,7 +54,7 @@ def inbound(state: ClusterState, name: str) -> tuple[CallPair, ...]:
     if callee is None:
         return ()
     callers = (_spec(state, each) for each in sorted(_caller_names(callee)))
-    return tuple(_pair(caller, callee) for caller in callers if caller is not None)
+    return tuple(_pair(state, caller, callee) for caller in callers if caller is not None)
 
 
 def outbound(state: ClusterState, name: str) -> tuple[CallPair, ...]:
@@ -56,11 +63,11 @@ def outbound(state: ClusterState, name: str) -> tuple[CallPair, ...]:
     if caller is None:
         return ()
     callees = (_spec(state, each) for each in sorted(_callee_names(state).get(name, ())))
-    return tuple(_pair(caller, callee) for callee in callees if callee is not None)
+    return tuple(_pair(state, caller, callee) for callee in callees if callee is not None)
 
 
 def transport(caller: ServiceSpec, callee: ServiceSpec) -> Transport:
-    """Returns how an allowed caller reaches the callee."""
+    """Returns how an allowed caller reaches the callee, unless a rollback exempts it."""
     # Tasks in the host network connect from their node's address, which is always admitted.
     if callee.proxy is None or caller.network_mode is NetworkMode.HOST:
         return Transport.PLAINTEXT
@@ -90,8 +97,11 @@ def _has_proxy(service: Service | None) -> bool:
     return service is not None and service.spec.proxy is not None
 
 
-def _pair(caller: ServiceSpec, callee: ServiceSpec) -> CallPair:
-    return CallPair(caller=caller.name, callee=callee.name, transport=transport(caller, callee))
+def _pair(state: ClusterState, caller: ServiceSpec, callee: ServiceSpec) -> CallPair:
+    kind = transport(caller, callee)
+    is_exempt = kind is Transport.LOCKED_OUT and state.services[caller.name].lost_proxy
+    kind = Transport.PLAINTEXT if is_exempt else kind
+    return CallPair(caller=caller.name, callee=callee.name, transport=kind, is_exempt=is_exempt)
 
 
 def _spec(state: ClusterState, name: str) -> ServiceSpec | None:

@@ -203,12 +203,12 @@ def records_of_stack(
     """Returns the records of one stack's services, keyed by top-level name, such as `db._shop`.
 
     Names with a common parent therefore share a key. If a service is being removed and another has
-    taken its name, the name resolves to the one that has endpoints.
+    taken its name, the name resolves to the one that has endpoints. An import comes last.
     """
     scope = f"{stacks.domain_of(stack, domain)}."
     holders = {
         name: service
-        for service in sorted(services, key=lambda each: (bool(each.endpoints), each.name))
+        for service in sorted(services, key=_precedence)
         for name in stacks.names_of(stack, service.name, service.aliases)
     }
     groups: dict[str, list[str]] = {}
@@ -218,6 +218,10 @@ def records_of_stack(
         f"{top}._{stack}": tuple(_records_below(scope, {name: holders[name] for name in names}))
         for top, names in groups.items()
     }
+
+
+def _precedence(service: ServiceTraffic) -> tuple[bool, bool, str]:
+    return bool(service.endpoints), service.imported is None, service.name
 
 
 def _records_below(scope: str, services: Mapping[str, ServiceTraffic]) -> Iterator[str]:

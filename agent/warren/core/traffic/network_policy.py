@@ -7,7 +7,8 @@ networks if there is an `allow_from`, and everyone otherwise. Each node protects
 filters the clients of published ports where they enter the cluster.
 
 With `mtls: strict`, a task that has a proxy accepts the listed services only on that proxy's port,
-and no networks. A caller's task without a proxy is exempt while a rollout gives the caller one.
+and no networks. A caller's task without a proxy is exempt while a rollout gives the caller one,
+and after that rollout has been rolled back.
 
 A node must therefore know a calling service's tasks before they are ready. The leader sends
 starting tasks only for the services where that matters, which `core/assignment.py` looks up here.
@@ -193,7 +194,7 @@ def _strict_callers(
             continue
         local, remote = own.get(caller, set()), _remote_endpoints(traffic, node_id)
         callers |= local | {each.address for each in remote}
-        if traffic.proxied:
+        if traffic.proxied or traffic.lost_proxy:
             exempt |= local - own_proxied.get(caller, set())
             exempt |= {each.address for each in remote if not each.proxied}
     return exempt, callers - exempt

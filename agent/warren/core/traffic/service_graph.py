@@ -15,7 +15,7 @@ from warren.core.traffic import call_counts, call_pairs
 from warren.core.traffic.call_pairs import CallPair, Transport
 from warren.model.proxy_stats import CallCounts
 from warren.model.service_graph import NodeCalls, PairCalls, PairSecurity, PairStats, PairView
-from warren.model.services import Port, Protocol, ServiceSpec
+from warren.model.services import Port, Protocol, Service, ServiceSpec
 from warren.model.tasks import Task, TaskState
 from warren.state.cluster import ClusterState
 
@@ -65,7 +65,7 @@ def pairs(
         group = calls.get((caller, callee, number), ()) if port.protocol is Protocol.TCP else ()
         found = call_counts.merge(group) if group else None
         ends = summary(caller), summary(callee)
-        locked_out = _is_locked_out(state.services[caller].spec, state.services[callee].spec, port)
+        locked_out = _is_locked_out(state.services[caller], state.services[callee].spec, port)
         yield PairView(
             caller=caller,
             callee=callee,
@@ -148,11 +148,10 @@ def _protocol(port: Port) -> str:
     return port.app_protocol.value if port.protocol is Protocol.TCP else port.protocol.value
 
 
-def _is_locked_out(caller: ServiceSpec, callee: ServiceSpec, port: Port) -> bool:
+def _is_locked_out(caller: Service, callee: ServiceSpec, port: Port) -> bool:
     """Returns whether strict mode keeps the caller from the port. Only TCP can use its proxy."""
-    if port.protocol is not Protocol.TCP:
-        caller = replace(caller, proxy=None)
-    return call_pairs.transport(caller, callee) is Transport.LOCKED_OUT
+    spec = caller.spec if port.protocol is Protocol.TCP else replace(caller.spec, proxy=None)
+    return not caller.lost_proxy and call_pairs.transport(spec, callee) is Transport.LOCKED_OUT
 
 
 def _security(

@@ -39,6 +39,7 @@ from warren.manager.time_slices import TimeSlicer, detached, map_sliced
 from warren.model import manifest
 from warren.model.declarations import LISTS, Ownership, PrunedObject, name_of
 from warren.model.errors import InvalidInput
+from warren.model.imports import ImportSpec
 from warren.model.provenance import ManifestKeys, ObjectKey, ObjectKind, Provenance
 from warren.state import provenances, versions
 from warren.state.cluster import ClusterState
@@ -204,6 +205,9 @@ class DeclarationsApi:
             pruned.append(found)
             if not found.later and not found.stays:
                 draft.add(declarations.removal_command(key, now))
+        if self._context.store.knows(versions.FIELDS_SINCE[ImportSpec, "stack"]):
+            for key in (each for each in to_prune if each.kind is ObjectKind.SERVICE):
+                draft.add(handovers.pass_names(draft.state, state.services[key.name].spec, now))
         for part in parts:
             if part.kind is ObjectKind.CUSTOM_RESOURCE_DEFINITION:
                 await validate_stored(state, draft.state, part.name)

@@ -8,9 +8,9 @@ from functools import partial
 from typing import Any
 
 from warren.api import convert, warren_pb2
-from warren.core import left_volumes, rankings, redaction, views
+from warren.core import handovers, left_volumes, rankings, redaction, views
 from warren.core import routes as route_views
-from warren.core.plans import dependencies, service_mesh, services
+from warren.core.plans import dependencies, route_settings, service_mesh, services
 from warren.core.plans import imports as import_plans
 from warren.core.plans import rankings as ranking_plans
 from warren.core.plans import rollouts as rollout_plans
@@ -29,7 +29,7 @@ from warren.core.specs.image_metadata import ImageInspection
 from warren.core.specs.merging import SpecEdit
 from warren.manager import planning, time_slices
 from warren.manager.api import pages, route_certificates, service_checks, watches
-from warren.manager.api.writes import Decide, WriteIntent, WriteOptions, execute_write
+from warren.manager.api.writes import Decide, WriteIntent, WriteOptions, execute_write, transaction
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
 from warren.manager.leader.prepuller import ImagePrepuller
@@ -48,7 +48,7 @@ from warren.state import references, routes, versions
 from warren.state.apply import apply
 from warren.state.apply import rollouts as apply_rollouts
 from warren.state.cluster import ClusterState
-from warren.state.commands import PutService, RemoveService, StartRollout
+from warren.state.commands import Command, PutService, RemoveService, StartRollout
 from warren.store.watch import Watch, wait_any_newer
 
 POLL_INTERVAL = 1.0
@@ -259,6 +259,7 @@ class ServicesApi:
             plan += service_mesh.lines(after, edit.after.name)
             warnings += service_mesh.warnings(after, edit.after.name, edit.before)
         if edit.needed:
+            warnings += tuple(route_settings.warnings(after or state, edit.after))
             plan += import_plans.service_lines(after or state, edit.before, edit.after)
             plan += ranking_plans.service_lines(state, edit.after, self._context.now())
         if edit.needed and edit.after.routes and state.peerings:
@@ -340,10 +341,16 @@ class ServicesApi:
             remove = RemoveService(
                 name=request.name, expected_version=request.expected_version, now=now
             )
+            command: Command = remove
+            planned = state
+            passing = handovers.pass_names(state, stored.spec, now) if stored and needed else None
+            if passing is not None and self._context.store.knows(versions.version_of(passing)):
+                command = transaction(self._context, caller, (passing, remove))
+                planned, _ = apply(state.fork(), passing)
             return WriteIntent(
-                command=remove if needed else None,
+                command=command if needed else None,
                 version=stored.version if stored is not None else state.index,
-                respond=lambda changed, _: (changed, state if needed else None),
+                respond=lambda changed, _: (changed, planned if needed else None),
                 summary=f"service {request.name} removed",
             )
 

@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 import yaml
+from warren.core import assignment
 from warren.model import manifest
 from warren.model.identities import IdentitySettings
 from warren.model.proxies import AppProtocol, MtlsMode, ProxySettings, TrafficPolicy
@@ -228,8 +229,8 @@ def test_a_proxy_cannot_call_more_ports_than_it_has_listeners(apply: Apply) -> N
     assert "web.proxy: would call 901 ports of services with a proxy, but the limit" in refused.err
 
 
-def test_a_rollback_that_locks_a_caller_out_says_so_and_blocks_no_edit(
-    apply: Apply, warren: Run
+def test_a_rollback_that_removes_a_callers_proxy_does_not_lock_it_out(
+    apply: Apply, warren: Run, manager: InMemoryManager
 ) -> None:
     apply(a_service("web"))
     apply(a_service("web", proxy=True), an_api(mtls="strict"))
@@ -238,11 +239,27 @@ def test_a_rollback_that_locks_a_caller_out_says_so_and_blocks_no_edit(
     rolled_back = warren("rollout", "rollback", "web", "--detach")
     caller, callee = (warren("service", "update", name, "-dl", "a=b") for name in ("web", "api"))
 
-    assert pair_lines(planned.out) == ["locked out  web -> api (no proxy in web)"]
+    assert pair_lines(planned.out) == ["plaintext   web -> api (no proxy in web)"]
     assert (rolled_back.code, caller.code, callee.code) == (0, 0, 0)
     for result in (rolled_back, caller):
-        assert "web: is locked out of api (mtls: strict): set proxy: true\n" in result.err
-    assert "api: mtls: strict locks out web" in callee.err
+        assert "web: calls api (mtls: strict) in plaintext since a rollback: set" in result.err
+    assert "api: mtls: strict does not apply to web since a rollback" in callee.err
+    assert assignment.build(manager.state).services["web"].lost_proxy
+    refused = warren("service", "update", "web", "-d", "--image", "web:2")
+    assert "web.proxy: is required to call api (mtls: strict)" in refused.err
+
+
+def test_settings_that_see_only_the_ingress_warn_of_other_callers(apply: Apply) -> None:
+    settings = {
+        "routes": [{"host": "api.example", "tls": "off"}],
+        "autoscale": {"max": 3, "requests_per_second": 5},
+        "update": {"strategy": "blue_green", "pin": {"headers": {"X-Test": "1"}}},
+    }
+
+    applied = apply(a_service("web", proxy=True), an_api(**settings))
+
+    assert "requests_per_second ignores the requests of web: set cpu_percent" in applied.err
+    assert "pin.headers and cookies do not apply to the requests of web" in applied.err
 
 
 def test_an_automatic_rollback_that_removes_the_proxy_says_so_and_blocks_no_edit(
@@ -266,6 +283,29 @@ def test_the_scheduler_reserves_memory_for_the_proxy(apply: Apply, warren: Run) 
     nodes = json.loads(warren("node", "ls", "-o", "json").out)
 
     assert sum(node["reserved"]["memory_bytes"] for node in nodes) == (116 + 36) * 2**20
+
+
+@pytest.mark.parametrize(
+    ("db", "code", "text"),
+    [
+        ({}, 1, "app could not connect, because a proxy ignores the image's"),
+        ({"x-warren": {"proxy": True, "ports": []}}, 0, "no other service can connect"),
+        ({"expose": [5432]}, 0, "reach only the ports that are listed"),
+    ],
+)
+def test_a_compose_service_with_a_proxy_must_list_the_ports_that_others_need(
+    warren: Run, tmp_path: Path, db, code, text
+) -> None:
+    services = {
+        "db": {"image": "db:1", "x-warren": {"proxy": True}, **db},
+        "app": {"image": "app:1", "depends_on": ["db"]},
+    }
+    file = tmp_path / "compose.yaml"
+    file.write_text(yaml.safe_dump({"name": "shop", "services": services}))
+
+    result = warren("compose", "-f", str(file), "up", "-d")
+
+    assert (bool(result.code), text in result.err) == (code, True), result.err
 
 
 def test_a_compose_file_turns_the_service_mesh_on_and_off(

@@ -58,10 +58,22 @@ def test_callers_reach_only_the_proxy_and_own_tasks_reach_every_port() -> None:
 def test_a_task_without_a_proxy_is_admitted_only_while_its_service_gets_one(web: str) -> None:
     tasks = (_task("api", API), _task("web", web, proxied=False))
 
-    during, after_rollback = (_rules(_state(_api(), *tasks, web=each)) for each in (PROXY, None))
+    during, never = (_rules(_state(_api(), *tasks, web=each)) for each in (PROXY, None))
 
     assert (during.tasks, during.mtls_only) == ({(API, API), (API, web)}, set())
-    assert (after_rollback.tasks, after_rollback.mtls_only) == ({(API, API)}, {(API, web)})
+    assert (never.tasks, never.mtls_only) == ({(API, API)}, {(API, web)})
+
+
+def test_a_caller_whose_proxy_was_rolled_back_stays_admitted() -> None:
+    state = _state(_api(), _task("api", API), _task("web", WEB, proxied=False), web=None)
+    told = assignment.build(state).of("w1")
+    services = {**told.services, "web": replace(told.services["web"], lost_proxy=True)}
+
+    rules = network_policy.for_node(
+        replace(told, services=services), "w1", {}, network_policy.SourceFilters()
+    )
+
+    assert (rules.tasks, rules.mtls_only) == ({(API, API), (API, WEB)}, set())
 
 
 def test_a_callee_task_without_a_proxy_still_accepts_plaintext() -> None:

@@ -8,10 +8,12 @@ import pytest
 from warren.api import convert, warren_pb2
 from warren.client import declaration_calls
 from warren.client.answers import DeclarationApplied
-from warren.core import dependencies
+from warren.core import assignment, dependencies
 from warren.core.federation import import_views
 from warren.core.plans import imports as import_plans
+from warren.core.traffic import dns
 from warren.manager.api.imports import ImportsApi
+from warren.manager.api.services import ServicesApi
 from warren.manager.authorization import ROOT
 from warren.model import declarations, manifest_text
 from warren.model.declarations import Ownership
@@ -209,3 +211,29 @@ def test_a_dependency_on_an_import_never_waits_for_the_peer() -> None:
     state = federated(a_state(), imports=[an_import("billing")])
 
     assert dependencies.blocker(state, Dependency(service="billing"), "shop") == ""
+
+
+MOVING = f"services: {{shop-web: {{{WEB}, stack: shop, aliases: [www]}}}}"
+MOVED = "imports: {shop-web: {from: west, service: web}}"
+
+
+@pytest.mark.parametrize("removal", ["delete", "prune"])
+async def test_an_import_keeps_the_names_of_the_service_that_it_replaces(removal: str) -> None:
+    async with a_kit(STATE) as kit:
+        await declare(kit, f"{MOVING}\n{MOVED}")
+
+        if removal == "prune":
+            plan = (await declare(kit, MOVED)).pruned[0].plan
+        else:
+            request = warren_pb2.DeleteServiceRequest(name="shop-web")
+            plan = (await ServicesApi(kit.context).delete_service(request, ROOT)).plan
+        again = await declare(kit, MOVED, dry_run=True)
+
+        state = replace(kit.state, services={}).fork()
+    traffic = assignment.build(state).services["shop-web"]
+    assert "in stack shop, the import keeps web and www" in plan
+    assert set(dns.records_of_stack("internal", traffic.stack, [traffic])) == {
+        "web._shop",
+        "www._shop",
+    }
+    assert not again.changed
